@@ -10,7 +10,6 @@ import {
   RoutedStore,
   ShardLeader,
   type StoreStatus,
-  transactionPlace,
 } from '../engine/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
@@ -171,7 +170,7 @@ export class ClientStore extends RoutedStore {
       services,
       source,
       leaderMissing: () => view.refresh(),
-      transactionPlace,
+      connected: (service) => service,
       readNear,
       sagaMeter: deps.sagaMeter,
       conflicted: deps.conflicted,

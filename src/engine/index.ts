@@ -42,7 +42,6 @@ export { RemoteShard } from './remote/remote-shard.js';
 export { RemoteThemis } from './remote/remote-themis.js';
 export { ServedNode } from './remote/served-node.js';
 export { noGuard, type SessionGuard } from './remote/session-guard.js';
-export { transactionPlace } from './remote/transaction-place.js';
 export type { RepairOptions } from './repair-options.js';
 export { isDamage } from './replica/replica-host.js';
 export { DirectorySlots } from './router/directory-slots.js';

@@ -4,11 +4,7 @@ import { codeOf, MiB, ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
-import {
-  type ClusterBackends,
-  createClusterBackends,
-  type NodeBackendOptions,
-} from './backend-node.js';
+import { type ClusterBackends, createClusterBackends } from './backend-node.js';
 import {
   type ClusterManifest,
   clusterName,
@@ -20,15 +16,9 @@ import { openClusterOn } from './cluster/open-cluster.js';
 import { nodeFileName, requireWritable } from './folder.js';
 import { lockFileIn, useWhileLocked } from './folder-lock.js';
 import { openStore } from './open-store.js';
-import type { PublicStore } from './public-store.js';
+import type { OpenStore, PublicStore, StoreUse } from './public-store.js';
 import { openScratchCluster } from './read-only/scratch-cluster.js';
 import { serveStore } from './remote/serve-store.js';
-
-/** Themis takes another one in tests. */
-export type OpenStore = (options: ValidatedOptions, use?: StoreUse) => Promise<PublicStore>;
-
-/** See NodeBackendOptions. */
-export type StoreUse = Pick<NodeBackendOptions, 'keepsExpired'>;
 
 /** Cache of one state of a cluster at least. */
 const cacheBytesMin = 1 * MiB;

@@ -40,6 +40,7 @@ import { createChangeReader, createReader } from './open-readers.js';
 import type { Opening, Recovered } from './opening.js';
 import { createReadOnlyBackend } from './read-only/read-only-backend.js';
 import { readOnlyError } from './read-only/read-only-log.js';
+import { ShardSpace } from './shard-space.js';
 import { createLeases, type SnapshotLeases } from './snapshot-leases.js';
 import { SpaceRelief } from './space-relief.js';
 import { CorruptionMarker } from './state/corruption-marker.js';
@@ -49,7 +50,6 @@ import { stateDirectory } from './state/state-service.js';
 import type { StateReader } from './state-reader.js';
 import type { RecoveryReport } from './status.js';
 import { Store } from './store.js';
-import { ShardSpace } from './store-space.js';
 import { Undo } from './undo.js';
 import { ValueWriter } from './value-writer.js';
 

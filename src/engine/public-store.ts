@@ -1,43 +1,56 @@
-/** What Themis asks of a store, whether one log is behind it, a cluster, or a connection. */
+/** The store behind `Themis`: one log, a cluster, or a connection to another process. */
+import type { ByteRange } from '../blob/index.js';
+import type { ValidatedOptions } from '../config/index.js';
 import type { SagaMeter } from '../saga/index.js';
-import type { KeyRange } from '../state/index.js';
+import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
+import type { BlobSource } from './blob-source.js';
 import type { SnapshotLeases } from './snapshot-leases.js';
-import type { Health, StoreStatus } from './status.js';
-import type { Store } from './store.js';
-import type { WatchedShard } from './watch/change-feed.js';
+import type { Health, StoreStatus, ValueStat } from './status.js';
+import type { StoreSpace } from './store-space.js';
+import type { StreamSource } from './stream-source.js';
+import type { ChangeFeed, WatchedShard } from './watch/change-feed.js';
+import type { WriteOperation } from './write-operation.js';
 
-type Same = Pick<
-  Store,
-  | 'put'
-  | 'delete'
-  | 'write'
-  | 'clear'
-  | 'getSync'
-  | 'get'
-  | 'putStream'
-  | 'getStream'
-  | 'stat'
-  | 'blobs'
-  | 'space'
-  | 'has'
-  | 'getMany'
-  | 'hasMany'
-  | 'whole'
-  | 'iterate'
-  | 'acquireSnapshot'
-  | 'releaseSnapshot'
-  | 'takeSnapshot'
-  | 'metrics'
-  | 'changes'
-  | 'close'
->;
-
-export interface PublicStore extends Same {
-  /** Of snapshots, iterators and streams that its callers have open. */
-  readonly leases: SnapshotLeases;
+/** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
+export interface PublicStore {
+  put(key: Uint8Array, value: Uint8Array): Promise<void>;
+  delete(key: Uint8Array): Promise<void>;
+  /** Writes an atomic batch. */
+  write(operations: readonly WriteOperation[]): Promise<void>;
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void>;
+  /** Deletes up to `limit` keys of a range in several atomic rounds. Later writes stay. */
+  clear(range: KeyRange, limit: number, snapshot?: number): Promise<void>;
+  getSync(key: Uint8Array, snapshot?: number): Buffer | undefined;
+  get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined>;
+  getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]>;
+  /** Throws THEMIS_KEY_NOT_FOUND. */
+  getStream(
+    key: Uint8Array,
+    range: ByteRange,
+    snapshot?: number,
+  ): AsyncGenerator<Buffer, void, undefined>;
+  has(key: Uint8Array, snapshot?: number): Promise<boolean>;
+  hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]>;
+  stat(key: Uint8Array): Promise<ValueStat | undefined>;
+  iterate(range: KeyRange, snapshot?: number): StoreCursor;
+  /** Reads a large value that a cursor returned as a reference. */
+  whole(reference: BlobReference): Promise<Buffer>;
+  acquireSnapshot(): number;
   /** A snapshot that does not expire; absent where `acquireSnapshot` gives such a one. */
   acquireForBackup?(): number;
+  releaseSnapshot(snapshot: number): void;
+  /** Takes a checkpoint of the state, which shortens the log. */
+  takeSnapshot(): Promise<void>;
+  changes(range: KeyRange): Promise<ChangeFeed>;
+  /** The newest version in the log of a range, or that of a snapshot; null while it is unknown. */
+  versionIn(range: KeyRange, snapshot?: number): number | null | Promise<number | null>;
+  /** See WatchedStore. */
+  watchedShards?(range: KeyRange): readonly WatchedShard[];
+  readonly blobs: BlobSource;
+  readonly space: StoreSpace;
+  /** Of the snapshots, iterators and streams that callers have open. */
+  readonly leases: SnapshotLeases;
   readonly transactions: Transactions;
   /** Transactions over several shards; absent where there is one. */
   readonly unfinished?: UnfinishedTransactions;
@@ -45,8 +58,14 @@ export interface PublicStore extends Same {
   readonly sagaMeter: SagaMeter;
   status(): StoreStatus | Promise<StoreStatus>;
   health(): Health | Promise<Health>;
-  /** The newest version in the log of a range, or that of a snapshot; null while nobody knows. */
-  versionIn(range: KeyRange, snapshot?: number): number | null | Promise<number | null>;
-  /** See WatchedStore. */
-  watchedShards?(range: KeyRange): readonly WatchedShard[];
+  /** In Prometheus' text format. */
+  metrics(): Promise<string>;
+  close(): Promise<void>;
 }
+
+export interface StoreUse {
+  /** No value expires: none is read as absent, and none is deleted. Default false. */
+  readonly keepsExpired?: boolean | undefined;
+}
+
+export type OpenStore = (options: ValidatedOptions, use?: StoreUse) => Promise<PublicStore>;

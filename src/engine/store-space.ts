@@ -1,9 +1,4 @@
 /** Disk usage of a store: sizes of ranges, counts, and compaction. */
-import { compareBytes } from '../base/index.js';
-import { decodeManifest } from '../blob/index.js';
-import type { Kernel } from '../kernel/index.js';
-import { type KeyValueStore, reservedKeysStart, toStoredKey } from '../state/index.js';
-import { BlobCatalog } from './blob-catalog.js';
 
 /** Counts of a store's keys and values. */
 export interface KeyTotals {
@@ -27,79 +22,4 @@ export interface StoreSpace {
   /** Gives back the space of what was replaced or deleted in [start, end). */
   compact(start: Uint8Array, end: Uint8Array): Promise<void>;
   totals(): Promise<KeyTotals>;
-}
-
-export interface ShardSpaceDeps {
-  /** The applied state. */
-  readonly store: KeyValueStore;
-  readonly kernel: Kernel;
-  /** Resolves when everything that is committed now is applied. */
-  readonly applied: () => Promise<void>;
-}
-
-/** Keys that are counted one by one; 50 ms. Of more, the rest is computed from their size. */
-const countedKeysMax = 100_000;
-/** Large values that are read from the state in one call. */
-const listedMax = 256;
-const firstKey = new Uint8Array(0);
-const keysEnd = toStoredKey(reservedKeysStart);
-
-/** That of one log and its state. */
-export class ShardSpace implements StoreSpace {
-  readonly #deps: ShardSpaceDeps;
-  readonly #catalog: BlobCatalog;
-
-  constructor(deps: ShardSpaceDeps) {
-    this.#deps = deps;
-    this.#catalog = new BlobCatalog(deps.store, deps.kernel);
-  }
-
-  async approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
-    const { store, applied } = this.#deps;
-    if (compareBytes(start, end) >= 0) return 0;
-    await applied();
-    const stateBytes = await store.approximateBytes(toStoredKey(start), toStoredKey(end));
-    const isInside = (key: Uint8Array) =>
-      compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
-    return stateBytes + (await this.#large(isInside)).bytes;
-  }
-
-  async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
-    const { store, applied } = this.#deps;
-    if (compareBytes(start, end) >= 0) return;
-    await applied();
-    await store.compact(toStoredKey(start), toStoredKey(end));
-  }
-
-  async totals(): Promise<KeyTotals> {
-    await this.#deps.applied();
-    const { count, bytes } = await this.#large(() => true);
-    return { ...(await this.#keys()), largeValues: count, largeBytes: bytes };
-  }
-
-  /** Counts keys; of many it counts the first and compares the sizes of both ranges. */
-  async #keys(): Promise<Pick<StoreContents, 'keys' | 'isExact'>> {
-    const { store } = this.#deps;
-    const { keys, last } = await store.countKeys({ lt: keysEnd }, countedKeysMax);
-    if (keys < countedKeysMax || last === null) return { keys, isExact: true };
-    const counted = await store.approximateBytes(firstKey, last);
-    const all = await store.approximateBytes(firstKey, keysEnd);
-    const factor = counted === 0 ? 1 : Math.max(1, all / counted);
-    return { keys: Math.round(keys * factor), isExact: false };
-  }
-
-  async #large(isWanted: (key: Uint8Array) => boolean) {
-    let [count, bytes, after] = [0, 0, 0];
-    for (;;) {
-      const entries = await this.#catalog.list(after, listedMax);
-      for (const { blob, key, manifest } of entries) {
-        after = blob;
-        if (!isWanted(key)) continue;
-        const { length, data, parity } = decodeManifest(this.#deps.kernel, manifest);
-        count++;
-        bytes += Math.round((length * (data + parity)) / data);
-      }
-      if (entries.length < listedMax) return { count, bytes };
-    }
-  }
 }

@@ -40,8 +40,8 @@ import {
   type ReadOptions,
   type StreamOptions,
 } from './level-options.js';
-import { type OpenStore, openAnyStore } from './open-any-store.js';
-import type { PublicStore } from './public-store.js';
+import { openAnyStore } from './open-any-store.js';
+import type { OpenStore, PublicStore } from './public-store.js';
 import { outlastCallers } from './remote/command-callers.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';

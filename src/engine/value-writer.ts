@@ -19,7 +19,6 @@ import type { BlobDraft, BlobWriteStream } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import type { WriteCheck } from '../transaction/index.js';
-import type { Committer } from './committer.js';
 import type { StreamSource } from './stream-source.js';
 import { type StreamedValue, StreamedValues } from './streamed-values.js';
 import { WaitingWrites } from './waiting-writes.js';
@@ -42,11 +41,17 @@ export interface BlobSink {
 }
 
 /** The log, as writers need it. */
-export type WriteSink = Pick<
-  Committer,
-  'put' | 'delete' | 'write' | 'openWriters' | 'allProposed'
-> &
-  Partial<Pick<Committer, 'writeChecked'>>;
+export interface WriteSink {
+  put(key: Uint8Array, value: Uint8Array): Promise<void>;
+  delete(key: Uint8Array): Promise<void>;
+  write(operations: readonly WriteOperation[]): Promise<void>;
+  /** Absent where transactions commit elsewhere. */
+  writeChecked?(operations: readonly WriteOperation[], check: WriteCheck): Promise<void>;
+  /** Writes without an answer yet. */
+  readonly openWriters: number;
+  /** Resolves when no write waits for room in the log. */
+  allProposed(): Promise<void>;
+}
 
 export interface ValueWriterDeps {
   readonly committer: WriteSink;

@@ -31,6 +31,8 @@ import {
 import { AuditLog, CertificateFolder } from '../security/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
 import type { NodeHandlers, NodeLinks } from './node-links.js';
+import { dataHandlers } from './sharding-handlers.js';
+import { transactionHandlers } from './transaction-handlers.js';
 
 export interface GrpcLinksOptions {
   /** Where administrative calls are logged. */
@@ -105,10 +107,11 @@ export class GrpcLinks implements NodeLinks {
     const methods = [
       ...metadataService(handlers),
       ...shardingService({
-        ...handlers,
+        ...dataHandlers(handlers.store, clock),
+        status: handlers.status,
         session: (messages, call) => handlers.session(messages, sessionGuard(call, this.#audit)),
       }),
-      ...transactionService(handlers.transactions),
+      ...transactionService(transactionHandlers(handlers.store, clock)),
       ...this.#network.methods,
       ...healthService(this.#health, new Set()),
     ];

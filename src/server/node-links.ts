@@ -1,17 +1,17 @@
 /** What a node stands on: how it is reached and reaches others, and time. */
-import type { NodeMachine, SessionGuard } from '../engine/index.js';
+import type { NodeMachine, RoutedStore, SessionGuard } from '../engine/index.js';
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
 import type {
   MetadataCalls,
   MetadataHandlers,
   NodePlaces,
   ShardingHandlers,
-  TransactionHandlers,
 } from '../rpc/index.js';
 
 export type NodeHandlers = MetadataHandlers &
-  Omit<ShardingHandlers, 'session'> & {
-    readonly transactions: TransactionHandlers;
+  Pick<ShardingHandlers, 'status'> & {
+    /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
+    store(): RoutedStore;
     /** Sets the port's listener at once. */
     session(port: FramePort, guard: SessionGuard): void;
   };

@@ -33,9 +33,7 @@ import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
 import { Outcome } from './outcome.js';
 import { replicaStatuses, reportOf } from './replica-statuses.js';
-import { dataHandlers } from './sharding-handlers.js';
 import { TopologyWatch } from './topology-watch.js';
-import { transactionHandlers } from './transaction-handlers.js';
 
 export interface NodeProcessDeps {
   readonly options: NodeOptions;
@@ -250,8 +248,7 @@ export class NodeProcess implements RunningNode {
 
   #services(): NodeHandlers {
     return {
-      ...dataHandlers(() => this.#routed(), this.#deps.environment.clock),
-      transactions: transactionHandlers(() => this.#routed(), this.#deps.environment.clock),
+      store: () => this.#routed(),
       session: (port, guard) => this.#calls.serve(port, guard),
       introduce: async (other) => {
         await this.#learn(other);

@@ -9,7 +9,6 @@ import {
   RemoteShard,
   RoutedStore,
   type ShardService,
-  transactionPlace,
 } from '../engine/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
@@ -89,9 +88,9 @@ export class NodeStore extends RoutedStore {
         },
         refresh,
       },
-      transactionPlace: (leader) => {
-        const own = { node: membership().self.node, address: '' };
-        return transactionPlace(leader, (group) => connectedAt(own, group));
+      connected: (service) => {
+        if (service.isRemote) return service;
+        return connectedAt({ node: service.node, address: '' }, service.group);
       },
     });
     this.#reached = reached;

@@ -7,12 +7,19 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../src/base/index.js';
 import { RemoteThemis } from '../../src/engine/index.js';
-import { callerOver } from '../../src/engine/remote/attach.js';
+import { callerOver } from '../../src/engine/remote/caller-over.js';
 import { RemoteStore } from '../../src/engine/remote/remote-store.js';
 import { serveStore } from '../../src/engine/remote/serve-store.js';
 import { SnapshotLeases } from '../../src/engine/snapshot-leases.js';
 import { Themis } from '../../src/engine/themis.js';
-import { ManualClock, memoryFramePorts, memoryTimers, nodeClock } from '../../src/io/index.js';
+import {
+  holdProcess,
+  ManualClock,
+  memoryFramePorts,
+  memoryTimers,
+  nodeClock,
+  nodeTimers,
+} from '../../src/io/index.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { newMachine, onDevices, openOn } from '../crash/memory-machine.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from './cluster-world.js';
@@ -233,7 +240,7 @@ test('a backup takes as long as it takes, also from another process', async () =
   await store.put(bytes('a'), bytes('1'));
   const [near, far] = memoryFramePorts({ defer: setImmediate });
   serveStore(store, far);
-  const caller = callerOver(near);
+  const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
   const remote = new RemoteStore(caller, { inUse: false, devices: [] });
   const snapshot = remote.acquireSnapshot();
   assert.is(await remote.get(bytes('b'), snapshot), undefined);

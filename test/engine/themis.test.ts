@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import type { ThemisOptions, ValidatedOptions } from '../../src/config/index.js';
-import type { OpenStore } from '../../src/engine/open-any-store.js';
+import type { OpenStore } from '../../src/engine/public-store.js';
 import { Themis } from '../../src/engine/themis.js';
 import { type Machine, newMachine, openOn } from '../crash/memory-machine.js';
 import { codeOfFailure, hasCode } from '../fixtures/failures.js';

@@ -4,64 +4,64 @@
  */
 import type { SimulatedBug } from './find-by-seeds.js';
 
-/** What is found, and what takes its place. `file`: compiled, below src/engine. */
+/** What is found, and what takes its place. `file` is a compiled one. */
 function bug(name: string, file: string, find: string, replace: string): SimulatedBug {
-  return { name, profile: 'engine', edits: [{ file: `src/engine/${file}`, find, replace }] };
+  return { name, profile: 'engine', edits: [{ file, find, replace }] };
 }
 
 export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'yesterday’s files are taken for those of today',
-    'cluster/lost-nodes.js',
+    'src/engine/cluster/lost-nodes.js',
     `if (!isOlderStart({ incarnation, boot }, expected))`,
     `if (isOlderStart({ incarnation, boot }, expected) || true)`,
   ),
   bug(
     'a node without its files is the member that it was',
-    'cluster/open-nodes.js',
+    'src/engine/cluster/open-nodes.js',
     `{ incarnation: boot.incarnation + 1, boot: 0 }`,
     `{ incarnation: boot.incarnation, boot: 0 }`,
   ),
   bug(
     'a write that the next leader does not have is taken for written',
-    'router/session-writer.js',
+    'src/engine/router/session-writer.js',
     `if (write.sequence !== 0 && write.sequence <= newest)`,
     `if (write.sequence !== 0 && write.sequence <= newest + 1)`,
   ),
   bug(
     'a split does not copy what was written until the slots were closed',
-    'cluster/slot-mover.js',
+    'src/engine/cluster/slot-mover.js',
     `await this.#copyRest(from, to, slots, { upTo, last });`,
     ``,
   ),
   bug(
     'a new leader serves before its state has all that is committed',
-    'replica/shard-replica.js',
+    'src/engine/replica/shard-replica.js',
     `await state.client.whenApplied(committedIndex);`,
     ``,
   ),
   bug(
     'a deposed leader keeps in its ring what was not committed',
-    'replica/shard-log.js',
+    'src/engine/replica/shard-log.js',
     `this.#ring.rewind(this.#committedPosition);`,
     ``,
   ),
   bug(
     'a snapshot is said to be in use before it is',
-    'replica/snapshot-receiver.js',
+    'src/engine/replica/snapshot-receiver.js',
     `const receiving = this.#takenIn(message);`,
     `const receiving = this.#takenIn(message);
         this.#options.answer(from.node, ballot, index, totalBytes, true);`,
   ),
   bug(
     'a state is left as it is when a snapshot is installed',
-    'replica/replica-host.js',
+    'src/engine/replica/replica-host.js',
     `this.#prepared = await prepareReplicaState(backend, setting, logStart);`,
     ``,
   ),
   bug(
     'a follower applies a command as if it were empty',
-    'replica/shard-log.js',
+    'src/engine/replica/shard-log.js',
     `const isCommand = kind === entryKinds.command;`,
     `const isCommand = kind === entryKinds.command && (this.#ballot !== 0 || index % 40 > 0);`,
   ),

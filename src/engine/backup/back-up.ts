@@ -14,8 +14,7 @@ import {
   systemFailure,
   type Timers,
 } from '../../io/index.js';
-import type { OpenStore } from '../open-any-store.js';
-import type { PublicStore } from '../public-store.js';
+import type { OpenStore, PublicStore } from '../public-store.js';
 import type { SnapshotLease } from '../snapshot-leases.js';
 import type { ChangePlace } from '../watch/change-feed.js';
 import { commitsOf } from '../watch/change-page.js';

@@ -263,3 +263,14 @@ export function writeBlock(
   fs.rename(partial, `${directory}/${name}`);
   fs.syncDirectory(directory);
 }
+
+/** The files of a cluster before any node is opened. */
+export interface FoundCluster {
+  readonly manifest: ClusterManifest;
+  /** The file `member` of node 1, 2, ...; null where it is missing or damaged. */
+  readonly members: readonly (MemberFile | null)[];
+  /** The newest start of each node that anybody heard of. */
+  readonly newest: readonly NodeBoot[];
+  /** The file `cluster` is gone, and members say what was in it. */
+  readonly isManifestLost: boolean;
+}

@@ -1,27 +1,17 @@
 /** What the files of a cluster say of it before any node is opened. Nothing is changed. */
 import { bufferOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { NodeBoot } from '../../metadata/index.js';
 import {
   type ClusterManifest,
   type ClusterPorts,
   clusterOfMembers,
+  type FoundCluster,
   holdsCluster,
   type MemberFile,
   readCluster,
   readMembers,
 } from './cluster-folder.js';
 import { newestBoots } from './node-boots.js';
-
-export interface FoundCluster {
-  readonly manifest: ClusterManifest;
-  /** The file `member` of node 1, 2, ...; null where it is missing or damaged. */
-  readonly members: readonly (MemberFile | null)[];
-  /** The newest start of each node that anybody heard of. */
-  readonly newest: readonly NodeBoot[];
-  /** The file `cluster` is gone, and members say what was in it. */
-  readonly isManifestLost: boolean;
-}
 
 /**
  * Null when there is none yet. Throws THEMIS_FOLDER_INVALID when there are nodes, and nothing says

@@ -17,10 +17,10 @@ import {
 import { MetricsArena } from '../../telemetry/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { Backend } from '../backend.js';
+import type { LargeValues } from '../fragments/cluster-values.js';
 import type { FragmentNode } from '../fragments/fragment-node.js';
 import { defineMetrics, type EngineMetrics } from '../metric-catalog.js';
 import { Metrics } from '../metrics.js';
-import type { LargeValues } from '../remote/served-node.js';
 import { firstMembership } from '../replica/first-group.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import { createLeases, type SnapshotLeases } from '../snapshot-leases.js';

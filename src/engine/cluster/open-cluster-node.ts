@@ -7,12 +7,12 @@ import type { Backend } from '../backend.js';
 import type { TaskSetting } from '../compute-tasks.js';
 import { damageText } from '../damage-verdict.js';
 import { openFolder, prepareFolder } from '../folder.js';
+import type { LargeValues } from '../fragments/cluster-values.js';
 import { ClusterValues } from '../fragments/cluster-values.js';
 import type { FragmentNode } from '../fragments/fragment-node.js';
 import { LocalFragments, type LocalFragmentsDeps } from '../fragments/local-fragments.js';
 import type { LogReport } from '../log-service.js';
 import { defineMetrics } from '../metric-catalog.js';
-import type { LargeValues } from '../remote/served-node.js';
 import { reviveGroup } from '../replica/journal-recovery.js';
 import { groupSnapshotLogBytesMax, ReplicaHost } from '../replica/replica-host.js';
 import { type PreparedReplica, prepareReplicaState } from '../replica/replica-state.js';
@@ -104,7 +104,7 @@ async function openValues(
   { backend, options, self, directory, others }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
   undo: Undo,
-): Promise<LargeValues & { readonly values: ClusterValues }> {
+): Promise<LargeValues> {
   const { node } = self;
   const { clusterId } = identity;
   const kernelName = options.kernel;

@@ -15,6 +15,7 @@ import type { StoreSpace } from '../store-space.js';
 import type { ChangeFeed } from '../watch/change-feed.js';
 import type { ChangePage } from '../watch/change-page.js';
 import type { WriteOperation } from '../write-operation.js';
+import type { ShardTransactions } from './shard-transactions.js';
 
 /** Which version a read sees. */
 export type ReadPoint =
@@ -151,6 +152,8 @@ export interface ShardService {
   readonly commits: ShardCommits;
   /** For calls of any generation. */
   readonly moves: SlotMoves;
+  /** Null within a process, where callers use `transactionShard`. */
+  readonly transactions: ShardTransactions | null;
   /** The shard as transactions read and write it; only within a process. */
   transactionShard(): TransactionShard;
 }

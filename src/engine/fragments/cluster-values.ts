@@ -32,6 +32,7 @@ import type { Backend } from '../backend.js';
 import { codeOfBegun, codeOfCluster } from './cluster-code.js';
 import type { FragmentNode, RepairFence } from './fragment-node.js';
 import { FragmentSearch } from './fragment-search.js';
+import type { LocalFragments } from './local-fragments.js';
 import { NodesAsDevices } from './nodes-as-devices.js';
 import { spareOf } from './present-fragments.js';
 import { RecentValues } from './recent-values.js';
@@ -304,4 +305,10 @@ export class ClusterValues implements ValueService {
 function tookTooLong(value: number): ThemisError {
   const message = `Value ${value} took so long that its fragments were given up. Write it again.`;
   return new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+}
+
+export interface LargeValues {
+  readonly values: ClusterValues;
+  /** On the devices of this node. */
+  readonly fragments: LocalFragments;
 }

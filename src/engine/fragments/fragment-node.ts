@@ -52,3 +52,11 @@ export interface FragmentNode {
   /** Deletes a fragment of which there is another copy. */
   drop(name: FragmentName, fence: RepairFence): Promise<void>;
 }
+
+/** The fragments on a node's own devices, as other nodes call them. */
+export interface ServedFragments extends FragmentNode {
+  /** Verifies and appends a fragment that came over a connection. */
+  arrived(name: FragmentName, sealed: Uint8Array): Promise<void>;
+  /** A copy of a fragment; undefined when the node has no sound one. */
+  copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined>;
+}

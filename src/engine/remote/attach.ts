@@ -10,10 +10,10 @@ import {
   pause,
   socketFramePort,
 } from '../../io/index.js';
-import { Caller } from '../../remote/index.js';
+import type { Caller } from '../../remote/index.js';
 import { lockFileIn } from '../folder-lock.js';
-import { EventLoopHold, type EventLoopHoldDeps } from '../router/event-loop-hold.js';
 import type { Themis } from '../themis.js';
+import { callerOver } from './caller-over.js';
 import { ask, RemoteStore } from './remote-store.js';
 import { RemoteThemis } from './remote-themis.js';
 
@@ -41,7 +41,7 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
   try {
     const port = await connectTo(folder);
     if (port === null) return 'silent';
-    caller = callerOver(port);
+    caller = callerOver(port, { timers, hold: holdProcess });
     await greet(caller, () => {
       isAnswered = true;
     });
@@ -56,17 +56,6 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
   } finally {
     release();
   }
-}
-
-/** Calls over a connection; the process lives until they are answered. */
-export function callerOver(
-  port: FramePort,
-  loop: Pick<EventLoopHoldDeps, 'timers' | 'hold'> = { timers, hold: holdProcess },
-): Caller {
-  const isAsked = (): boolean => caller.openCalls > 0;
-  const hold = new EventLoopHold({ ...loop, isAsked });
-  const caller = new Caller(port, { timers: loop.timers, keep: () => hold.keep() });
-  return caller;
 }
 
 async function greet(caller: Caller, answered: () => void): Promise<void> {

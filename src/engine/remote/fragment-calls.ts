@@ -14,8 +14,7 @@ import {
   servedCalls,
   varint,
 } from '../../remote/index.js';
-import type { FragmentNode, RepairFence } from '../fragments/fragment-node.js';
-import type { LocalFragments } from '../fragments/local-fragments.js';
+import type { FragmentNode, RepairFence, ServedFragments } from '../fragments/fragment-node.js';
 import { methods } from './calls.js';
 
 /** All but those that carry a fragment. */
@@ -49,7 +48,7 @@ export const fragmentCalls: CallTable<FragmentCalls> = {
   remove: { method: methods.removeFragments, takes: [removed], gives: nothing },
 };
 
-export function fragmentHandlers(fragments: () => LocalFragments): Handlers {
+export function fragmentHandlers(fragments: () => ServedFragments): Handlers {
   return {
     ...servedCalls(fragmentCalls, fragments),
     [methods.appendFragment]: (body) => fragments().arrived(fragmentName.read(body), body.rest()),

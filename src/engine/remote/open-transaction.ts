@@ -3,7 +3,6 @@
  * key that the callback names.
  */
 import { isThemisError, must, ThemisError } from '../../base/index.js';
-import type { BodyWriter, Caller } from '../../remote/index.js';
 import type { KeyRange } from '../../state/index.js';
 import {
   defaultProtocol,
@@ -11,13 +10,11 @@ import {
   type TransactionBudget,
   type TransactionOperation,
 } from '../../transaction/index.js';
-import { methods, protocolNumbers, writeOperations } from './calls.js';
-import type { OverShardsDeps } from './transactions-over-shards.js';
+import type { LeaderTransaction, ShardTransactions } from '../cluster/shard-transactions.js';
 
 /** The leader of a shard, as a transaction found it. */
 export interface TransactionPlace {
-  readonly caller: Caller;
-  readonly group: number;
+  readonly transactions: ShardTransactions;
   /** True when another leader may answer what this one failed with. */
   isLost(error: unknown): boolean;
 }
@@ -28,13 +25,13 @@ export interface TransactionPlaces {
   /** Number of the shard that holds all keys of a range, or null when there are several. */
   shardOfRange(range: KeyRange): number | null;
   open(shard: number): Promise<TransactionPlace>;
-  /** Absent where there is one shard. */
-  readonly several?: OverShardsDeps;
+  /** See TransactionRunnerOptions. */
+  readonly conflicted?: () => void;
 }
 
-interface Opened extends TransactionPlace {
-  readonly number: number;
-  readonly outcome: Promise<void>;
+interface Opened {
+  readonly place: TransactionPlace;
+  readonly transaction: LeaderTransaction;
 }
 
 export class OpenTransaction {
@@ -90,24 +87,9 @@ export class OpenTransaction {
     this.#bindTo(shard);
   }
 
-  /** Calls the attempt with this number: `write` adds arguments, `send` ends the call. */
-  async call<T>(
-    { method, attempt }: { readonly method: number; readonly attempt: number },
-    write: (body: BodyWriter, caller: Caller) => void,
-    send: (caller: Caller) => Promise<T>,
-  ): Promise<T> {
-    const { caller, number, outcome } = this.#opened ?? (await this.#open());
-    const body = caller.begin(method);
-    body.varint(number);
-    body.varint(attempt);
-    write(body, caller);
-    try {
-      return await send(caller);
-    } catch (error) {
-      // The other end does not have the transaction any more, or never had it: `outcome` says why.
-      if (isThemisError(error, 'THEMIS_MESSAGE_INVALID')) await outcome;
-      throw error;
-    }
+  /** Calls the leader; the first call begins the transaction there. */
+  async call<T>(work: (transaction: LeaderTransaction) => Promise<T>): Promise<T> {
+    return work((this.#opened ?? (await this.#open())).transaction);
   }
 
   /** Commits what an attempt wrote; resolves to false if it has to run again. */
@@ -116,7 +98,7 @@ export class OpenTransaction {
     // It has read and written nothing.
     if (this.#shard === null) return true;
     if (await this.#end(attempt, operations)) return false;
-    await this.#opened?.outcome;
+    await this.#opened?.transaction.outcome;
     return true;
   }
 
@@ -125,7 +107,7 @@ export class OpenTransaction {
     if (this.#failure !== null) throw this.#failure;
     if (this.#opening === null) throw error;
     if (await this.#end(attempt, null)) return;
-    await this.#opened?.outcome.catch((failure: unknown) => {
+    await this.#opened?.transaction.outcome.catch((failure: unknown) => {
       // It was given up for this error, unless something else came before.
       if (!isThemisError(failure, 'THEMIS_ABORTED')) throw failure;
     });
@@ -134,21 +116,12 @@ export class OpenTransaction {
 
   /** True when it can run again at another leader. */
   isLost(error: unknown): boolean {
-    return this.#opened?.isLost(error) === true;
+    return this.#opened?.place.isLost(error) === true;
   }
 
   /** Resolves to whether another attempt has begun. */
   #end(attempt: number, operations: readonly TransactionOperation[] | null): Promise<boolean> {
-    const isAgain = (answer: unknown): boolean => answer !== null;
-    const isWrite = operations !== null && operations.length > 0;
-    return this.call(
-      { method: methods.endAttempt, attempt },
-      (body) => {
-        body.u8(operations === null ? 0 : 1);
-        if (operations !== null) writeOperations(body, operations);
-      },
-      (caller) => (isWrite ? caller.write(isAgain) : caller.read(isAgain)),
-    );
+    return this.call((transaction) => transaction.end(attempt, operations));
   }
 
   #bindTo(shard: number): void {
@@ -165,24 +138,15 @@ export class OpenTransaction {
 
   async #openAt(shard: number): Promise<Opened> {
     const place = await this.#places.open(shard);
-    const { caller, group } = place;
-    const number = caller.newResource();
-    const body = caller.begin(methods.transaction);
-    body.varint(group);
-    body.varint(number);
-    body.varint(this.#budget.timeoutMs);
-    body.varint(this.#budget.attemptsMax);
-    body.varint(protocolNumbers[this.#protocol]);
-    const outcome = caller.read(() => undefined);
-    outcome.catch((error: ThemisError) => this.fail(error));
-    const isLost = place.isLost.bind(place);
-    this.#opened = { caller, group, isLost, number, outcome };
+    const transaction = place.transactions.begin(this.#budget, this.#protocol);
+    transaction.outcome.catch((error: ThemisError) => this.fail(error));
+    this.#opened = { place, transaction };
     return this.#opened;
   }
 }
 
-/** The callback runs again: see TransactionsOverShards. */
-function acrossShards(): ThemisError {
+/** The router runs the callback again, in its way for several shards. */
+export function acrossShards(): ThemisError {
   const message = 'The transaction uses several shards; it runs again in the way for that.';
   return new ThemisError('THEMIS_ACROSS_SHARDS', message);
 }

@@ -1,6 +1,5 @@
 /** One run of a callback whose reads are made and tracked at the other end of a connection. */
 import { isThemisError, ThemisError } from '../../base/index.js';
-import type { BodyWriter, Decode } from '../../remote/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../../state/index.js';
 import {
   type Attempt,
@@ -10,9 +9,8 @@ import {
   type TransactionOperation,
   WriteSet,
 } from '../../transaction/index.js';
-import { methods, readValues, writeKeys, writeRange } from './calls.js';
+import type { LeaderTransaction } from '../cluster/shard-transactions.js';
 import type { OpenTransaction } from './open-transaction.js';
-import { RemoteCursor } from './remote-cursor.js';
 
 /** The callback may use the attempt only while it is open. */
 type AttemptState =
@@ -58,18 +56,13 @@ export class RemoteAttempt implements Attempt {
     const values = keys.map((key) => this.#writes.get(nameOf(key)));
     const missing = keys.filter((_, at) => values[at] === undefined);
     if (missing.length === 0) return values.map((value) => value ?? undefined);
-    const names = missing.map(nameOf);
-    const stored = await this.#call(
-      methods.readInTransaction,
-      (body) => writeKeys(body, missing),
-      (answer) => {
-        for (const name of names) {
-          const expiresMs = answer?.varint() ?? 0;
-          if (expiresMs > 0) this.#expiries.set(name, expiresMs);
-        }
-        return readValues(answer, names.length);
-      },
-    );
+    const { values: stored, expiries } = await this.#call((leader) => {
+      return leader.getMany(this.#number, missing);
+    });
+    for (const [at, key] of missing.entries()) {
+      const expiresMs = expiries[at] ?? 0;
+      if (expiresMs > 0) this.#expiries.set(nameOf(key), expiresMs);
+    }
     let next = 0;
     return values.map((value) => (value === undefined ? stored[next++] : (value ?? undefined)));
   }
@@ -77,11 +70,7 @@ export class RemoteAttempt implements Attempt {
   async versionOf(key: Uint8Array): Promise<number> {
     this.#checkCallback();
     this.#transaction.bind([key]);
-    return this.#call(
-      methods.versionInTransaction,
-      (body) => body.rest(key),
-      (answer) => answer?.varint() ?? 0,
-    );
+    return this.#call((leader) => leader.versionOf(this.#number, key));
   }
 
   expiryOf(key: Uint8Array): number | undefined {
@@ -131,26 +120,12 @@ export class RemoteAttempt implements Attempt {
   }
 
   async #openCursor(range: KeyRange): Promise<StoreCursor> {
-    let number = 0;
-    const cursor = await this.#transaction.call(
-      { method: methods.cursorInTransaction, attempt: this.#number },
-      (body, caller) => {
-        number = caller.newResource();
-        body.varint(number);
-        writeRange(body, range);
-      },
-      async (caller) => {
-        await caller.read(() => undefined);
-        // What was read ahead would count as read.
-        return new RemoteCursor(caller, number, Promise.resolve(), false);
-      },
-    );
+    const cursor = await this.#transaction.call((leader) => leader.iterate(this.#number, range));
     return readBy(cursor, (count) => this.#read(() => cursor.nextv(count)));
   }
 
-  #call<T>(method: number, write: (body: BodyWriter) => void, decode: Decode<T>): Promise<T> {
-    const call = { method, attempt: this.#number };
-    return this.#read(() => this.#transaction.call(call, write, (caller) => caller.read(decode)));
+  #call<T>(work: (leader: LeaderTransaction) => Promise<T>): Promise<T> {
+    return this.#read(() => this.#transaction.call(work));
   }
 
   /** What a conflict refused is refused from then on: the callback never sees two versions. */

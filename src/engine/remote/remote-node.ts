@@ -5,7 +5,7 @@
 import { limits } from '../../config/index.js';
 import type { FramePort, TimerHandle, Timers } from '../../io/index.js';
 import type { Caller } from '../../remote/index.js';
-import { callerOver } from './attach.js';
+import { callerOver } from './caller-over.js';
 import { methods } from './calls.js';
 import type { NodeReport } from './node-report.js';
 

@@ -3,6 +3,7 @@ import type { Caller } from '../../remote/index.js';
 import type { KeyRange, StoreCursor } from '../../state/index.js';
 import type { Transactions } from '../../transaction/index.js';
 import type { PausedShard, ReadPoint } from '../cluster/shard-service.js';
+import type { ShardTransactions } from '../cluster/shard-transactions.js';
 import type { ValueStat } from '../status.js';
 import type { StoreSpace } from '../store-space.js';
 import type { ChangeFeed } from '../watch/change-feed.js';
@@ -11,6 +12,7 @@ import { RemoteCursor } from './remote-cursor.js';
 import { RemoteFeed } from './remote-feed.js';
 import { RemoteTransactions } from './remote-transactions.js';
 import type { ServedShard } from './served-shard.js';
+import { SessionTransaction } from './session-transaction.js';
 import { remoteSpace } from './space-calls.js';
 
 export class RemoteReads implements ServedShard {
@@ -25,10 +27,14 @@ export class RemoteReads implements ServedShard {
     this.#caller = caller;
     this.#group = group;
     this.space = remoteSpace(caller, group);
+    const transactions: ShardTransactions = {
+      begin: (budget, protocol) => new SessionTransaction(caller, group, budget, protocol),
+      failureOf: (error) => error,
+    };
     this.transactions = new RemoteTransactions({
       shardOf: () => group,
       shardOfRange: () => group,
-      open: async () => ({ caller, group, isLost: () => false }),
+      open: async () => ({ transactions, isLost: () => false }),
     });
   }
 

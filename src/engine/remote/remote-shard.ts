@@ -11,6 +11,7 @@ import type {
   ShardService,
   SlotMoves,
 } from '../cluster/shard-service.js';
+import type { ShardTransactions } from '../cluster/shard-transactions.js';
 import type { ValueService } from '../fragments/value-service.js';
 import type { ValueStat } from '../status.js';
 import type { StoreSpace } from '../store-space.js';
@@ -20,6 +21,7 @@ import { remoteCommits } from './remote-commits.js';
 import type { RemoteNode } from './remote-node.js';
 import { RemoteReads } from './remote-reads.js';
 import { RemoteValues } from './remote-values.js';
+import { SessionTransaction } from './session-transaction.js';
 import { remoteMoves, remoteShardCalls, type ShardCalls } from './shard-calls.js';
 import { noSyncReads } from './sync-reads.js';
 
@@ -37,6 +39,7 @@ export class RemoteShard implements ShardService {
   readonly values: ValueService;
   readonly commits: ShardCommits;
   readonly moves: SlotMoves;
+  readonly transactions: ShardTransactions;
   readonly attachSession: ShardCalls['attachSession'];
   readonly mark: ShardCalls['mark'];
   readonly confirm: ShardCalls['confirm'];
@@ -51,6 +54,10 @@ export class RemoteShard implements ShardService {
     this.values = new RemoteValues(answered);
     this.commits = remoteCommits(answered, group);
     this.moves = remoteMoves(answered, group);
+    this.transactions = {
+      begin: (budget, protocol) => new SessionTransaction(node.caller(), group, budget, protocol),
+      failureOf: (error) => this.#failureOf(error),
+    };
     const calls = remoteShardCalls(answered, group);
     this.attachSession = calls.attachSession;
     this.mark = calls.mark;
@@ -79,7 +86,7 @@ export class RemoteShard implements ShardService {
       if (hasValues) writeNames(body, operations);
       return caller.write();
     } catch (error) {
-      return Promise.reject(this.failureOf(error));
+      return Promise.reject(this.#failureOf(error));
     }
   }
 
@@ -151,11 +158,6 @@ export class RemoteShard implements ShardService {
     throw new ThemisError('THEMIS_ASSERTION', message);
   }
 
-  /** The connection of now, for the transactions of routers. */
-  caller(): Caller {
-    return this.#node.caller();
-  }
-
   #reads(): RemoteReads {
     const caller = this.#node.caller();
     if (this.#current?.caller !== caller) {
@@ -184,7 +186,7 @@ export class RemoteShard implements ShardService {
   }
 
   /** A node that cannot be reached has done nothing, and others may answer. */
-  failureOf(error: unknown): unknown {
+  #failureOf(error: unknown): unknown {
     if (!isThemisError(error, 'THEMIS_CLOSED')) return error;
     const message = `Node ${this.node} does not answer: ${error.message}`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);
@@ -194,7 +196,7 @@ export class RemoteShard implements ShardService {
     try {
       return await work(this.#node.caller());
     } catch (error) {
-      throw this.failureOf(error);
+      throw this.#failureOf(error);
     }
   }
 }

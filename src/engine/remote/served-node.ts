@@ -5,7 +5,7 @@ import { type FramePort, packageVersion, type Timers } from '../../io/index.js';
 import { Answerer, type Handlers, jsonBody } from '../../remote/index.js';
 import { TransactionRunner, type TransactionShards } from '../../transaction/index.js';
 import type { ShardService } from '../cluster/shard-service.js';
-import type { LocalFragments } from '../fragments/local-fragments.js';
+import type { ServedFragments } from '../fragments/fragment-node.js';
 import type { ValueService } from '../fragments/value-service.js';
 import type { SnapshotLeases } from '../snapshot-leases.js';
 import { methods, readNames, readOperations } from './calls.js';
@@ -36,17 +36,11 @@ export interface ServedNodeOptions {
 }
 
 export interface ServedEngine {
-  readonly largeValues: LargeValues;
+  readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
   /** Of what callers have open here. */
   readonly leases: SnapshotLeases;
   /** Of all states here. */
   takeSnapshot(): Promise<void>;
-}
-
-export interface LargeValues {
-  readonly values: ValueService;
-  /** On the devices of this node. */
-  readonly fragments: LocalFragments;
 }
 
 interface Served {

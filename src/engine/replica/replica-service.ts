@@ -38,6 +38,7 @@ import type { ShardReplica } from './shard-replica.js';
 export class ReplicaService implements ShardService {
   readonly node: number;
   readonly isRemote = false;
+  readonly transactions = null;
   readonly #host: ReplicaHost;
   readonly #generation: number;
   readonly commits: ShardCommits;

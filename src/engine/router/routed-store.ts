@@ -15,7 +15,6 @@ import { MergedCursor, type TransactionPeer, type Transactions } from '../../tra
 import type { BlobSource } from '../blob-source.js';
 import { noDevices } from '../no-devices.js';
 import type { PublicStore } from '../public-store.js';
-import type { TransactionPlace } from '../remote/open-transaction.js';
 import { SnapshotLeases } from '../snapshot-leases.js';
 import type { ValueStat } from '../status.js';
 import type { StoreSpace } from '../store-space.js';
@@ -29,7 +28,7 @@ import { routedCommits, unfinishedAt } from './routed-commits.js';
 import { RoutedRepair } from './routed-repair.js';
 import { RoutedSnapshots } from './routed-snapshots.js';
 import { spaceOf } from './routed-space.js';
-import { routedTransactions, writeOver } from './routed-transactions.js';
+import { type Connected, routedTransactions, writeOver } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, routeOf } from './shard-route.js';
@@ -41,11 +40,8 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
   readonly source: SlotSource;
-  /**
-   * Where the leader of a shard can be called for a transaction, if nodes are behind connections.
-   * Absent: they are in this process.
-   */
-  readonly transactionPlace?: (leader: ShardLeader) => Promise<TransactionPlace>;
+  /** Transactions call leaders behind connections only. Absent: all nodes are in this process. */
+  readonly connected?: Connected;
   /** Reads that need not see the newest writes. Null: the leader of a shard answers all. */
   readonly readNear?: ReadNear | null;
   /** Absent where nodes behind connections grant them. */
@@ -88,11 +84,11 @@ export class RoutedStore implements Routed {
     this.#deps = deps;
     this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
-    const { timers, hold, source, transactionPlace: placeOf } = deps;
+    const { timers, hold, source, connected } = deps;
     const transactions = routedTransactions({
       timers,
       hold,
-      placeOf,
+      connected,
       conflicted: deps.conflicted,
       shardOf: (key) => this.#shardOf(key),
       shardOfRange: (range) => this.#shardOfRange(range),
@@ -325,7 +321,7 @@ export class RoutedStore implements Routed {
   watchedShards(range: KeyRange): readonly WatchedShard[] {
     const only = this.#shardOfRange(range);
     const leaders = only === null ? this.leaders : [this.routeTo(only).leader];
-    const isRemote = this.#deps.transactionPlace !== undefined;
+    const isRemote = this.#deps.connected !== undefined;
     return leaders.map((leader) => {
       const heldAt = (snapshot: number) => this.#snapshots.versionOf(snapshot, leader.group);
       const moved = () => this.#followed.moved(leader.group);

@@ -1,4 +1,5 @@
 /** Transactions over the shards of a router. */
+import { must } from '../../base/index.js';
 import type { Timers } from '../../io/index.js';
 import type { KeyRange } from '../../state/index.js';
 import {
@@ -10,8 +11,10 @@ import {
   usualBudget,
   type WriteCheck,
 } from '../../transaction/index.js';
+import type { ShardService } from '../cluster/shard-service.js';
 import type { TransactionPlace } from '../remote/open-transaction.js';
 import { RemoteTransactions } from '../remote/remote-transactions.js';
+import { TransactionsOverShards } from '../remote/transactions-over-shards.js';
 import type { WriteOperation } from '../write-operation.js';
 import { holdMomentSoon } from './moment.js';
 import { routedCommits } from './routed-commits.js';
@@ -24,6 +27,9 @@ interface TransactionRoute {
   readonly commits: TransactionWrites;
 }
 
+/** The same shard at the same node, behind a connection. */
+export type Connected = (service: ShardService) => ShardService;
+
 interface RoutedTransactionsDeps extends Pick<TransactionShards, 'shardOf' | 'shardOfRange'> {
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
@@ -32,14 +38,14 @@ interface RoutedTransactionsDeps extends Pick<TransactionShards, 'shardOf' | 'sh
   readonly all: () => readonly number[];
   readonly routeTo: (shard: number) => TransactionRoute;
   /** See RoutedStoreDeps. */
-  readonly placeOf: ((leader: ShardLeader) => Promise<TransactionPlace>) | undefined;
+  readonly connected: Connected | undefined;
 }
 
 export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
-  const { timers, hold, all, routeTo, placeOf, shardOf, shardOfRange } = deps;
+  const { timers, hold, all, routeTo, connected, shardOf, shardOfRange } = deps;
   const counted = deps.conflicted === undefined ? {} : { conflicted: deps.conflicted };
   const places = { shardOf, shardOfRange };
-  if (placeOf !== undefined) {
+  if (connected !== undefined) {
     const shards = {
       shardOf,
       commitsOf: (shard: number) => routedCommits(routeTo(shard).leader),
@@ -51,11 +57,9 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
       // Names need no ballot: the session that gives them is one for ever.
       nameAt: (home: number) => routeTo(home).commits.newName(0),
     };
-    return new RemoteTransactions({
-      ...places,
-      open: (shard) => placeOf(routeTo(shard).leader),
-      several: { ...counted, shards, timers },
-    });
+    const open = (shard: number) => placeOf(routeTo(shard).leader, connected);
+    const withinShard = new RemoteTransactions({ ...places, ...counted, open });
+    return new TransactionsOverShards({ ...counted, withinShard, shards, timers });
   }
   const shards: TransactionShards = {
     ...places,
@@ -77,6 +81,18 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
     },
   };
   return new TransactionRunner({ ...counted, timers, hold, shards });
+}
+
+async function placeOf(leader: ShardLeader, connected: Connected): Promise<TransactionPlace> {
+  // The last known leader needs no probe: its first answer shows whether it still leads.
+  const service =
+    leader.current ??
+    (await leader.call(async (found) => {
+      await found.getMany([], { kind: 'newest' });
+      return found;
+    }));
+  const transactions = must(connected(service).transactions, 'the node is behind a connection');
+  return { transactions, isLost: (error) => leader.isLost(service, transactions.failureOf(error)) };
 }
 
 /** A batch over several shards is a transaction that reads nothing. */

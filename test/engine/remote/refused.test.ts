@@ -55,7 +55,7 @@ test('a transaction there does, too', async () => {
   const transactions = new RemoteTransactions({
     shardOf: () => 1,
     shardOfRange: () => 1,
-    open: async () => ({ caller: shard.caller(), group: 1, isLost: () => false }),
+    open: async () => ({ transactions: shard.transactions, isLost: () => false }),
   });
   const key = Buffer.from('a');
   const work = {

@@ -1,11 +1,12 @@
 /** Databases whose store is behind a connection, in this process. */
-import type { OpenStore } from '../../../src/engine/open-any-store.js';
-import { callerOver } from '../../../src/engine/remote/attach.js';
+import type { OpenStore } from '../../../src/engine/public-store.js';
+import { callerOver } from '../../../src/engine/remote/caller-over.js';
 import { ask, RemoteStore } from '../../../src/engine/remote/remote-store.js';
 import { RemoteThemis } from '../../../src/engine/remote/remote-themis.js';
 import { serveStore } from '../../../src/engine/remote/serve-store.js';
 import type { Themis, ThemisOptions } from '../../../src/index.js';
 import type { FramePort } from '../../../src/io/index.js';
+import { holdProcess, nodeTimers } from '../../../src/io/index.js';
 
 export type Connect = () => Promise<readonly [FramePort, FramePort]>;
 
@@ -20,7 +21,7 @@ export function remoteDatabase(
     const store = await openStore(validated);
     const [near, far] = await connect();
     serveStore(store, far);
-    const caller = callerOver(near);
+    const caller = callerOver(near, { timers: nodeTimers(), hold: holdProcess });
     const remote = new RemoteStore(caller, await ask(caller, 'blobs', {}));
     const disconnect = remote.close.bind(remote);
     remote.close = async () => {
