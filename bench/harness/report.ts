@@ -2,8 +2,7 @@
  * The result of a suite: one shape for tables, JSON and comparison. A row never stands without
  * the durability that its contestant gave.
  */
-import type { Environment } from './environment.js';
-import { renderEnvironment } from './environment.js';
+import { type Environment, renderEnvironment } from './environment.js';
 import type { EventLoopResult } from './event-loop.js';
 import { median, medianRatio, spread } from './rounds.js';
 import { figure, renderTable } from './table.js';

@@ -2,8 +2,7 @@
  * Turns steps of replicas into the instruments of consensus-metrics.ts. The cost is one of events
  * and effects: nothing is done for each entry.
  */
-import type { Ballot } from './ballot.js';
-import { epochOf } from './ballot.js';
+import { type Ballot, epochOf } from './ballot.js';
 import {
   type ConsensusMetrics,
   type PaxosInstruments,

@@ -43,8 +43,7 @@ import {
   writeU64,
 } from '../base/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
-import type { FileSystem } from '../io/index.js';
-import { readDamaged, writeWhole } from '../io/index.js';
+import { type FileSystem, readDamaged, writeWhole } from '../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../wal/index.js';
 import type { Backend } from './backend.js';

@@ -1,6 +1,7 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
 import { hostPortOf, must } from '../base/index.js';
 import { arenaText } from '../engine/index.js';
+import type { CallFailure } from '../frames/index.js';
 import type {
   BackgroundFiles,
   Clock,
@@ -9,7 +10,6 @@ import type {
   ServeBytes,
   Timers,
 } from '../io/index.js';
-import type { CallFailure } from '../remote/index.js';
 import {
   auditing,
   callMetrics,

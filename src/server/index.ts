@@ -4,7 +4,6 @@
  * promised under it.
  * May import: everything below it (base to rpc).
  */
-export type { CallFailure } from '../remote/index.js';
 export type {
   NodeCheck,
   NodeEngineOptions,

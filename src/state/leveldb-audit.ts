@@ -21,8 +21,7 @@
  * state tells how far the rest reaches.
  */
 import { codeOf, messageOf } from '../base/index.js';
-import type { FileHandle, FileSystem } from '../io/index.js';
-import { readWhole } from '../io/index.js';
+import { type FileHandle, type FileSystem, readWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { checkLog } from './leveldb-log.js';
 import { WriteSequence } from './leveldb-sequence.js';

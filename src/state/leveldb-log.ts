@@ -19,8 +19,7 @@
  * follows, a torn one's for none (but once in 2^32 / 32,768).
  */
 import { isZero, viewOf } from '../base/index.js';
-import type { FileHandle } from '../io/index.js';
-import { readWhole } from '../io/index.js';
+import { type FileHandle, readWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 
 const blockBytes = 32_768;

@@ -14,8 +14,7 @@
  * compared with what it has to be.
  */
 import { ByteCursor, isZero, viewOf } from '../base/index.js';
-import type { FileHandle } from '../io/index.js';
-import { readWhole } from '../io/index.js';
+import { type FileHandle, readWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { unmaskCrc } from './leveldb-log.js';
 import { snappyDecompress } from './snappy.js';

@@ -1,7 +1,6 @@
 /** Tables that LevelDB began and never made part of its state: it keeps them after a failure. */
 import { must } from '../base/index.js';
-import type { FileSystem } from '../io/index.js';
-import { readWhole } from '../io/index.js';
+import { type FileSystem, readWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { checkLog } from './leveldb-log.js';
 import { LevelDbVersion } from './leveldb-version.js';

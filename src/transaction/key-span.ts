@@ -3,7 +3,7 @@
  * can be put into maps and sets.
  */
 import { bufferOf } from '../base/index.js';
-import { type Codec, fields, orNull } from '../remote/index.js';
+import { type Codec, fields, orNull } from '../frames/index.js';
 import type { KeyRange } from '../state/index.js';
 
 /** All keys from `low` to `high`, both included; null is behind every key. */

@@ -29,7 +29,7 @@ import {
   kindsOf,
   listOf,
   varint,
-} from '../remote/index.js';
+} from '../frames/index.js';
 import { commandHeaderBytes, type KeyRange, transactionKeysStart } from '../state/index.js';
 import {
   type CommandOperation,

@@ -7,8 +7,7 @@
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FileHandle, FileSystem } from '../io/index.js';
-import { readDamaged, systemFailure } from '../io/index.js';
+import { type FileHandle, type FileSystem, readDamaged, systemFailure } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import {
   applyMask,

@@ -13,8 +13,7 @@
  * - A segment is opened only when everything in the one before is synced.
  */
 import { assert, isThemisError, messageOf, ThemisError } from '../base/index.js';
-import type { FileHandle } from '../io/index.js';
-import { isTransient, systemFailure, writeWhole } from '../io/index.js';
+import { type FileHandle, isTransient, systemFailure, writeWhole } from '../io/index.js';
 import { BatchSealer, batchBlockBytes, batchHeaderBytes } from './batch.js';
 import { markRecord } from './idle-mark.js';
 import type { LogTail } from './log-tail.js';

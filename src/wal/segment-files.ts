@@ -4,8 +4,7 @@
  */
 import { bufferOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FileSystem } from '../io/index.js';
-import { readDamaged } from '../io/index.js';
+import { type FileSystem, readDamaged } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { checkIdentity, isSame } from './identity.js';
 import {

@@ -17,8 +17,7 @@
  */
 import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FileSystem, Space } from '../io/index.js';
-import { writeWhole } from '../io/index.js';
+import { type FileSystem, type Space, writeWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
 import {

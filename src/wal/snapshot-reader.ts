@@ -4,8 +4,13 @@
  * last one has been. A consumer must not use what it has installed before the generator ends.
  */
 import { assert, codeOf, compareBytes, ThemisError, viewOf } from '../base/index.js';
-import type { FileHandle, FileSystem } from '../io/index.js';
-import { readDamaged, readWhole, writeWhole } from '../io/index.js';
+import {
+  type FileHandle,
+  type FileSystem,
+  readDamaged,
+  readWhole,
+  writeWhole,
+} from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { checkIdentity, type Identity } from './identity.js';
 import { hashEntries, indexEntries, indexStride, kindAt, versionAt } from './snapshot-chunk.js';

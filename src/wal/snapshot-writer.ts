@@ -5,8 +5,7 @@
  */
 import { assert, compareBytes, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FileHandle, FileSystem } from '../io/index.js';
-import { writeWhole } from '../io/index.js';
+import { type FileHandle, type FileSystem, writeWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { hashEntries, indexEntries } from './snapshot-chunk.js';
 import {

@@ -38,8 +38,7 @@
  */
 import { bufferOf, isZero, must, readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FileHandle, FileSystem } from '../io/index.js';
-import { readDamaged, writeWhole } from '../io/index.js';
+import { type FileHandle, type FileSystem, readDamaged, writeWhole } from '../io/index.js';
 import { type Kernel, sealBlock } from '../kernel/index.js';
 import { checkIdentity, type Identity, identityBytes } from './identity.js';
 

@@ -2,8 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
-import type { BlobCompute, BlobTasks } from '../../src/blob/blob-tasks.js';
-import { inlineCompute } from '../../src/blob/blob-tasks.js';
+import { type BlobCompute, type BlobTasks, inlineCompute } from '../../src/blob/blob-tasks.js';
 import type { ReadArgument } from '../../src/blob/read-pieces.js';
 import type { TaskSetting } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';

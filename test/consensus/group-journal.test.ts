@@ -2,13 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GroupJournal } from '../../src/consensus/group-journal.js';
-import type {
-  EntryBlock,
-  GroupEffect,
-  GroupMessage,
-  JournalRecord,
+import {
+  type EntryBlock,
+  type GroupEffect,
+  type GroupMessage,
+  type JournalRecord,
+  logStart,
 } from '../../src/consensus/index.js';
-import { logStart } from '../../src/consensus/index.js';
 import { baseOf } from './journal-fixture.js';
 import { blocksBehind, membership } from './log-fixture.js';
 

@@ -6,8 +6,7 @@
  */
 import { assert, isThemisError, type ThemisError } from '../../src/base/index.js';
 import type { Store } from '../../src/engine/store.js';
-import type { FileSystem, RandomStream } from '../../src/io/index.js';
-import { seededRandom } from '../../src/io/index.js';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
 import {
   bytesOf,
   contentsOf,

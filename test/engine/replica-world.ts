@@ -3,15 +3,15 @@
  * that moves when a test says so.
  */
 import { KiB } from '../../src/base/index.js';
-import type {
-  Entry,
-  EntryDraft,
-  GroupRole,
-  MemberName,
-  Membership,
-  RecoveredGroup,
+import {
+  type Entry,
+  type EntryDraft,
+  entryKinds,
+  type GroupRole,
+  type MemberName,
+  type Membership,
+  type RecoveredGroup,
 } from '../../src/consensus/index.js';
-import { entryKinds } from '../../src/consensus/index.js';
 import { startLog } from '../../src/engine/log-service.js';
 import { firstGroup, firstMembership } from '../../src/engine/replica/first-group.js';
 import type { GroupListener } from '../../src/engine/replica/group-listener.js';

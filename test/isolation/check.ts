@@ -13,8 +13,7 @@
  * Histories that were recorded elsewhere: `findAnomalies(transactionsOf(history))`.
  */
 import { assert } from '../../src/base/index.js';
-import type { Anomaly } from './anomaly.js';
-import { anomaly } from './anomaly.js';
+import { type Anomaly, anomaly } from './anomaly.js';
 import { findCycles } from './cycles.js';
 import { dependenciesOf, edgeKinds } from './dependencies.js';
 import { findInKey, leavesOrderOpen } from './key-anomalies.js';

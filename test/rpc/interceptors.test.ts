@@ -4,8 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
+import type { CallFailure } from '../../src/frames/index.js';
 import { ManualClock } from '../../src/io/index.js';
-import type { CallFailure } from '../../src/remote/index.js';
 import {
   ServerReflectionDefinition,
   ServerReflectionRequest,

@@ -1,7 +1,6 @@
 /** Makes a store from a backup, after the whole backup was read and found right. */
 import { inLanes, must } from '../../base/index.js';
-import type { ThemisOptions } from '../../config/index.js';
-import { validateOptions } from '../../config/index.js';
+import { type ThemisOptions, validateOptions } from '../../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../io/index.js';
 import { BlobReference } from '../../state/index.js';
 import { openAnyStore } from '../open-any-store.js';

@@ -3,8 +3,13 @@ import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { identityBytes } from '../../wal/index.js';
 import type { Backend } from '../backend.js';
-import type { FoundCluster } from './cluster-folder.js';
-import { holdsCluster, isNodeName, portsOf, writeCluster } from './cluster-folder.js';
+import {
+  type FoundCluster,
+  holdsCluster,
+  isNodeName,
+  portsOf,
+  writeCluster,
+} from './cluster-folder.js';
 import { findCluster } from './found-cluster.js';
 import { isFolderThere } from './lost-nodes.js';
 

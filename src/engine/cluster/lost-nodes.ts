@@ -8,8 +8,13 @@ import { systemFailure } from '../../io/index.js';
 import { isOlderStart } from '../../metadata/index.js';
 import { readSuperblock, superblockPath } from '../../wal/index.js';
 import { lostName, nodeFileName } from '../folder.js';
-import type { FoundCluster } from './cluster-folder.js';
-import { type ClusterPorts, checkMember, memberName, nodeFolder } from './cluster-folder.js';
+import {
+  type ClusterPorts,
+  checkMember,
+  type FoundCluster,
+  memberName,
+  nodeFolder,
+} from './cluster-folder.js';
 import { type LogEnd, readLogEnds } from './log-ends.js';
 
 const staying: ReadonlySet<string> = new Set([lostName, 'lost+found', 'lock', nodeFileName]);

@@ -15,8 +15,7 @@ import {
 import { isDamage } from '../replica/replica-host.js';
 import { routedCommits } from '../router/routed-commits.js';
 import type { Cluster } from './cluster.js';
-import type { FoundCluster } from './cluster-folder.js';
-import { nodeFolder, portsOf, writeCluster } from './cluster-folder.js';
+import { type FoundCluster, nodeFolder, portsOf, writeCluster } from './cluster-folder.js';
 import type { ClusterNode } from './cluster-node.js';
 import { forcedGroups, haveAll, type VerdictOptions } from './group-verdict.js';
 import { endsOf, isAway, type LostNode, majorityLost, setAside, whyLost } from './lost-nodes.js';

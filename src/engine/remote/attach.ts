@@ -1,6 +1,7 @@
 /** Uses a store through the process that has it open. */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { Caller } from '../../frames/index.js';
 import {
   callOwner,
   type FramePort,
@@ -10,7 +11,6 @@ import {
   pause,
   socketFramePort,
 } from '../../io/index.js';
-import type { Caller } from '../../remote/index.js';
 import { lockFileIn } from '../folder-lock.js';
 import type { Themis } from '../themis.js';
 import { callerOver } from './caller-over.js';

@@ -1,6 +1,7 @@
 /** The calling end of a session. */
+
+import { Caller } from '../../frames/index.js';
 import type { FramePort } from '../../io/index.js';
-import { Caller } from '../../remote/index.js';
 import { EventLoopHold, type EventLoopHoldDeps } from '../router/event-loop-hold.js';
 
 /** Calls over a connection; the process lives until they are answered. */

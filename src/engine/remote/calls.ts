@@ -15,7 +15,7 @@ import {
   listOf,
   varint,
   varintOrNull,
-} from '../../remote/index.js';
+} from '../../frames/index.js';
 import { BlobReference, type KeyRange, type StoreEntry } from '../../state/index.js';
 import {
   defaultProtocol,

@@ -13,7 +13,7 @@ import {
   nothing,
   servedCalls,
   varint,
-} from '../../remote/index.js';
+} from '../../frames/index.js';
 import type { FragmentNode, RepairFence, ServedFragments } from '../fragments/fragment-node.js';
 import { methods } from './calls.js';
 

@@ -1,8 +1,8 @@
 /** A connection to a node that leads through another one. */
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { Caller } from '../../frames/index.js';
 import { type FramePort, noListener } from '../../io/index.js';
-import type { Caller } from '../../remote/index.js';
 import { closeResource, methods } from './calls.js';
 
 const nothing = (): void => undefined;

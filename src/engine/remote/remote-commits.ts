@@ -19,7 +19,7 @@ import {
   text,
   varint,
   varintOrNull,
-} from '../../remote/index.js';
+} from '../../frames/index.js';
 import {
   type CommandOperation,
   type CommitRequest,

@@ -1,5 +1,5 @@
 /** A cursor at the other end of a connection; the next page is asked for before it is needed. */
-import type { Caller } from '../../remote/index.js';
+import type { Caller } from '../../frames/index.js';
 import type { StoreCursor, StoreEntry } from '../../state/index.js';
 import { closeResource, entries, methods } from './calls.js';
 

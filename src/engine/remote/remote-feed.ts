@@ -1,5 +1,5 @@
 /** The changes of a shard behind a connection. */
-import { type BodyReader, type Caller, varintOrNull } from '../../remote/index.js';
+import { type BodyReader, type Caller, varintOrNull } from '../../frames/index.js';
 import type { KeyRange } from '../../state/index.js';
 import type { ChangeFeed, ChangePlace } from '../watch/change-feed.js';
 import type { ChangePage } from '../watch/change-page.js';

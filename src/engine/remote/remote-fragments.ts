@@ -2,8 +2,8 @@
 import { isThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { ExpectedFragment, FragmentName } from '../../device/index.js';
+import { type Caller, remoteCalls } from '../../frames/index.js';
 import { type Clock, pause, type Timers } from '../../io/index.js';
-import { type Caller, remoteCalls } from '../../remote/index.js';
 import type { FragmentNode, SealedBytes, SealedRoom } from '../fragments/fragment-node.js';
 import { methods } from './calls.js';
 import { type FragmentCalls, fragmentCalls, fragmentName } from './fragment-calls.js';

@@ -3,8 +3,8 @@
  * closed when nobody needs it: an open one would keep the process alive.
  */
 import { limits } from '../../config/index.js';
+import type { Caller } from '../../frames/index.js';
 import type { FramePort, TimerHandle, Timers } from '../../io/index.js';
-import type { Caller } from '../../remote/index.js';
 import { callerOver } from './caller-over.js';
 import { methods } from './calls.js';
 import type { NodeReport } from './node-report.js';

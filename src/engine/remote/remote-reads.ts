@@ -1,5 +1,5 @@
 /** Reads, streams and watches of one shard behind a connection; group 0 is a whole store. */
-import type { Caller } from '../../remote/index.js';
+import type { Caller } from '../../frames/index.js';
 import type { KeyRange, StoreCursor } from '../../state/index.js';
 import type { Transactions } from '../../transaction/index.js';
 import type { PausedShard, ReadPoint } from '../cluster/shard-service.js';

@@ -1,6 +1,6 @@
 /** One group at a node behind a connection, as a router calls it. */
 import { isThemisError, ThemisError } from '../../base/index.js';
-import type { Answered, Caller } from '../../remote/index.js';
+import type { Answered, Caller } from '../../frames/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../../state/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
 import type {

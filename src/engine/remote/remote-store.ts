@@ -1,8 +1,8 @@
 /** A whole store behind a connection: `Themis` uses it like one of its own. */
 import { ThemisError } from '../../base/index.js';
 import type { ByteRange, RepairJob } from '../../blob/index.js';
+import type { Caller } from '../../frames/index.js';
 import { nodeClock, nodeTimers } from '../../io/index.js';
-import type { Caller } from '../../remote/index.js';
 import { silentSagaMeter } from '../../saga/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../../transaction/index.js';

@@ -1,6 +1,6 @@
 /** Values in chunks over a connection, a bounded number of them on their way. */
 import { limits } from '../../config/index.js';
-import type { Caller } from '../../remote/index.js';
+import type { Caller } from '../../frames/index.js';
 import type { StreamSource } from '../stream-source.js';
 import { closeResource, methods } from './calls.js';
 

@@ -1,6 +1,6 @@
 /** Large values of a cluster at a node behind a connection. */
 import type { ByteRange } from '../../blob/index.js';
-import type { Answered } from '../../remote/index.js';
+import type { Answered } from '../../frames/index.js';
 import type { ValueChunks, ValueService } from '../fragments/value-service.js';
 import { StreamSource } from '../stream-source.js';
 import { methods, writeKeys } from './calls.js';

@@ -1,8 +1,8 @@
 /** Answers the calls of another process with the store that this one has open. */
 import { ThemisError, Waiters } from '../../base/index.js';
 import type { RepairJob } from '../../blob/index.js';
+import { Answerer, type Handlers, jsonBody, type Resource } from '../../frames/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../io/index.js';
-import { Answerer, type Handlers, jsonBody, type Resource } from '../../remote/index.js';
 import type { PublicStore } from '../public-store.js';
 import { unfinishedOf } from '../unfinished-of.js';
 import { methods, readOperations, readRange, readRepair } from './calls.js';

@@ -11,7 +11,7 @@ import {
   type Resource,
   Resources,
   varintOrNull,
-} from '../../remote/index.js';
+} from '../../frames/index.js';
 import type { StoreCursor } from '../../state/index.js';
 import type { ReadPoint } from '../cluster/shard-service.js';
 import { LeasedCursor } from '../leased-cursor.js';

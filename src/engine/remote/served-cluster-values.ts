@@ -1,5 +1,5 @@
 /** Answers calls about the large values of a cluster. */
-import type { Handlers } from '../../remote/index.js';
+import type { Handlers } from '../../frames/index.js';
 import type { ValueService } from '../fragments/value-service.js';
 import { methods, readKeys } from './calls.js';
 import type { ServedCalls } from './served-calls.js';

@@ -1,7 +1,7 @@
 /** A cursor that a caller reads page by page. */
 import { Turns } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { BodyWriter, type Resource } from '../../remote/index.js';
+import { BodyWriter, type Resource } from '../../frames/index.js';
 import type { StoreEntry } from '../../state/index.js';
 import type { LeasedCursor } from '../leased-cursor.js';
 import { entry } from './calls.js';

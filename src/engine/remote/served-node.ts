@@ -1,8 +1,8 @@
 /** Answers the calls of routers to the shards of this node. */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { Answerer, type Handlers, jsonBody } from '../../frames/index.js';
 import { type FramePort, packageVersion, type Timers } from '../../io/index.js';
-import { Answerer, type Handlers, jsonBody } from '../../remote/index.js';
 import { TransactionRunner, type TransactionShards } from '../../transaction/index.js';
 import type { ShardService } from '../cluster/shard-service.js';
 import type { ServedFragments } from '../fragments/fragment-node.js';

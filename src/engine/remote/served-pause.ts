@@ -1,5 +1,5 @@
 /** Pauses of shards for a caller that takes a version of several: see router/moment.ts. */
-import { bodyOf, type Handlers, type Resource } from '../../remote/index.js';
+import { bodyOf, type Handlers, type Resource } from '../../frames/index.js';
 import type { PausedShard, ShardService } from '../cluster/shard-service.js';
 import { methods } from './calls.js';
 import type { ServedCalls } from './served-calls.js';

@@ -4,8 +4,8 @@
  */
 import { ThemisError, Waiters } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { type Handlers, RelayedCalls, type Resource } from '../../frames/index.js';
 import type { FramePort } from '../../io/index.js';
-import { type Handlers, RelayedCalls, type Resource } from '../../remote/index.js';
 import { methods } from './calls.js';
 import type { ServedCalls } from './served-calls.js';
 import { CallCheck, type SessionGuard } from './session-guard.js';

@@ -1,7 +1,7 @@
 /** Values that a caller reads or writes in chunks. */
 import { ThemisError, Waiters } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { Resource } from '../../remote/index.js';
+import type { Resource } from '../../frames/index.js';
 
 /** The caller asks for each chunk; what it has not asked for is not read. */
 export class ServedValue implements Resource {

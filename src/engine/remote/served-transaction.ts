@@ -12,7 +12,7 @@
  *                     <--- the answer of `transaction`: how it ended
  */
 import { ThemisError, Waiters } from '../../base/index.js';
-import type { Resource } from '../../remote/index.js';
+import type { Resource } from '../../frames/index.js';
 import {
   type Attempt,
   endedError,

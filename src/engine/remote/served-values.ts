@@ -1,5 +1,5 @@
 /** Calls that read and write the values of a whole store in chunks. */
-import type { Handlers } from '../../remote/index.js';
+import type { Handlers } from '../../frames/index.js';
 import { BlobReference } from '../../state/index.js';
 import type { PublicStore } from '../public-store.js';
 import { leasedChunks } from '../snapshot-leases.js';

@@ -1,5 +1,5 @@
 /** A shard whose changes a caller watches. */
-import type { Resource } from '../../remote/index.js';
+import type { Resource } from '../../frames/index.js';
 import type { ChangeFeed } from '../watch/change-feed.js';
 
 /** Waits for a commit, or until the caller has enough. */

@@ -1,7 +1,7 @@
 /** What the caller of a session may do there. Calls have the names of calls.ts. */
 import { ThemisError } from '../../base/index.js';
+import type { BodyReader } from '../../frames/index.js';
 import { groupOf } from '../../metadata/index.js';
-import type { BodyReader } from '../../remote/index.js';
 import { methods } from './calls.js';
 
 export interface SessionGuard {

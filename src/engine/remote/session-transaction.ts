@@ -1,6 +1,6 @@
 /** The calls of one transaction to the leader of a shard; served-transaction.ts answers them. */
 import { isThemisError } from '../../base/index.js';
-import type { BodyWriter, Caller } from '../../remote/index.js';
+import type { BodyWriter, Caller } from '../../frames/index.js';
 import type { KeyRange, StoreCursor } from '../../state/index.js';
 import type {
   ProtocolName,

@@ -15,7 +15,7 @@ import {
   servedCalls,
   varint,
   varintOrNull,
-} from '../../remote/index.js';
+} from '../../frames/index.js';
 import type { KeyRange } from '../../state/index.js';
 import type { ShardService, SlotMoves } from '../cluster/shard-service.js';
 import { type RepairStep, repairSteps } from '../fragments/repair-step.js';

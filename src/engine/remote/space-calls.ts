@@ -1,6 +1,6 @@
 /** Sizes and compaction of a store behind a connection: both ends. */
 import { ThemisError } from '../../base/index.js';
-import { type BodyReader, bodyOf, type Caller, jsonBody } from '../../remote/index.js';
+import { type BodyReader, bodyOf, type Caller, jsonBody } from '../../frames/index.js';
 import type { KeyTotals, StoreSpace } from '../store-space.js';
 import { methods } from './calls.js';
 

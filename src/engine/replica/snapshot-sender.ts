@@ -15,8 +15,7 @@ import {
   type PaxosGroup,
   type SnapshotProgress,
 } from '../../consensus/index.js';
-import type { FileSystem, TimerHandle, Timers } from '../../io/index.js';
-import { readWhole } from '../../io/index.js';
+import { type FileSystem, readWhole, type TimerHandle, type Timers } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import { snapshotPath } from '../../wal/index.js';
 import type { ReplicaNode } from './replica-node.js';

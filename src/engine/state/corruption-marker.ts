@@ -5,8 +5,7 @@
  * while it is open, or the next open.
  */
 import { isThemisError, type ThemisError } from '../../base/index.js';
-import type { FileSystem } from '../../io/index.js';
-import { readWhole, writeWhole } from '../../io/index.js';
+import { type FileSystem, readWhole, writeWhole } from '../../io/index.js';
 
 const doubtBytesMax = 4096;
 

@@ -1,8 +1,8 @@
 /** Reports calls that failed for reasons of the server, a bounded number in a second. */
 import { isThemisError, messageOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { CallFailure } from '../../frames/index.js';
 import type { Clock } from '../../io/index.js';
-import type { CallFailure } from '../../remote/index.js';
 import { statusCodes } from '../status-codes.js';
 import type { Interceptor } from './call-runner.js';
 import { peerText } from './server-stream.js';

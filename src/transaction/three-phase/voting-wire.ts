@@ -1,6 +1,6 @@
 /** How messages of three-phase commit, the answers to them, and votes are written. */
 import { ThemisError } from '../../base/index.js';
-import { type Codec, fields, kindsOf, listOf, varint } from '../../remote/index.js';
+import { type Codec, fields, kindsOf, listOf, varint } from '../../frames/index.js';
 import type { Seat, Verdict, Vote, VotingAnswer, VotingMessage } from './messages.js';
 
 const verdict: Codec<Verdict> = {

@@ -5,8 +5,7 @@ import { ask, RemoteStore } from '../../../src/engine/remote/remote-store.js';
 import { RemoteThemis } from '../../../src/engine/remote/remote-themis.js';
 import { serveStore } from '../../../src/engine/remote/serve-store.js';
 import type { Themis, ThemisOptions } from '../../../src/index.js';
-import type { FramePort } from '../../../src/io/index.js';
-import { holdProcess, nodeTimers } from '../../../src/io/index.js';
+import { type FramePort, holdProcess, nodeTimers } from '../../../src/io/index.js';
 
 export type Connect = () => Promise<readonly [FramePort, FramePort]>;
 

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { LeasedCursor } from '../../../src/engine/leased-cursor.js';
 import { entries } from '../../../src/engine/remote/calls.js';
 import { ServedCursor } from '../../../src/engine/remote/served-cursor.js';
-import { BodyReader } from '../../../src/remote/index.js';
+import { BodyReader } from '../../../src/frames/index.js';
 import type { StoreCursor, StoreEntry } from '../../../src/state/index.js';
 import { lastingLeases } from '../lasting-leases.js';
 

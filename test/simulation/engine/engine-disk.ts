@@ -1,7 +1,13 @@
 /** What outlives a process: the files of all nodes, and the states, whose files LevelDB would have. */
 import type { ThemisError } from '../../../src/base/index.js';
-import type { CrashChoice, FileCall, RandomStream } from '../../../src/io/index.js';
-import { FaultyFileSystem, MemoryFileSystem, SystemError } from '../../../src/io/index.js';
+import {
+  type CrashChoice,
+  FaultyFileSystem,
+  type FileCall,
+  MemoryFileSystem,
+  type RandomStream,
+  SystemError,
+} from '../../../src/io/index.js';
 import { MemoryStores } from '../../../src/state/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
 

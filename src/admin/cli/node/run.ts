@@ -8,9 +8,9 @@
  */
 import { must } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
+import type { CallFailure } from '../../../frames/index.js';
 import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
 import {
-  type CallFailure,
   type NodeOptions,
   nodePages,
   type RunningNode,

@@ -1,5 +1,5 @@
 /**
- * remote: calls over a connection that carries frames, in whatever way it does.
+ * frames: calls over a connection that carries frames, in whatever way it does.
  *
  *   message       the format, and how errors travel
  *   outbox        what waits goes out together; long answers take turns

@@ -3,8 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
+import { Answerer, BodyReader, bodyOf, Caller, Resources } from '../../src/frames/index.js';
 import { type FramePort, ManualClock, memoryFramePorts, memoryTimers } from '../../src/io/index.js';
-import { Answerer, BodyReader, bodyOf, Caller, Resources } from '../../src/remote/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 
 interface Line {
