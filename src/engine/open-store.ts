@@ -10,7 +10,7 @@
  *   6  serve      the state thread applies the backlog behind the first reads
  */
 
-import { bufferOf, isThemisError } from '../base/index.js';
+import { bufferOf, isThemisError, Undo } from '../base/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
 import { SingleVoter } from '../consensus/index.js';
 import { systemFailure } from '../io/index.js';
@@ -50,7 +50,6 @@ import { stateDirectory } from './state/state-service.js';
 import type { StateReader } from './state-reader.js';
 import type { RecoveryReport } from './status.js';
 import { Store } from './store.js';
-import { Undo } from './undo.js';
 import { ValueWriter } from './value-writer.js';
 
 /** Opens the store of a folder that holds one log. */

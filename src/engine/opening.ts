@@ -1,4 +1,6 @@
 /** State shared by the steps of an open. */
+
+import type { Undo } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
 import type { SwitchedStore } from '../state/index.js';
@@ -10,7 +12,6 @@ import type { CorruptionMarker } from './state/corruption-marker.js';
 import type { StateClient } from './state/state-client.js';
 import type { StateRenewal } from './state/state-renewal.js';
 import type { PreparedState } from './state/state-service.js';
-import type { Undo } from './undo.js';
 
 /** Dependencies of every step. */
 export interface Opening {

@@ -28,6 +28,7 @@ export { type Clock, pause, type TimerHandle, type Timers } from './clock.js';
 export { ManualClock } from './clock-memory.js';
 export { nodeClock } from './clock-node.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
+export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';
 export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
 export type { FileHandle, FileSystem, OpenOptions, Space } from './file-system.js';
 export {
@@ -57,6 +58,7 @@ export type { Random, RandomStream } from './random.js';
 export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';
 export { atEndOfTurn, queueMicrotask, setImmediate } from './real-timers.js';
+export { RunDeadline } from './run-deadline.js';
 export { isInjected, SystemError, type SystemErrorCode } from './system-error.js';
 export {
   isTransient,

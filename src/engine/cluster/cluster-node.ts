@@ -3,7 +3,7 @@
  * Opened in two steps, because a node that comes back without its folder has to learn from the
  * others who its groups consist of.
  */
-import { isThemisError, must, ThemisError } from '../../base/index.js';
+import { isThemisError, must, ThemisError, type Undo } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import {
   ConsensusMeter,
@@ -30,7 +30,6 @@ import { firstGroup } from '../replica/first-group.js';
 import type { ReplicaHost } from '../replica/replica-host.js';
 import { ReplicaNode } from '../replica/replica-node.js';
 import { ReplicaService } from '../replica/replica-service.js';
-import type { Undo } from '../undo.js';
 import { portsOf } from './cluster-folder.js';
 import { isBehind, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';

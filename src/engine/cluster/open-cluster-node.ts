@@ -1,5 +1,5 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
-import { ThemisError } from '../../base/index.js';
+import { ThemisError, Undo } from '../../base/index.js';
 import type { RecoveredGroup } from '../../consensus/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 import type { Identity } from '../../wal/index.js';
@@ -15,7 +15,6 @@ import { defineMetrics } from '../metric-catalog.js';
 import { reviveGroup } from '../replica/journal-recovery.js';
 import { groupSnapshotLogBytesMax, ReplicaHost } from '../replica/replica-host.js';
 import { type PreparedReplica, prepareReplicaState } from '../replica/replica-state.js';
-import { Undo } from '../undo.js';
 import { portsOf, shardFolder } from './cluster-folder.js';
 import { ClusterNode, type ClusterNodeOptions } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';

@@ -10,7 +10,7 @@
  *   6  directory   nodes, shards and slots are in the metadata shard
  */
 
-import { ThemisError } from '../../base/index.js';
+import { ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { systemFailure } from '../../io/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
@@ -20,7 +20,6 @@ import { defineMetrics } from '../metric-catalog.js';
 import { Metrics } from '../metrics.js';
 import { createLeases } from '../snapshot-leases.js';
 import type { RecoveryReport } from '../status.js';
-import { Undo } from '../undo.js';
 import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
 import { ClusterStore } from './cluster-store.js';

@@ -3,7 +3,7 @@
  * down. So the nodes start in a copy: a temporary folder with links to files that nobody ever
  * changes, and to the volumes of devices, which take no writes.
  */
-import { codeOf, isThemisError, ThemisError } from '../../base/index.js';
+import { codeOf, isThemisError, ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import {
   type FileSystem,
@@ -19,7 +19,6 @@ import { prepareLocation } from '../cluster/cluster-location.js';
 import { openClusterOn } from '../cluster/open-cluster.js';
 import { acquireReadLock } from '../folder-lock.js';
 import type { PublicStore } from '../public-store.js';
-import { Undo } from '../undo.js';
 import { readingOnly } from './read-only-backend.js';
 import { unchangingStore } from './unchanging-store.js';
 

@@ -1,8 +1,7 @@
 /** The calling end of a session. */
 
 import { Caller } from '../../frames/index.js';
-import type { FramePort } from '../../io/index.js';
-import { EventLoopHold, type EventLoopHoldDeps } from '../router/event-loop-hold.js';
+import { EventLoopHold, type EventLoopHoldDeps, type FramePort } from '../../io/index.js';
 
 /** Calls over a connection; the process lives until they are answered. */
 export function callerOver(

@@ -11,6 +11,7 @@ import {
   type GroupRole,
   type SessionTable,
 } from '../../consensus/index.js';
+import { RunDeadline } from '../../io/index.js';
 import {
   blobOf,
   type KeyRange,
@@ -43,7 +44,6 @@ import type { ReplicaNode } from './replica-node.js';
 import { notLeader } from './replica-requests.js';
 import type { ReplicaState } from './replica-state.js';
 import { restoreTransactions } from './restored-transactions.js';
-import { RunDeadline } from './run-deadline.js';
 import { ShardLog } from './shard-log.js';
 import { ShardTerritory } from './shard-territory.js';
 import { WriteSessions } from './write-sessions.js';

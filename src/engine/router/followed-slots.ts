@@ -7,9 +7,8 @@
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { pause, type Timers } from '../../io/index.js';
+import { pause, RunDeadline, type Timers } from '../../io/index.js';
 import type { SlotMap } from '../../metadata/index.js';
-import { RunDeadline } from '../replica/run-deadline.js';
 import type { WriteOperation } from '../write-operation.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
 

@@ -3,10 +3,8 @@
  * they do not, all nodes are asked until one answers.
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
-import { pause, type Timers } from '../../io/index.js';
+import { EventLoopHold, pause, RunDeadline, type Timers } from '../../io/index.js';
 import type { ShardService } from '../cluster/shard-service.js';
-import { RunDeadline } from '../replica/run-deadline.js';
-import { EventLoopHold } from './event-loop-hold.js';
 
 export interface ShardLeaderDeps {
   readonly group: number;

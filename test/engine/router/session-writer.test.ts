@@ -2,11 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/base/index.js';
-import { lookMs } from '../../../src/engine/router/event-loop-hold.js';
 import {
   SessionWriter,
   type SessionWriterOptions,
 } from '../../../src/engine/router/session-writer.js';
+import { lookMs } from '../../../src/io/event-loop-hold.js';
 import { seededRandom } from '../../../src/io/index.js';
 import { hasCode } from '../../fixtures/failures.js';
 import { leaderWaitMs, PlayedNodes } from './played-nodes.js';

@@ -1,8 +1,8 @@
 /** Deadlines of which a standstill of the process takes little. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { RunDeadline } from '../../../src/engine/replica/run-deadline.js';
-import { ManualClock, memoryTimers, type Timers } from '../../../src/io/index.js';
+import { ManualClock, memoryTimers, type Timers } from '../../src/io/index.js';
+import { RunDeadline } from '../../src/io/run-deadline.js';
 
 function deadlineOf(delayMs: number, timers?: Timers) {
   const clock = new ManualClock();

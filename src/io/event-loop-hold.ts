@@ -3,7 +3,7 @@
  * timers, and no timer of a store keeps a process alive: with every packet delivered and every log
  * synced, an operation that waits for the next election would end with the process.
  */
-import type { TimerHandle, Timers } from '../../io/index.js';
+import type { TimerHandle, Timers } from './clock.js';
 
 export interface EventLoopHoldDeps {
   readonly timers: Timers;

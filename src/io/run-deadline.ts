@@ -2,7 +2,7 @@
  * Deadlines in time that the process ran. A debugger, a closed laptop or SIGSTOP stops the process
  * with everybody in it who could have answered; its timers are all due at once when it goes on.
  */
-import type { TimerHandle, Timers } from '../../io/index.js';
+import type { TimerHandle, Timers } from './clock.js';
 
 /** A standstill counts as so many milliseconds at most. */
 const stepMs = 250;

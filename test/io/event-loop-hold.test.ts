@@ -1,8 +1,8 @@
 /** A process lives as long as somebody waits, and hardly longer. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { EventLoopHold, lookMs } from '../../../src/engine/router/event-loop-hold.js';
-import { ManualClock, memoryTimers } from '../../../src/io/index.js';
+import { EventLoopHold, lookMs } from '../../src/io/event-loop-hold.js';
+import { ManualClock, memoryTimers } from '../../src/io/index.js';
 
 test('it holds once for many, looks now and then, and lets go when nobody waits', () => {
   const clock = new ManualClock();
