@@ -10,16 +10,10 @@ export {
   type BackupOptions,
   type BackupProgress,
   type BackupReport,
-  type DeviceStatus,
-  type Health,
   open,
-  type PutStreamOptions,
-  type RecoveryReport,
   type RepairOptions,
   type RestoreOptions,
   restore,
-  type StoreContents,
-  type StoreStatus,
   type StreamOptions,
   type SublevelMethods,
   Themis,
@@ -28,7 +22,6 @@ export {
   type TransactionBatch,
   type TransactionOptions,
   type ValueEntry,
-  type ValueStat,
   type WriteConditions,
 } from './engine/index.js';
 export type {
@@ -39,4 +32,13 @@ export type {
   SagaStep,
 } from './saga/index.js';
 export type { NodeOptions, NodeStatus, RunningNode } from './server/index.js';
+export type {
+  DeviceStatus,
+  Health,
+  PutStreamOptions,
+  RecoveryReport,
+  StoreContents,
+  StoreStatus,
+  ValueStat,
+} from './shard/index.js';
 export type { TransactionOutcome, TransactionStatus } from './transaction/index.js';

@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { ThemisError } from '../../src/base/index.js';
 import { validateOptions } from '../../src/config/index.js';
 import { openAnyStore } from '../../src/engine/open-any-store.js';
-import type { PublicStore } from '../../src/engine/public-store.js';
+import type { PublicStore } from '../../src/shard/public-store.js';
 
 export type RecoveryKind = 'log' | 'cluster';
 

@@ -3,18 +3,17 @@ import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import {
   DirectorySlots,
-  type Health,
   RelayedPort,
   RemoteNode,
   RemoteShard,
   RoutedStore,
   ShardLeader,
-  type StoreStatus,
 } from '../engine/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { groupOf, readSlots } from '../metadata/index.js';
 import type { SagaMeter } from '../saga/index.js';
+import type { Health, StoreStatus } from '../shard/index.js';
 import { healthOf, type NodeAnswer, statusOf } from './cluster-report.js';
 import type { ClusterView } from './cluster-view.js';
 import { NearReads, type NearReadsOptions, type NearReplica } from './near-reads.js';

@@ -1,12 +1,12 @@
 /** State and health of a cluster, put together of what its nodes tell. */
-import {
-  clusterHealth,
-  type GroupStatus,
-  type Health,
-  type NodeReport,
-  type OldestSnapshot,
-  type StoreStatus,
-} from '../engine/index.js';
+import { clusterHealth } from '../engine/index.js';
+import type {
+  GroupStatus,
+  Health,
+  NodeReport,
+  OldestSnapshot,
+  StoreStatus,
+} from '../shard/index.js';
 
 export type NodeAnswer =
   | { readonly node: number; readonly report: NodeReport }

@@ -1,7 +1,7 @@
 /** Problems of large values and their devices, in the sentences that `health` gives. */
 import type { ThemisError } from '../base/index.js';
 import type { ShardHealthReport } from '../blob/index.js';
-import type { DeviceStatus } from './status.js';
+import type { DeviceStatus } from '../shard/index.js';
 
 interface BlobHealth {
   readonly devices: readonly DeviceStatus[];

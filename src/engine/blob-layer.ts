@@ -23,15 +23,19 @@ import {
 } from '../blob/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
 import { DeviceSet, type DeviceView } from '../device/index.js';
+import type {
+  BlobSink,
+  BlobSource,
+  DeviceStatus,
+  RepairRequest,
+  ValueStat,
+} from '../shard/index.js';
 import type { BlobEntry, BlobReference } from '../state/index.js';
 import type { Identity } from '../wal/index.js';
 import type { Backend } from './backend.js';
 import type { BlobCatalog } from './blob-catalog.js';
-import type { BlobSource } from './blob-source.js';
 import { readOnlyError } from './read-only/read-only-log.js';
-import type { DeviceStatus, RepairRequest, ValueStat } from './status.js';
 import { rulesOf, storeRedundancy } from './store-redundancy.js';
-import type { BlobSink } from './value-writer.js';
 
 export interface BlobLayerDeps {
   readonly backend: Backend;

@@ -10,6 +10,16 @@ import { assert, isThemisError, messageOf, ThemisError, Waiters } from '../base/
 import { limits } from '../config/index.js';
 import type { ReplicatedLog, WriteNumber } from '../consensus/index.js';
 import {
+  checkedBytes,
+  checkKey,
+  checkValueBytes,
+  copyOf,
+  sizeOf,
+  tooLarge,
+  type WriteOperation,
+  type WriteSize,
+} from '../shard/index.js';
+import {
   commandHeaderBytes,
   operationBytes,
   operationKinds,
@@ -28,16 +38,6 @@ import {
   writeCommandOperation,
 } from '../transaction/index.js';
 import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
-import {
-  checkedBytes,
-  checkKey,
-  checkValueBytes,
-  copyOf,
-  sizeOf,
-  tooLarge,
-  type WriteOperation,
-  type WriteSize,
-} from './write-operation.js';
 
 export type { WriteOperation };
 

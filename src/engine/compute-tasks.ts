@@ -8,6 +8,7 @@ import { type BlobMessage, isBlobMessage, runBlobTask } from '../blob/index.js';
 import { alignedBytes, type FileSystem, systemFailure, unchangedFiles } from '../io/index.js';
 import { type Kernel, loadFileSystem, loadKernel } from '../kernel/index.js';
 import { type Outcome, outcomeOf } from '../pool/index.js';
+import type { ChangePage } from '../shard/index.js';
 import {
   type AuditResult,
   type KeyOperation,
@@ -37,7 +38,6 @@ import {
   stateDirectory,
 } from './state/state-service.js';
 import { findInLog, type LogQuery } from './state-reader.js';
-import type { ChangePage } from './watch/change-page.js';
 import { type ChangeQuery, readChanges } from './watch/log-changes.js';
 
 export interface TaskSetting {

@@ -4,6 +4,7 @@
  * written.
  */
 import { ThemisError } from '../base/index.js';
+import type { TimedOperation } from '../shard/index.js';
 import {
   type Attempt,
   type TransactionOperation,
@@ -11,7 +12,6 @@ import {
   usualBudget,
   type VersionRead,
 } from '../transaction/index.js';
-import type { TimedOperation } from './expiry/time-to-live.js';
 
 export interface WriteConditions {
   /** Writes only if the key has the value of this version. */

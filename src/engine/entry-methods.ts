@@ -1,6 +1,7 @@
 /** Reads and changes of single entries: databases, sublevels and transactions have them. */
+
+import type { Lifetime } from '../shard/index.js';
 import type { Isolation, ProtocolName } from '../transaction/index.js';
-import type { Lifetime } from './expiry/time-to-live.js';
 
 export interface TransactionOptions {
   /** How long the callback may take each time it runs, in milliseconds. Default 10,000. */

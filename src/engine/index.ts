@@ -20,21 +20,17 @@ export { whyLost } from './cluster/lost-nodes.js';
 export { NodeEngine, type ReplicaSummary } from './cluster/node-engine.js';
 export { NodeFolder } from './cluster/node-folder.js';
 export { type NodeMachine, nodeMachine } from './cluster/node-machine.js';
-export type { ShardService } from './cluster/shard-service.js';
 export { SlotMover } from './cluster/slot-mover.js';
 export { type WriteConditions, writeUnder } from './conditional-writes.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type { TransactionOptions, ValueEntry } from './entry-methods.js';
-export { isTime } from './expiry/time-to-live.js';
 export { openFolder } from './folder.js';
 export { acquireFolderLock, acquireReadLock, type FolderLock } from './folder-lock.js';
-export { LeasedCursor } from './leased-cursor.js';
 export type { StreamOptions } from './level-options.js';
 export { arenaText } from './metrics.js';
 export { open, opened } from './open.js';
 export { attach, type Unattached } from './remote/attach.js';
 export { declareCommand } from './remote/command-callers.js';
-export type { NodeReport } from './remote/node-report.js';
 export { RelayedPort } from './remote/relayed-port.js';
 export { RemoteFragments } from './remote/remote-fragments.js';
 export { RemoteNode } from './remote/remote-node.js';
@@ -48,18 +44,7 @@ export { DirectorySlots } from './router/directory-slots.js';
 export { RoutedStore } from './router/routed-store.js';
 export { ShardLeader } from './router/shard-leader.js';
 export type { ThemisSnapshot } from './snapshot.js';
-export type { OldestSnapshot } from './snapshot-leases.js';
 export { findState } from './state/state-copy.js';
-export type {
-  DeviceStatus,
-  GroupStatus,
-  Health,
-  RecoveryReport,
-  StoreStatus,
-  ValueStat,
-} from './status.js';
-export type { StoreContents } from './store-space.js';
-export type { PutStreamOptions } from './stream-source.js';
 export type { SublevelMethods } from './sublevel.js';
 export { Themis } from './themis.js';
 export type { Transaction, TransactionBatch } from './transaction.js';

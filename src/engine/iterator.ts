@@ -1,10 +1,9 @@
 /** abstract-level's iterator over a cursor of the store. */
 import { AbstractIterator } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
+import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { BlobReference, type StoreCursor } from '../state/index.js';
-import { LeasedCursor } from './leased-cursor.js';
 import type { IteratorOptions } from './level-options.js';
-import type { PublicStore } from './public-store.js';
 
 type Entry = [Uint8Array | undefined, Uint8Array | undefined, number?];
 type StoredEntry = [Uint8Array | undefined, Uint8Array | BlobReference | undefined, number?];

@@ -8,6 +8,7 @@
 import { codeOf, errorCodes } from '../base/index.js';
 import { defineRepairMetrics, type RepairMetrics, shardId } from '../blob/index.js';
 import { defineSagaMetrics, type SagaMeter } from '../saga/index.js';
+import { type LeaseKind, leaseKinds, type SnapshotLeases } from '../shard/index.js';
 import type { ReadCacheMeter } from '../state/index.js';
 import {
   type Counter,
@@ -17,7 +18,6 @@ import {
   type MetricsArena,
 } from '../telemetry/index.js';
 import { defineTransactionMetrics, type TransactionMeter } from '../transaction/index.js';
-import { type LeaseKind, leaseKinds, type SnapshotLeases } from './snapshot-leases.js';
 
 /** What a caller can ask the engine for; the label `operation`. */
 export const operationKinds = [

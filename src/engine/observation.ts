@@ -2,6 +2,7 @@
 import type { ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
+import type { RecoveryReport, SnapshotLeases, StoreStatus } from '../shard/index.js';
 import type { PendingIndex } from '../state/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { Log } from '../wal/index.js';
@@ -9,10 +10,8 @@ import type { Backend } from './backend.js';
 import type { Checkpoint } from './checkpoint.js';
 import type { EngineMetrics } from './metric-catalog.js';
 import { Metrics } from './metrics.js';
-import type { SnapshotLeases } from './snapshot-leases.js';
 import type { StateClient } from './state/state-client.js';
 import type { StateRenewal } from './state/state-renewal.js';
-import type { RecoveryReport, StoreStatus } from './status.js';
 import { type StoreRedundancy, storeRedundancy } from './store-redundancy.js';
 
 export interface ObservedDeps {

@@ -4,6 +4,7 @@ import { codeOf, MiB, ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
+import type { OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import { type ClusterBackends, createClusterBackends } from './backend-node.js';
 import {
   type ClusterManifest,
@@ -16,7 +17,6 @@ import { openClusterOn } from './cluster/open-cluster.js';
 import { nodeFileName, requireWritable } from './folder.js';
 import { lockFileIn, useWhileLocked } from './folder-lock.js';
 import { openStore } from './open-store.js';
-import type { OpenStore, PublicStore, StoreUse } from './public-store.js';
 import { openScratchCluster } from './read-only/scratch-cluster.js';
 import { serveStore } from './remote/serve-store.js';
 

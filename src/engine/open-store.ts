@@ -15,6 +15,12 @@ import { limits, type ValidatedOptions } from '../config/index.js';
 import { SingleVoter } from '../consensus/index.js';
 import { systemFailure } from '../io/index.js';
 import {
+  createLeases,
+  type RecoveryReport,
+  type SnapshotLeases,
+  ValueWriter,
+} from '../shard/index.js';
+import {
   BlobReference,
   LiveSnapshots,
   PendingIndex,
@@ -41,16 +47,13 @@ import type { Opening, Recovered } from './opening.js';
 import { createReadOnlyBackend } from './read-only/read-only-backend.js';
 import { readOnlyError } from './read-only/read-only-log.js';
 import { ShardSpace } from './shard-space.js';
-import { createLeases, type SnapshotLeases } from './snapshot-leases.js';
 import { SpaceRelief } from './space-relief.js';
 import { CorruptionMarker } from './state/corruption-marker.js';
 import { StateOpener } from './state/state-opener.js';
 import { StateRenewal } from './state/state-renewal.js';
 import { stateDirectory } from './state/state-service.js';
 import type { StateReader } from './state-reader.js';
-import type { RecoveryReport } from './status.js';
 import { Store } from './store.js';
-import { ValueWriter } from './value-writer.js';
 
 /** Opens the store of a folder that holds one log. */
 export const openStore = (

@@ -1,9 +1,9 @@
 /** Records of sagas as reserved keys of the store, also in transactions with the keys of users. */
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../io/index.js';
 import { type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../saga/index.js';
+import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, type TransactionOperation, usualBudget } from '../transaction/index.js';
-import type { PublicStore } from './public-store.js';
 import { runTransaction } from './run-transaction.js';
 import { levelOf, type Sublevel } from './sublevel.js';
 import type { Transaction } from './transaction.js';

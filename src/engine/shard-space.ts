@@ -2,9 +2,9 @@
 import { compareBytes } from '../base/index.js';
 import { decodeManifest } from '../blob/index.js';
 import type { Kernel } from '../kernel/index.js';
+import type { KeyTotals, StoreContents, StoreSpace } from '../shard/index.js';
 import { type KeyValueStore, reservedKeysStart, toStoredKey } from '../state/index.js';
 import { BlobCatalog } from './blob-catalog.js';
-import type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
 
 export interface ShardSpaceDeps {
   /** The applied state. */

@@ -1,8 +1,7 @@
 /** An explicit snapshot: reads at the version that was committed when it was taken. */
 import { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
-import type { PublicStore } from './public-store.js';
-import type { SnapshotLease } from './snapshot-leases.js';
+import type { PublicStore, SnapshotLease } from '../shard/index.js';
 
 type Store = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
 

@@ -11,8 +11,8 @@ import {
   type ValidatedOptions,
 } from '../config/index.js';
 import { readTable } from '../device/index.js';
+import type { StoreStatus } from '../shard/index.js';
 import type { Backend } from './backend.js';
-import type { StoreStatus } from './status.js';
 
 /** In words, as `redundancyOf` reads them. */
 export type StoreRedundancy = Pick<StoreStatus, 'redundancy' | 'redundancyByPrefix'>;

@@ -2,6 +2,7 @@
 import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
+import { type ChangeFeed, type ValueWriter, WaitingCursor } from '../shard/index.js';
 import {
   BlobReference,
   far,
@@ -27,9 +28,6 @@ import type { Committer } from './committer.js';
 import type { EngineMetrics } from './metric-catalog.js';
 import type { StateClient } from './state/state-client.js';
 import type { StateReader } from './state-reader.js';
-import { WaitingCursor } from './store-cursor.js';
-import type { ValueWriter } from './value-writer.js';
-import type { ChangeFeed } from './watch/change-feed.js';
 
 interface ReadableStore {
   getMany(

@@ -11,6 +11,21 @@ import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
 import {
+  type BlobSource,
+  type ChangeFeed,
+  type Health,
+  HoldingCursor,
+  notFound,
+  type SnapshotLeases,
+  type StoreSpace,
+  type StoreStatus,
+  type StreamSource,
+  type ValueStat,
+  type ValueWriter,
+  WaitingCursor,
+  type WriteOperation,
+} from '../shard/index.js';
+import {
   BlobReference,
   type HasExpired,
   type KeyRange,
@@ -27,25 +42,16 @@ import {
 } from '../transaction/index.js';
 import type { Backend } from './backend.js';
 import { blobFindings } from './blob-findings.js';
-import type { BlobSource } from './blob-source.js';
 import type { Checkpoint } from './checkpoint.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
 import type { Committer, OperationsAt } from './committer.js';
 import type { ExpirySweeper } from './expiry/expiry-sweeper.js';
 import type { EngineMetrics } from './metric-catalog.js';
 import type { Observation } from './observation.js';
-import type { SnapshotLeases } from './snapshot-leases.js';
 import type { StateClient } from './state/state-client.js';
 import type { StateReader } from './state-reader.js';
-import type { Health, StoreStatus, ValueStat } from './status.js';
-import { HoldingCursor, WaitingCursor } from './store-cursor.js';
 import { StoreShard } from './store-shard.js';
-import type { StoreSpace } from './store-space.js';
-import type { StreamSource } from './stream-source.js';
-import type { ValueWriter } from './value-writer.js';
-import type { ChangeFeed } from './watch/change-feed.js';
 import { type ReadChanges, StoreChanges } from './watch/store-changes.js';
-import { notFound, type WriteOperation } from './write-operation.js';
 
 /** What the store is built from; open-store.ts builds it. */
 export interface StoreDeps {

@@ -7,11 +7,9 @@ import {
   type Transcoder,
 } from 'abstract-level';
 import { bufferOf, ThemisError } from '../base/index.js';
+import { checkTtl, type Lifetime, type PutStreamOptions, type ValueStat } from '../shard/index.js';
 import type { EntryMethods, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { checkTtl, type Lifetime } from './expiry/time-to-live.js';
 import type { StreamOptions } from './level-options.js';
-import type { ValueStat } from './status.js';
-import type { PutStreamOptions } from './stream-source.js';
 
 /** Any sublevel with such keys and values; abstract-level's types tell those of two databases apart. */
 export interface Sublevel<K, V> {

@@ -17,6 +17,22 @@ import {
   wholePath,
 } from '../io/index.js';
 import type { Json, SagaDefinition, Sagas } from '../saga/index.js';
+import {
+  type DeviceStatus,
+  expiryOf,
+  type Health,
+  type Lifetime,
+  leasedChunks,
+  type OpenStore,
+  type PublicStore,
+  type PutStreamOptions,
+  type StoreContents,
+  type StoreStatus,
+  StreamSource,
+  type ValueStat,
+  type WriteOptions,
+  withExpiries,
+} from '../shard/index.js';
 import { checkUserKey, ownKey, userRange } from '../state/index.js';
 import type { UnfinishedTransactions } from '../transaction/index.js';
 import { type BackupOptions, type BackupReport, backUp } from './backup/back-up.js';
@@ -30,7 +46,6 @@ import {
 import { absolute, databaseOptions } from './database-options.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type { TransactionOptions, ValueEntry } from './entry-methods.js';
-import { expiryOf, type Lifetime, type WriteOptions, withExpiries } from './expiry/time-to-live.js';
 import { ThemisIterator } from './iterator.js';
 import { levelManifest } from './level-manifest.js';
 import {
@@ -41,16 +56,11 @@ import {
   type StreamOptions,
 } from './level-options.js';
 import { openAnyStore } from './open-any-store.js';
-import type { OpenStore, PublicStore } from './public-store.js';
 import { outlastCallers } from './remote/command-callers.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';
 import { sagasOf } from './saga-records.js';
 import { ThemisSnapshot } from './snapshot.js';
-import { leasedChunks } from './snapshot-leases.js';
-import type { DeviceStatus, Health, StoreStatus, ValueStat } from './status.js';
-import type { StoreContents } from './store-space.js';
-import { type PutStreamOptions, StreamSource } from './stream-source.js';
 import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
 import { bytesOf, type Transaction } from './transaction.js';
 import { whenOpened } from './unfinished-of.js';

@@ -17,10 +17,10 @@ import type {
 } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
+import { expiryOf, type Lifetime } from '../shard/index.js';
 import { checkUserKey, far } from '../state/index.js';
 import type { Attempt, TransactionOperation } from '../transaction/index.js';
 import type { ValueEntry } from './entry-methods.js';
-import { expiryOf, type Lifetime } from './expiry/time-to-live.js';
 import { levelOf, type Sublevel, ttlOf } from './sublevel.js';
 
 /** A database, or a sublevel of one. */

@@ -1,6 +1,7 @@
 /** `db.transactions`: on a store with one shard nothing is ever left unfinished. */
+
+import type { PublicStore } from '../shard/index.js';
 import { type UnfinishedTransactions, unfinishedOver } from '../transaction/index.js';
-import type { PublicStore } from './public-store.js';
 
 const nothing = unfinishedOver(() => new Map());
 

@@ -1,7 +1,8 @@
 /** What a node answers about its replicas when anybody asks for its status. */
 import type { ShardHealthReport } from '../blob/index.js';
-import type { NodeEngine, NodeReport, ReplicaSummary } from '../engine/index.js';
+import type { NodeEngine, ReplicaSummary } from '../engine/index.js';
 import type { ShardingHandlers } from '../rpc/index.js';
+import type { NodeReport } from '../shard/index.js';
 import type { NodeStatus } from './node.js';
 
 type Replicas = ReturnType<ShardingHandlers['status']>['replicas'];

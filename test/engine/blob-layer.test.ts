@@ -6,8 +6,8 @@ import type { BlobCompute } from '../../src/blob/index.js';
 import type { ReadArgument } from '../../src/blob/read-pieces.js';
 import { limits, type ValidatedOptions } from '../../src/config/index.js';
 import type { Store } from '../../src/engine/store.js';
-import { StreamSource } from '../../src/engine/stream-source.js';
 import { FaultyFileSystem } from '../../src/io/index.js';
+import { StreamSource } from '../../src/shard/stream-source.js';
 import {
   bytesOf,
   codeOfFailure,

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { Committer } from '../../src/engine/committer.js';
-import type { WriteOperation } from '../../src/engine/write-operation.js';
+import type { WriteOperation } from '../../src/shard/write-operation.js';
 import { PendingIndex } from '../../src/state/index.js';
 import { codeOfFailure, codeThrown } from '../fixtures/failures.js';
 import { LogInMemory, memoryBytes } from './log-in-memory.js';

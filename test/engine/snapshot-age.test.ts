@@ -10,7 +10,6 @@ import { RemoteThemis } from '../../src/engine/index.js';
 import { callerOver } from '../../src/engine/remote/caller-over.js';
 import { RemoteStore } from '../../src/engine/remote/remote-store.js';
 import { serveStore } from '../../src/engine/remote/serve-store.js';
-import { SnapshotLeases } from '../../src/engine/snapshot-leases.js';
 import { Themis } from '../../src/engine/themis.js';
 import {
   holdProcess,
@@ -20,6 +19,7 @@ import {
   nodeClock,
   nodeTimers,
 } from '../../src/io/index.js';
+import { SnapshotLeases } from '../../src/shard/snapshot-leases.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { newMachine, onDevices, openOn } from '../crash/memory-machine.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from './cluster-world.js';

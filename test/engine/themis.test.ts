@@ -4,8 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import type { ThemisOptions, ValidatedOptions } from '../../src/config/index.js';
-import type { OpenStore } from '../../src/engine/public-store.js';
 import { Themis } from '../../src/engine/themis.js';
+import type { OpenStore } from '../../src/shard/public-store.js';
 import { type Machine, newMachine, openOn } from '../crash/memory-machine.js';
 import { codeOfFailure, hasCode } from '../fixtures/failures.js';
 

@@ -6,7 +6,7 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Store } from '../../src/engine/store.js';
-import { StreamSource } from '../../src/engine/stream-source.js';
+import { StreamSource } from '../../src/shard/stream-source.js';
 import {
   bytesOf,
   contentsOf,

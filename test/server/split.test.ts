@@ -5,7 +5,7 @@ import { codeOf, must } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
 import { feedsOf } from '../../src/engine/watch/open-watch.js';
 import { Watch } from '../../src/engine/watch/watch.js';
-import { versionsOf } from '../../src/engine/watch/watch-position.js';
+import { versionsOf } from '../../src/shard/watch-position.js';
 import { clientOf } from './client-of.js';
 import { NodeWorld } from './node-world.js';
 

@@ -6,7 +6,7 @@ import { isThemisError, must } from '../../src/base/index.js';
 import type { ThemisOptions } from '../../src/config/index.js';
 import { open, Themis } from '../../src/engine/index.js';
 import { openAnyStore } from '../../src/engine/open-any-store.js';
-import type { PublicStore } from '../../src/engine/public-store.js';
+import type { PublicStore } from '../../src/shard/public-store.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();

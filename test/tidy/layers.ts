@@ -37,6 +37,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'transaction', what: 'serializable transactions within a shard' },
     { folder: 'saga', what: 'steps with compensations, resumed after a crash' },
   ],
+  [{ folder: 'shard', what: 'what every store offers: interfaces, operations, cursors, status' }],
   [{ folder: 'engine', what: 'composes the above into the public store' }],
   [
     { folder: 'rpc', what: 'the gRPC edge' },
@@ -70,6 +71,7 @@ export const workersMayImport: readonly string[] = [
   'device',
   'state',
   'blob',
+  'store',
   'engine',
 ];
 

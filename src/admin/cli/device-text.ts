@@ -1,6 +1,8 @@
 /** Devices of large values, in words and tables. */
-import type { DeviceStatus, Themis } from '../../engine/index.js';
+
+import type { Themis } from '../../engine/index.js';
 import type { FileSystem } from '../../io/index.js';
+import type { DeviceStatus } from '../../shard/index.js';
 import type { Style } from './style.js';
 import { type Column, renderTable } from './table.js';
 import { bytesText, countText, plural } from './units-text.js';

@@ -1,6 +1,7 @@
 /** Keys on the command line: text, or hex and base64 for keys that are no text. */
 import { must, ThemisError } from '../../base/index.js';
-import type { Themis, ValueStat } from '../../engine/index.js';
+import type { Themis } from '../../engine/index.js';
+import type { ValueStat } from '../../shard/index.js';
 import type { CommandContext } from './command.js';
 import { decodeText, isTextEncoding, type TextEncoding } from './encoding.js';
 

@@ -7,7 +7,7 @@ import type {
   RecoveryReport,
   StoreContents,
   StoreStatus,
-} from '../../engine/index.js';
+} from '../../shard/index.js';
 import type { Answer, CommandContext } from './command.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './device-text.js';
 import { exitCodes } from './exit-codes.js';

@@ -14,10 +14,13 @@ import {
   systemFailure,
   type Timers,
 } from '../../io/index.js';
-import type { OpenStore, PublicStore } from '../public-store.js';
-import type { SnapshotLease } from '../snapshot-leases.js';
-import type { ChangePlace } from '../watch/change-feed.js';
-import { commitsOf } from '../watch/change-page.js';
+import {
+  type ChangePlace,
+  commitsOf,
+  type OpenStore,
+  type PublicStore,
+  type SnapshotLease,
+} from '../../shard/index.js';
 import { BackupPlace, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, Mirror, type MirrorProgress } from './mirror.js';

@@ -16,12 +16,12 @@ import {
 } from '../../consensus/index.js';
 import { type Network, systemFailure, type Transport } from '../../io/index.js';
 import { generationOf, generationsMax, groupOf, type NodeBoot } from '../../metadata/index.js';
+import type { FragmentNode, ShardService } from '../../shard/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { Log } from '../../wal/index.js';
 import type { Backend } from '../backend.js';
 import type { LargeValues } from '../fragments/cluster-values.js';
-import type { FragmentNode } from '../fragments/fragment-node.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from '../fragments/fragment-upkeep.js';
 import type { ShardRedundancy } from '../fragments/shard-redundancy.js';
 import type { LogReport } from '../log-service.js';
@@ -33,7 +33,6 @@ import { ReplicaService } from '../replica/replica-service.js';
 import { portsOf } from './cluster-folder.js';
 import { isBehind, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
-import type { ShardService } from './shard-service.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 
 export interface ClusterNodeOptions {

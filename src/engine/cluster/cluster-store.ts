@@ -2,12 +2,11 @@
 import type { ValidatedOptions } from '../../config/index.js';
 import type { SlotMap } from '../../metadata/index.js';
 import type { SagaMeter } from '../../saga/index.js';
+import type { Health, RecoveryReport, SnapshotLeases, StoreStatus } from '../../shard/index.js';
 import type { Backend } from '../backend.js';
 import type { Metrics } from '../metrics.js';
 import type { ShardReplica } from '../replica/shard-replica.js';
 import { RoutedStore } from '../router/routed-store.js';
-import type { SnapshotLeases } from '../snapshot-leases.js';
-import type { Health, RecoveryReport, StoreStatus } from '../status.js';
 import type { Cluster } from './cluster.js';
 import { clusterHealth } from './cluster-health.js';
 

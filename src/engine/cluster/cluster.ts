@@ -7,16 +7,14 @@ import { must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { MemberName } from '../../consensus/index.js';
 import type { Clock } from '../../io/index.js';
+import type { FragmentNode, GroupStatus, ReplicaStatus, ShardService } from '../../shard/index.js';
 import type { Backend } from '../backend.js';
-import type { FragmentNode } from '../fragments/fragment-node.js';
 import type { ReplicaHost } from '../replica/replica-host.js';
 import type { ShardReplica } from '../replica/shard-replica.js';
 import { ShardLeader } from '../router/shard-leader.js';
-import type { GroupStatus, ReplicaStatus } from '../status.js';
 import type { ClusterManifest } from './cluster-folder.js';
 import type { ClusterNode } from './cluster-node.js';
 import { MembershipKeeper } from './membership-keeper.js';
-import type { ShardService } from './shard-service.js';
 
 export class Cluster {
   readonly nodes: (ClusterNode | null)[];

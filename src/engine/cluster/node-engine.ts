@@ -14,23 +14,26 @@ import {
   type GroupMembers,
   type NodeMembership,
 } from '../../metadata/index.js';
+import {
+  createLeases,
+  type FragmentNode,
+  type ShardService,
+  type SnapshotLeases,
+} from '../../shard/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { Backend } from '../backend.js';
 import type { LargeValues } from '../fragments/cluster-values.js';
-import type { FragmentNode } from '../fragments/fragment-node.js';
 import { defineMetrics, type EngineMetrics } from '../metric-catalog.js';
 import { Metrics } from '../metrics.js';
 import { firstMembership } from '../replica/first-group.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
-import { createLeases, type SnapshotLeases } from '../snapshot-leases.js';
 import type { ClusterNode } from './cluster-node.js';
 import { handOver, MembershipKeeper } from './membership-keeper.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { openClusterNode } from './open-cluster-node.js';
 import { sampleNodes } from './sample-nodes.js';
-import type { ShardService } from './shard-service.js';
 
 export interface NodeEngineOptions {
   /** Locked by the caller as long as the engine runs (node-folder.ts). */

@@ -1,6 +1,7 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 import { ThemisError, Undo } from '../../base/index.js';
 import type { RecoveredGroup } from '../../consensus/index.js';
+import type { FragmentNode } from '../../shard/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 import type { Identity } from '../../wal/index.js';
 import type { Backend } from '../backend.js';
@@ -8,7 +9,6 @@ import type { TaskSetting } from '../compute-tasks.js';
 import { damageText } from '../damage-verdict.js';
 import { openFolder, prepareFolder } from '../folder.js';
 import { ClusterValues, type LargeValues } from '../fragments/cluster-values.js';
-import type { FragmentNode } from '../fragments/fragment-node.js';
 import { LocalFragments, type LocalFragmentsDeps } from '../fragments/local-fragments.js';
 import type { LogReport } from '../log-service.js';
 import { defineMetrics } from '../metric-catalog.js';

@@ -13,13 +13,12 @@
 import { ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { systemFailure } from '../../io/index.js';
+import { createLeases, type RecoveryReport } from '../../shard/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 import type { ClusterBackends } from '../backend-node.js';
 import { damageText } from '../damage-verdict.js';
 import { defineMetrics } from '../metric-catalog.js';
 import { Metrics } from '../metrics.js';
-import { createLeases } from '../snapshot-leases.js';
-import type { RecoveryReport } from '../status.js';
 import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
 import { ClusterStore } from './cluster-store.js';

@@ -19,12 +19,11 @@ import {
   shardNumber,
   slotOf,
 } from '../../metadata/index.js';
+import type { SlotMoves, SlotPage, WriteOperation } from '../../shard/index.js';
 import { BlobReference, type StoreEntry, staysWithShard } from '../../state/index.js';
 import { nameOf, readCommand } from '../../transaction/index.js';
 import { SessionWriter } from '../router/session-writer.js';
 import type { ShardLeader } from '../router/shard-leader.js';
-import type { WriteOperation } from '../write-operation.js';
-import type { SlotMoves, SlotPage } from './shard-service.js';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;

@@ -28,9 +28,9 @@ import {
 } from '../../blob/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import { pause } from '../../io/index.js';
+import type { FragmentNode, RepairFence, ValueChunks, ValueService } from '../../shard/index.js';
 import type { Backend } from '../backend.js';
 import { codeOfBegun, codeOfCluster } from './cluster-code.js';
-import type { FragmentNode, RepairFence } from './fragment-node.js';
 import { FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';
 import { NodesAsDevices } from './nodes-as-devices.js';
@@ -40,7 +40,6 @@ import { type GatheringDeps, type Holder, withFragments } from './stripe-gatheri
 import { readSync } from './sync-values.js';
 import { type MendedValue, ValueMending } from './value-mending.js';
 import { ValueNames } from './value-names.js';
-import type { ValueChunks, ValueService } from './value-service.js';
 
 export interface ClusterValuesDeps {
   readonly backend: Backend;

@@ -2,7 +2,7 @@
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { Timers } from '../../io/index.js';
-import type { FragmentNode, RepairFence } from './fragment-node.js';
+import type { FragmentNode, RepairFence } from '../../shard/index.js';
 import type { Holder } from './stripe-gathering.js';
 
 export class FragmentSearch {

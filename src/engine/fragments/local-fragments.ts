@@ -20,9 +20,9 @@ import {
   type FragmentRead,
   sealedFragment,
 } from '../../device/index.js';
+import type { FragmentNode, RepairFence, SealedBytes, SealedRoom } from '../../shard/index.js';
 import type { Identity } from '../../wal/index.js';
 import type { Backend } from '../backend.js';
-import type { FragmentNode, RepairFence, SealedBytes, SealedRoom } from './fragment-node.js';
 import { RecentValues } from './recent-values.js';
 
 export interface LocalFragmentsDeps {

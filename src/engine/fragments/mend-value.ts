@@ -1,5 +1,5 @@
 /** Which fragments of a stripe are to be made anew, and where; and which copies are too many. */
-import type { FragmentNode } from './fragment-node.js';
+import type { FragmentNode } from '../../shard/index.js';
 import type { Holder } from './stripe-gathering.js';
 
 interface PlacedNumber {

@@ -3,7 +3,7 @@ import { ThemisError } from '../../base/index.js';
 import { asThemisError, type WriteDevices } from '../../blob/index.js';
 import { type FragmentMemory, type FragmentName, placeFragment } from '../../device/index.js';
 import type { Kernel } from '../../kernel/index.js';
-import type { FragmentNode, SealedBytes } from './fragment-node.js';
+import type { FragmentNode, SealedBytes } from '../../shard/index.js';
 
 export class NodesAsDevices implements WriteDevices {
   readonly #nodes: () => readonly FragmentNode[];

@@ -2,15 +2,15 @@
 import { decodeManifest, deviceBytes, type Manifest, stripeCount } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { Kernel } from '../../kernel/index.js';
-import type { BlobCatalog } from '../blob-catalog.js';
-import type { ClusterValues } from './cluster-values.js';
 import {
   nothingRepaired,
   type RepairPlace,
   type RepairStep,
   type RepairStepReport,
   repairStart,
-} from './repair-step.js';
+} from '../../shard/index.js';
+import type { BlobCatalog } from '../blob-catalog.js';
+import type { ClusterValues } from './cluster-values.js';
 import type { MendedValue } from './value-mending.js';
 
 export interface RequestedRepairDeps {

@@ -5,13 +5,16 @@
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { type BlobDraft, type ByteRange, decodeManifest, stripeCount } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
+import {
+  type BlobSink,
+  type BlobSource,
+  noDevices,
+  orInline,
+  type ValueStat,
+  type WriteOperation,
+  type WrittenValue,
+} from '../../shard/index.js';
 import { type BlobReference, blobOf } from '../../state/index.js';
-import type { BlobSource } from '../blob-source.js';
-import { noDevices } from '../no-devices.js';
-import type { ValueStat } from '../status.js';
-import type { BlobSink, WrittenValue } from '../value-writer.js';
-import type { WriteOperation } from '../write-operation.js';
-import { orInline } from './or-inline.js';
 import { ValueRepair, type ValueRepairDeps } from './value-repair.js';
 
 export class ShardValues implements BlobSource, BlobSink {

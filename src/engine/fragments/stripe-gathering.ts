@@ -12,7 +12,7 @@ import {
   strideOf,
   stripeLength,
 } from '../../blob/index.js';
-import type { FragmentNode } from './fragment-node.js';
+import type { FragmentNode } from '../../shard/index.js';
 
 /** Which fragments of a value a node has: see FragmentNode.find. */
 export interface Holder {

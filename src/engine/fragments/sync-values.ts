@@ -3,8 +3,8 @@ import { must, ThemisError } from '../../base/index.js';
 import { type BlobDevices, decodeManifest, type SharedSlab, SyncReader } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { DeviceSet } from '../../device/index.js';
+import type { FragmentNode } from '../../shard/index.js';
 import type { Backend } from '../backend.js';
-import type { FragmentNode } from './fragment-node.js';
 import { LocalFragments } from './local-fragments.js';
 
 export interface SyncValuesDeps {

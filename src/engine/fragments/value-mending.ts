@@ -3,7 +3,7 @@ import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { type Manifest, stripeCount } from '../../blob/index.js';
 import type { Clock } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
-import type { FragmentNode, RepairFence } from './fragment-node.js';
+import type { FragmentNode, RepairFence } from '../../shard/index.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { planMending, type StripeMending } from './mend-value.js';
 import { sendFragment } from './nodes-as-devices.js';

@@ -12,13 +12,13 @@ import {
   removeFolder,
   shadowFolder,
 } from '../../io/index.js';
+import type { PublicStore } from '../../shard/index.js';
 import type { Backend } from '../backend.js';
 import type { ClusterBackends } from '../backend-node.js';
 import { clusterName, isNodeName } from '../cluster/cluster-folder.js';
 import { prepareLocation } from '../cluster/cluster-location.js';
 import { openClusterOn } from '../cluster/open-cluster.js';
 import { acquireReadLock } from '../folder-lock.js';
-import type { PublicStore } from '../public-store.js';
 import { readingOnly } from './read-only-backend.js';
 import { unchangingStore } from './unchanging-store.js';
 

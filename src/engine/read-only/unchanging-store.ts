@@ -1,6 +1,6 @@
 /** A store that refuses every change, over one that would make it. */
 
-import type { PublicStore } from '../public-store.js';
+import type { PublicStore } from '../../shard/index.js';
 import { readOnlyError } from './read-only-log.js';
 
 /** `location` is what the store is called, whatever folder it has. */

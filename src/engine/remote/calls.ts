@@ -16,16 +16,13 @@ import {
   varint,
   varintOrNull,
 } from '../../frames/index.js';
+import type { ChangePage, ReadPoint, RepairRequest, WriteOperation } from '../../shard/index.js';
 import { BlobReference, type KeyRange, type StoreEntry } from '../../state/index.js';
 import {
   defaultProtocol,
   type ProtocolName,
   type TransactionOperation,
 } from '../../transaction/index.js';
-import type { ReadPoint } from '../cluster/shard-service.js';
-import type { RepairRequest } from '../status.js';
-import type { ChangePage } from '../watch/change-page.js';
-import type { WriteOperation } from '../write-operation.js';
 
 export const methods = {
   get: 1,

@@ -14,7 +14,7 @@ import {
   servedCalls,
   varint,
 } from '../../frames/index.js';
-import type { FragmentNode, RepairFence, ServedFragments } from '../fragments/fragment-node.js';
+import type { FragmentNode, RepairFence, ServedFragments } from '../../shard/index.js';
 import { methods } from './calls.js';
 
 /** All but those that carry a fragment. */

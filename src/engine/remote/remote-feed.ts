@@ -1,8 +1,7 @@
 /** The changes of a shard behind a connection. */
 import { type BodyReader, type Caller, varintOrNull } from '../../frames/index.js';
+import type { ChangeFeed, ChangePage, ChangePlace } from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
-import type { ChangeFeed, ChangePlace } from '../watch/change-feed.js';
-import type { ChangePage } from '../watch/change-page.js';
 import { changePage, closeResource, methods, writeKeys, writeRange } from './calls.js';
 
 interface RemoteFeedDeps {

@@ -4,7 +4,7 @@ import { limits } from '../../config/index.js';
 import type { ExpectedFragment, FragmentName } from '../../device/index.js';
 import { type Caller, remoteCalls } from '../../frames/index.js';
 import { type Clock, pause, type Timers } from '../../io/index.js';
-import type { FragmentNode, SealedBytes, SealedRoom } from '../fragments/fragment-node.js';
+import type { FragmentNode, SealedBytes, SealedRoom } from '../../shard/index.js';
 import { methods } from './calls.js';
 import { type FragmentCalls, fragmentCalls, fragmentName } from './fragment-calls.js';
 import type { RemoteNode } from './remote-node.js';

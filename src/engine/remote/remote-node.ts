@@ -5,9 +5,9 @@
 import { limits } from '../../config/index.js';
 import type { Caller } from '../../frames/index.js';
 import type { FramePort, TimerHandle, Timers } from '../../io/index.js';
+import type { NodeReport } from '../../shard/index.js';
 import { callerOver } from './caller-over.js';
 import { methods } from './calls.js';
-import type { NodeReport } from './node-report.js';
 
 export interface RemoteNodeOptions {
   readonly number: number;

@@ -1,16 +1,19 @@
 /** Reads, streams and watches of one shard behind a connection; group 0 is a whole store. */
 import type { Caller } from '../../frames/index.js';
+import {
+  type ChangeFeed,
+  type PausedShard,
+  type ReadPoint,
+  RemoteTransactions,
+  type ShardTransactions,
+  type StoreSpace,
+  type ValueStat,
+} from '../../shard/index.js';
 import type { KeyRange, StoreCursor } from '../../state/index.js';
 import type { Transactions } from '../../transaction/index.js';
-import type { PausedShard, ReadPoint } from '../cluster/shard-service.js';
-import type { ShardTransactions } from '../cluster/shard-transactions.js';
-import type { ValueStat } from '../status.js';
-import type { StoreSpace } from '../store-space.js';
-import type { ChangeFeed } from '../watch/change-feed.js';
 import { closeResource, methods, readValues, writeKeys, writePoint, writeRange } from './calls.js';
 import { RemoteCursor } from './remote-cursor.js';
 import { RemoteFeed } from './remote-feed.js';
-import { RemoteTransactions } from './remote-transactions.js';
 import type { ServedShard } from './served-shard.js';
 import { SessionTransaction } from './session-transaction.js';
 import { remoteSpace } from './space-calls.js';

@@ -1,21 +1,21 @@
 /** One group at a node behind a connection, as a router calls it. */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import type { Answered, Caller } from '../../frames/index.js';
-import { type KeyRange, readBy, type StoreCursor } from '../../state/index.js';
-import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
 import type {
+  ChangeFeed,
   PausedShard,
   ReadPoint,
   ScanPoint,
   SessionWrite,
   ShardService,
+  ShardTransactions,
   SlotMoves,
-} from '../cluster/shard-service.js';
-import type { ShardTransactions } from '../cluster/shard-transactions.js';
-import type { ValueService } from '../fragments/value-service.js';
-import type { ValueStat } from '../status.js';
-import type { StoreSpace } from '../store-space.js';
-import type { ChangeFeed } from '../watch/change-feed.js';
+  StoreSpace,
+  ValueService,
+  ValueStat,
+} from '../../shard/index.js';
+import { type KeyRange, readBy, type StoreCursor } from '../../state/index.js';
+import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
 import { methods, writeNames, writeOperations } from './calls.js';
 import { remoteCommits } from './remote-commits.js';
 import type { RemoteNode } from './remote-node.js';

@@ -4,19 +4,24 @@ import type { ByteRange, RepairJob } from '../../blob/index.js';
 import type { Caller } from '../../frames/index.js';
 import { nodeClock, nodeTimers } from '../../io/index.js';
 import { silentSagaMeter } from '../../saga/index.js';
+import {
+  type BlobSource,
+  type ChangeFeed,
+  type Health,
+  noDevices,
+  type PublicStore,
+  type ReadPoint,
+  type RepairRequest,
+  SnapshotLeases,
+  type StoreSpace,
+  type StoreStatus,
+  StreamSource,
+  type ValueStat,
+  WaitingCursor,
+  type WriteOperation,
+} from '../../shard/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../../transaction/index.js';
-import type { BlobSource } from '../blob-source.js';
-import type { ReadPoint } from '../cluster/shard-service.js';
-import { noDevices } from '../no-devices.js';
-import type { PublicStore } from '../public-store.js';
-import { SnapshotLeases } from '../snapshot-leases.js';
-import type { Health, RepairRequest, StoreStatus, ValueStat } from '../status.js';
-import { WaitingCursor } from '../store-cursor.js';
-import type { StoreSpace } from '../store-space.js';
-import { StreamSource } from '../stream-source.js';
-import type { ChangeFeed } from '../watch/change-feed.js';
-import type { WriteOperation } from '../write-operation.js';
 import { methods, writeOperations, writePoint, writeRange, writeRepair } from './calls.js';
 import { RemoteReads } from './remote-reads.js';
 import { readChunks, sendChunks } from './remote-streams.js';

@@ -1,7 +1,7 @@
 /** Values in chunks over a connection, a bounded number of them on their way. */
 import { limits } from '../../config/index.js';
 import type { Caller } from '../../frames/index.js';
-import type { StreamSource } from '../stream-source.js';
+import type { StreamSource } from '../../shard/index.js';
 import { closeResource, methods } from './calls.js';
 
 /** Chunks of a value that was opened under a number. */

@@ -1,8 +1,7 @@
 /** Large values of a cluster at a node behind a connection. */
 import type { ByteRange } from '../../blob/index.js';
 import type { Answered } from '../../frames/index.js';
-import type { ValueChunks, ValueService } from '../fragments/value-service.js';
-import { StreamSource } from '../stream-source.js';
+import { StreamSource, type ValueChunks, type ValueService } from '../../shard/index.js';
 import { methods, writeKeys } from './calls.js';
 import { readChunks, sendChunks } from './remote-streams.js';
 

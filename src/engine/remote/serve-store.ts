@@ -3,7 +3,7 @@ import { ThemisError, Waiters } from '../../base/index.js';
 import type { RepairJob } from '../../blob/index.js';
 import { Answerer, type Handlers, jsonBody, type Resource } from '../../frames/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../../io/index.js';
-import type { PublicStore } from '../public-store.js';
+import type { PublicStore } from '../../shard/index.js';
 import { unfinishedOf } from '../unfinished-of.js';
 import { methods, readOperations, readRange, readRepair } from './calls.js';
 import { forgetCaller, greetCaller, restCaller } from './command-callers.js';

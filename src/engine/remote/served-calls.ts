@@ -12,10 +12,15 @@ import {
   Resources,
   varintOrNull,
 } from '../../frames/index.js';
+import {
+  LeasedCursor,
+  type LeaseHolder,
+  type LeaseKind,
+  type ReadPoint,
+  type SnapshotLease,
+  type SnapshotLeases,
+} from '../../shard/index.js';
 import type { StoreCursor } from '../../state/index.js';
-import type { ReadPoint } from '../cluster/shard-service.js';
-import { LeasedCursor } from '../leased-cursor.js';
-import type { LeaseHolder, LeaseKind, SnapshotLease, SnapshotLeases } from '../snapshot-leases.js';
 import {
   changePage,
   methods,

@@ -1,6 +1,6 @@
 /** Answers calls about the large values of a cluster. */
 import type { Handlers } from '../../frames/index.js';
-import type { ValueService } from '../fragments/value-service.js';
+import type { ValueService } from '../../shard/index.js';
 import { methods, readKeys } from './calls.js';
 import type { ServedCalls } from './served-calls.js';
 import { ArrivingValue, ServedValue } from './served-streams.js';

@@ -2,8 +2,8 @@
 import { Turns } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { BodyWriter, type Resource } from '../../frames/index.js';
+import type { LeasedCursor } from '../../shard/index.js';
 import type { StoreEntry } from '../../state/index.js';
-import type { LeasedCursor } from '../leased-cursor.js';
 import { entry } from './calls.js';
 
 /** Entries that are read at once. */

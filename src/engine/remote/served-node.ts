@@ -3,14 +3,16 @@ import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { Answerer, type Handlers, jsonBody } from '../../frames/index.js';
 import { type FramePort, packageVersion, type Timers } from '../../io/index.js';
+import type {
+  NodeReport,
+  ServedFragments,
+  ShardService,
+  SnapshotLeases,
+  ValueService,
+} from '../../shard/index.js';
 import { TransactionRunner, type TransactionShards } from '../../transaction/index.js';
-import type { ShardService } from '../cluster/shard-service.js';
-import type { ServedFragments } from '../fragments/fragment-node.js';
-import type { ValueService } from '../fragments/value-service.js';
-import type { SnapshotLeases } from '../snapshot-leases.js';
 import { methods, readNames, readOperations } from './calls.js';
 import { fragmentHandlers } from './fragment-calls.js';
-import type { NodeReport } from './node-report.js';
 import { commitHandlers } from './remote-commits.js';
 import { ServedCalls } from './served-calls.js';
 import { clusterValueHandlers } from './served-cluster-values.js';

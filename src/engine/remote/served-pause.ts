@@ -1,6 +1,6 @@
 /** Pauses of shards for a caller that takes a version of several: see router/moment.ts. */
 import { bodyOf, type Handlers, type Resource } from '../../frames/index.js';
-import type { PausedShard, ShardService } from '../cluster/shard-service.js';
+import type { PausedShard, ShardService } from '../../shard/index.js';
 import { methods } from './calls.js';
 import type { ServedCalls } from './served-calls.js';
 

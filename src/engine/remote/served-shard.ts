@@ -1,7 +1,7 @@
 /** What a caller reads and watches alike in a shard of a cluster and in a whole store. */
+
+import type { PublicStore, ReadPoint, ScanPoint, ShardService } from '../../shard/index.js';
 import type { Transactions } from '../../transaction/index.js';
-import type { ReadPoint, ScanPoint, ShardService } from '../cluster/shard-service.js';
-import type { PublicStore } from '../public-store.js';
 
 type Same = Pick<
   ShardService,

@@ -1,9 +1,7 @@
 /** Calls that read and write the values of a whole store in chunks. */
 import type { Handlers } from '../../frames/index.js';
+import { leasedChunks, type PublicStore, StreamSource } from '../../shard/index.js';
 import { BlobReference } from '../../state/index.js';
-import type { PublicStore } from '../public-store.js';
-import { leasedChunks } from '../snapshot-leases.js';
-import { StreamSource } from '../stream-source.js';
 import { methods } from './calls.js';
 import type { ServedCalls } from './served-calls.js';
 import { versionAt } from './served-shard.js';

@@ -1,6 +1,6 @@
 /** A shard whose changes a caller watches. */
 import type { Resource } from '../../frames/index.js';
-import type { ChangeFeed } from '../watch/change-feed.js';
+import type { ChangeFeed } from '../../shard/index.js';
 
 /** Waits for a commit, or until the caller has enough. */
 export class Followed implements Resource {

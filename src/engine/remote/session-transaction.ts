@@ -1,13 +1,13 @@
 /** The calls of one transaction to the leader of a shard; served-transaction.ts answers them. */
 import { isThemisError } from '../../base/index.js';
 import type { BodyWriter, Caller } from '../../frames/index.js';
+import type { LeaderTransaction, TrackedValues } from '../../shard/index.js';
 import type { KeyRange, StoreCursor } from '../../state/index.js';
 import type {
   ProtocolName,
   TransactionBudget,
   TransactionOperation,
 } from '../../transaction/index.js';
-import type { LeaderTransaction, TrackedValues } from '../cluster/shard-transactions.js';
 import {
   methods,
   protocolNumbers,

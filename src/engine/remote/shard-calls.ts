@@ -16,9 +16,13 @@ import {
   varint,
   varintOrNull,
 } from '../../frames/index.js';
+import {
+  type RepairStep,
+  repairSteps,
+  type ShardService,
+  type SlotMoves,
+} from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
-import type { ShardService, SlotMoves } from '../cluster/shard-service.js';
-import { type RepairStep, repairSteps } from '../fragments/repair-step.js';
 import { changePage, entries, methods, readRange, writeRange } from './calls.js';
 
 export type ShardCalls = Pick<

@@ -1,7 +1,7 @@
 /** Sizes and compaction of a store behind a connection: both ends. */
 import { ThemisError } from '../../base/index.js';
 import { type BodyReader, bodyOf, type Caller, jsonBody } from '../../frames/index.js';
-import type { KeyTotals, StoreSpace } from '../store-space.js';
+import type { KeyTotals, StoreSpace } from '../../shard/index.js';
 import { methods } from './calls.js';
 
 const kinds = { size: 0, compact: 1, totals: 2 } as const;

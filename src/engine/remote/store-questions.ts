@@ -1,6 +1,7 @@
 /** Calls about a whole store that are rare: their arguments and answers are JSON. */
+
+import type { DeviceStatus, Health, StoreStatus } from '../../shard/index.js';
 import type { TransactionOutcome, TransactionStatus } from '../../transaction/index.js';
-import type { DeviceStatus, Health, StoreStatus } from '../status.js';
 
 export interface Greeting {
   /** Of Themis. */

@@ -3,33 +3,31 @@ import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { shardNumber } from '../../metadata/index.js';
 import {
+  type ChangeFeed,
+  HoldingCursor,
+  nothingRepaired,
+  type PausedShard,
+  type ReadPoint,
+  type RepairPlace,
+  type RepairStep,
+  type RepairStepReport,
+  type ScanPoint,
+  type SessionPlace,
+  type SessionWrite,
+  type ShardService,
+  type SlotMoves,
+  type StoreSpace,
+  type ValueService,
+  type ValueStat,
+} from '../../shard/index.js';
+import {
   type KeyRange,
   readBy,
   type StoreCursor,
   transactionKeysStart,
 } from '../../state/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
-import type {
-  PausedShard,
-  ReadPoint,
-  ScanPoint,
-  SessionPlace,
-  SessionWrite,
-  ShardService,
-  SlotMoves,
-} from '../cluster/shard-service.js';
-import {
-  nothingRepaired,
-  type RepairPlace,
-  type RepairStep,
-  type RepairStepReport,
-} from '../fragments/repair-step.js';
-import type { ValueService } from '../fragments/value-service.js';
-import type { ValueStat } from '../status.js';
 import type { Store } from '../store.js';
-import { HoldingCursor } from '../store-cursor.js';
-import type { StoreSpace } from '../store-space.js';
-import type { ChangeFeed } from '../watch/change-feed.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import { notLeader } from './replica-requests.js';

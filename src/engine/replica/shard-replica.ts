@@ -13,6 +13,13 @@ import {
 } from '../../consensus/index.js';
 import { RunDeadline } from '../../io/index.js';
 import {
+  type SessionPlace,
+  type SessionWrite,
+  SnapshotLeases,
+  ValueWriter,
+  type WriteOperation,
+} from '../../shard/index.js';
+import {
   blobOf,
   type KeyRange,
   PendingIndex,
@@ -23,7 +30,6 @@ import { nameOf, recordKeys, type TransactionPeer } from '../../transaction/inde
 import type { Backend } from '../backend.js';
 import { BlobCatalog } from '../blob-catalog.js';
 import type { Checkpoint } from '../checkpoint.js';
-import type { SessionPlace, SessionWrite } from '../cluster/shard-service.js';
 import type { Committer } from '../committer.js';
 import { createExpiringCommitter } from '../expiry/expiring-committer.js';
 import type { ExpirySweeper } from '../expiry/expiry-sweeper.js';
@@ -33,13 +39,10 @@ import type { ValueRepair } from '../fragments/value-repair.js';
 import type { EngineMetrics, OperationKind } from '../metric-catalog.js';
 import type { Observation } from '../observation.js';
 import { ShardSpace } from '../shard-space.js';
-import { SnapshotLeases } from '../snapshot-leases.js';
 import { isStateBroken } from '../state/corruption-marker.js';
 import { StateReader } from '../state-reader.js';
 import { Store } from '../store.js';
-import { ValueWriter } from '../value-writer.js';
 import { readGroupChanges } from '../watch/group-changes.js';
-import type { WriteOperation } from '../write-operation.js';
 import type { ReplicaNode } from './replica-node.js';
 import { notLeader } from './replica-requests.js';
 import type { ReplicaState } from './replica-state.js';

@@ -7,6 +7,7 @@
 import { isThemisError } from '../../base/index.js';
 import { pause } from '../../io/index.js';
 import { slotOf } from '../../metadata/index.js';
+import type { SlotPage } from '../../shard/index.js';
 import {
   filtered,
   type StoreCursor,
@@ -17,7 +18,6 @@ import {
   type VersionedReader,
 } from '../../state/index.js';
 import type { Backend } from '../backend.js';
-import type { SlotPage } from '../cluster/shard-service.js';
 import type { Committer } from '../committer.js';
 import type { Store } from '../store.js';
 import { notLeader } from './replica-requests.js';

@@ -9,7 +9,7 @@
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { SessionTable } from '../../consensus/index.js';
-import type { SessionWrite } from '../cluster/shard-service.js';
+import type { SessionWrite } from '../../shard/index.js';
 
 interface Attached {
   /** Of the newest write that was taken. */

@@ -9,7 +9,7 @@ import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { pause, RunDeadline, type Timers } from '../../io/index.js';
 import type { SlotMap } from '../../metadata/index.js';
-import type { WriteOperation } from '../write-operation.js';
+import type { WriteOperation } from '../../shard/index.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
 
 /** The slot map as it is known here. */

@@ -1,8 +1,7 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
 import { isThemisError, ThemisError } from '../../base/index.js';
+import { type ReadPoint, type ShardService, WaitingCursor } from '../../shard/index.js';
 import type { KeyRange, StoreCursor } from '../../state/index.js';
-import type { ReadPoint, ShardService } from '../cluster/shard-service.js';
-import { WaitingCursor } from '../store-cursor.js';
 
 export interface HeldShard {
   readonly group: number;

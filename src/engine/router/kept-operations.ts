@@ -2,8 +2,9 @@
  * Operations of writes without an answer, as the bytes of commands in shared pieces of memory. They
  * are read back only when a write is repeated; objects of their own would cost each write more.
  */
+
+import type { WriteOperation } from '../../shard/index.js';
 import { readCommand, writeCommand } from '../../transaction/index.js';
-import type { WriteOperation } from '../write-operation.js';
 
 /** A piece is freed with the last write in it. */
 const pieceBytes = 64 * 1024;

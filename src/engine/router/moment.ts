@@ -13,6 +13,7 @@
  * Reads are sent with 2, so a moment costs one round trip, and another one with 3.
  */
 
+import { type PausedShard, type ShardService, WaitingCursor } from '../../shard/index.js';
 import {
   type KeyRange,
   pagesOf,
@@ -21,8 +22,6 @@ import {
   type StoreEntry,
 } from '../../state/index.js';
 import { committedWrites, recordKeys } from '../../transaction/index.js';
-import type { PausedShard, ShardService } from '../cluster/shard-service.js';
-import { WaitingCursor } from '../store-cursor.js';
 import { type HeldShard, HeldVersion, pointAt, versionLost } from './held-shard.js';
 import { LaterWrites } from './later-writes.js';
 import type { ShardLeader } from './shard-leader.js';

@@ -1,8 +1,7 @@
 /** The changes of a shard, read where it is led, as watches want them. */
 import { isThemisError, ThemisError } from '../../base/index.js';
+import { type ChangeFeed, shardSplit, type WatchedShard } from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
-import type { ChangeFeed, WatchedShard } from '../watch/change-feed.js';
-import { shardSplit } from '../watch/watch-position.js';
 import type { HeldShard } from './held-shard.js';
 import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 

@@ -5,11 +5,11 @@ import { limits } from '../../config/index.js';
 import type { Clock } from '../../io/index.js';
 import {
   type RepairPlace,
+  type RepairRequest,
   type RepairStep,
   type RepairStepReport,
   repairStart,
-} from '../fragments/repair-step.js';
-import type { RepairRequest } from '../status.js';
+} from '../../shard/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
 export interface RoutedRepairDeps {

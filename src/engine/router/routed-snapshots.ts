@@ -1,7 +1,7 @@
 /** Snapshots of a router: one version of each shard, at the node that led it then. */
 import { must } from '../../base/index.js';
 import type { SlotMap } from '../../metadata/index.js';
-import { shardSplit } from '../watch/watch-position.js';
+import { shardSplit } from '../../shard/index.js';
 import type { HeldShard } from './held-shard.js';
 import { holdMoment } from './moment.js';
 import type { ShardLeader } from './shard-leader.js';

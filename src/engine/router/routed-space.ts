@@ -1,5 +1,5 @@
 /** Disk space of a cluster's shards, measured at their leaders. */
-import type { StoreSpace } from '../store-space.js';
+import type { StoreSpace } from '../../shard/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
 export function spaceOf(shards: readonly ShardLeader[]): StoreSpace {

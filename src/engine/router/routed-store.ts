@@ -10,18 +10,22 @@ import type { Clock } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import { type SlotMap, slotOf } from '../../metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../../saga/index.js';
+import {
+  type BlobSource,
+  type ChangeFeed,
+  noDevices,
+  notFound,
+  type PublicStore,
+  SnapshotLeases,
+  type StoreSpace,
+  type StreamSource,
+  type ValueStat,
+  ValueWriter,
+  type WatchedShard,
+  type WriteOperation,
+} from '../../shard/index.js';
 import { BlobReference, type KeyRange, readBy, type StoreCursor } from '../../state/index.js';
 import { MergedCursor, type TransactionPeer, type Transactions } from '../../transaction/index.js';
-import type { BlobSource } from '../blob-source.js';
-import { noDevices } from '../no-devices.js';
-import type { PublicStore } from '../public-store.js';
-import { SnapshotLeases } from '../snapshot-leases.js';
-import type { ValueStat } from '../status.js';
-import type { StoreSpace } from '../store-space.js';
-import type { StreamSource } from '../stream-source.js';
-import { ValueWriter } from '../value-writer.js';
-import type { ChangeFeed, WatchedShard } from '../watch/change-feed.js';
-import { notFound, type WriteOperation } from '../write-operation.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
 import { onlyShard, RoutedChanges } from './routed-changes.js';
 import { routedCommits, unfinishedAt } from './routed-commits.js';

@@ -1,6 +1,12 @@
 /** Transactions over the shards of a router. */
 import { must } from '../../base/index.js';
 import type { Timers } from '../../io/index.js';
+import {
+  RemoteTransactions,
+  type ShardService,
+  type TransactionPlace,
+  type WriteOperation,
+} from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
 import {
   type Attempt,
@@ -11,11 +17,7 @@ import {
   usualBudget,
   type WriteCheck,
 } from '../../transaction/index.js';
-import type { ShardService } from '../cluster/shard-service.js';
-import type { TransactionPlace } from '../remote/open-transaction.js';
-import { RemoteTransactions } from '../remote/remote-transactions.js';
 import { TransactionsOverShards } from '../remote/transactions-over-shards.js';
-import type { WriteOperation } from '../write-operation.js';
 import { holdMomentSoon } from './moment.js';
 import { routedCommits } from './routed-commits.js';
 import type { SessionWriter } from './session-writer.js';

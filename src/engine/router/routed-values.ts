@@ -5,11 +5,15 @@
 import { isThemisError, ThemisError } from '../../base/index.js';
 import type { BlobDraft, ByteRange } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
+import {
+  type BlobSink,
+  orInline,
+  type ShardService,
+  type ValueChunks,
+  type ValueStream,
+  type WrittenValue,
+} from '../../shard/index.js';
 import { blobOf } from '../../state/index.js';
-import type { ShardService } from '../cluster/shard-service.js';
-import { orInline } from '../fragments/or-inline.js';
-import type { ValueChunks } from '../fragments/value-service.js';
-import type { BlobSink, ValueStream, WrittenValue } from '../value-writer.js';
 import { SentStream } from './sent-stream.js';
 import type { ShardLeader } from './shard-leader.js';
 

@@ -4,8 +4,7 @@
  */
 import { type BlobDraft, lengthOf } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
-import { orInline } from '../fragments/or-inline.js';
-import type { ValueStream, WrittenValue } from '../value-writer.js';
+import { orInline, type ValueStream, type WrittenValue } from '../../shard/index.js';
 import { SentChunks } from './sent-chunks.js';
 
 export interface SentStreamDeps {

@@ -8,8 +8,12 @@
  */
 import { errorCodes, isThemisError, ThemisError, Waiters } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { SessionPlace, ShardService } from '../cluster/shard-service.js';
-import { checkedBytes, type WriteOperation } from '../write-operation.js';
+import {
+  checkedBytes,
+  type SessionPlace,
+  type ShardService,
+  type WriteOperation,
+} from '../../shard/index.js';
 import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
 import type { ShardLeader } from './shard-leader.js';
 

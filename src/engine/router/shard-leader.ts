@@ -4,7 +4,7 @@
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../../io/index.js';
-import type { ShardService } from '../cluster/shard-service.js';
+import type { ShardService } from '../../shard/index.js';
 
 export interface ShardLeaderDeps {
   readonly group: number;

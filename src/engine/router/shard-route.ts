@@ -1,7 +1,7 @@
 /** The way of a router to one shard: calls to its leader, writes in their order, commits. */
 import { limits } from '../../config/index.js';
 import type { Timers } from '../../io/index.js';
-import type { ShardService } from '../cluster/shard-service.js';
+import type { ShardService } from '../../shard/index.js';
 import { SessionWriter } from './session-writer.js';
 import { ShardLeader } from './shard-leader.js';
 import { TransactionWrites } from './transaction-writes.js';

@@ -4,10 +4,9 @@
  * that it reads.
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
+import { HoldingCursor, type ScanPoint } from '../../shard/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../../state/index.js';
 import { MergedCursor } from '../../transaction/index.js';
-import type { ScanPoint } from '../cluster/shard-service.js';
-import { HoldingCursor } from '../store-cursor.js';
 import { holdMoment } from './moment.js';
 import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 

@@ -1,8 +1,12 @@
 /** Changes of a replicated shard: from the entries that its leader keeps in memory for followers. */
 import { entryKinds, type GroupReplica } from '../../consensus/index.js';
+import {
+  type ChangePage,
+  ChangePageBuilder,
+  type ChangePlace,
+  changesGone,
+} from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
-import type { ChangePlace } from './change-feed.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from './change-page.js';
 
 /** Throws THEMIS_REVISION_COMPACTED. */
 export function readGroupChanges(

@@ -2,11 +2,12 @@
  * Reads changes from the files of a log while it is written. It runs in a compute thread and opens
  * what it needs each time, so a watch that is not read holds no file and keeps no segment.
  */
+
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
 import { LogReader, segmentSequence } from '../../wal/index.js';
 import type { LogFiles } from '../log-service.js';
 import type { LogPlace } from '../state-reader.js';
-import { type ChangePage, ChangePageBuilder, changesGone } from './change-page.js';
 
 /** Plain data. */
 export interface ChangeQuery {

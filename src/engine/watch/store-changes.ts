@@ -1,11 +1,10 @@
 /** The changes of the store of one log. */
 import type { ReplicatedLog } from '../../consensus/index.js';
+import type { ChangeFeed, ChangePage, ChangePlace } from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
 import type { Backend } from '../backend.js';
 import type { StateClient } from '../state/state-client.js';
 import type { StateReader } from '../state-reader.js';
-import type { ChangeFeed, ChangePlace } from './change-feed.js';
-import type { ChangePage } from './change-page.js';
 
 /** Reads commands from a place on up to a committed version. */
 export type ReadChanges = (

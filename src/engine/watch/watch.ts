@@ -8,10 +8,18 @@
  */
 import type { AbstractResource } from 'abstract-level';
 import { must, ThemisError } from '../../base/index.js';
+import {
+  type ChangeFeed,
+  type ChangePage,
+  type ChangePlace,
+  commitsOf,
+  isSplit,
+  type LoggedChange,
+  positionOf,
+  shardSplit,
+  type Versions,
+} from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
-import type { ChangeFeed, ChangePlace } from './change-feed.js';
-import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
-import { isSplit, positionOf, shardSplit, type Versions } from './watch-position.js';
 
 export type Change<K = string, V = string> =
   /** `value` is undefined when it lies on devices: read it with `get` or `getStream`. */

@@ -7,8 +7,8 @@ import { codeOf } from '../../../src/base/index.js';
 import { validateOptions } from '../../../src/config/index.js';
 import { backUp } from '../../../src/engine/backup/back-up.js';
 import { openAnyStore } from '../../../src/engine/open-any-store.js';
-import type { PublicStore } from '../../../src/engine/public-store.js';
 import { type FileSystem, nodeClock, nodeFileSystem, nodeTimers } from '../../../src/io/index.js';
+import type { PublicStore } from '../../../src/shard/public-store.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();

@@ -6,8 +6,8 @@ import type { RepairJob } from '../../../src/blob/index.js';
 import { limits } from '../../../src/config/index.js';
 import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
 import type { RoutedStore } from '../../../src/engine/router/routed-store.js';
-import type { RepairRequest } from '../../../src/engine/status.js';
 import { holdProcess } from '../../../src/io/index.js';
+import type { RepairRequest } from '../../../src/shard/status.js';
 import { serveCluster } from '../../client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
 import type { RoutedStore } from '../../../src/engine/router/routed-store.js';
-import { StreamSource } from '../../../src/engine/stream-source.js';
 import { holdProcess, seededRandom } from '../../../src/io/index.js';
+import { StreamSource } from '../../../src/shard/stream-source.js';
 import { serveCluster } from '../../client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

@@ -1,20 +1,15 @@
 /** Calls of one kind follow each other without waiting: the first failure is what callers need. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  noGuard,
-  RemoteNode,
-  RemoteShard,
-  ServedNode,
-  type ShardService,
-} from '../../../src/engine/index.js';
-import { RemoteTransactions } from '../../../src/engine/remote/remote-transactions.js';
+import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../../src/engine/index.js';
 import {
   type FramePort,
   holdProcess,
   memoryFramePorts,
   nodeTimers,
 } from '../../../src/io/index.js';
+import type { ShardService } from '../../../src/shard/index.js';
+import { RemoteTransactions } from '../../../src/shard/remote-transactions.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 
 /** A shard at a node that does not have it. */

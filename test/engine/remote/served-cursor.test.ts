@@ -1,10 +1,10 @@
 /** Pages of a scan as callers get them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LeasedCursor } from '../../../src/engine/leased-cursor.js';
 import { entries } from '../../../src/engine/remote/calls.js';
 import { ServedCursor } from '../../../src/engine/remote/served-cursor.js';
 import { BodyReader } from '../../../src/frames/index.js';
+import { LeasedCursor } from '../../../src/shard/leased-cursor.js';
 import type { StoreCursor, StoreEntry } from '../../../src/state/index.js';
 import { lastingLeases } from '../lasting-leases.js';
 

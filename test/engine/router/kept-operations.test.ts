@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KeptOperations, operationsOf } from '../../../src/engine/router/kept-operations.js';
-import { checkedBytes, type WriteOperation } from '../../../src/engine/write-operation.js';
+import { checkedBytes, type WriteOperation } from '../../../src/shard/write-operation.js';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 

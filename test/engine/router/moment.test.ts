@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/base/index.js';
-import type { PausedShard, ShardService } from '../../../src/engine/cluster/shard-service.js';
 import { holdMoment } from '../../../src/engine/router/moment.js';
 import { ShardLeader } from '../../../src/engine/router/shard-leader.js';
 import { ManualClock, memoryTimers } from '../../../src/io/index.js';
+import type { PausedShard, ShardService } from '../../../src/shard/shard-service.js';
 
 type Step = 'hold' | 'pause' | 'resume' | null;
 

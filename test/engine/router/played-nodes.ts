@@ -1,8 +1,8 @@
 /** Nodes of one shard, without consensus: the log passes to whoever the test lets lead. */
 import { ThemisError } from '../../../src/base/index.js';
-import type { SessionWrite, ShardService } from '../../../src/engine/cluster/shard-service.js';
 import { ShardLeader } from '../../../src/engine/router/shard-leader.js';
 import { ManualClock, memoryTimers } from '../../../src/io/index.js';
+import type { SessionWrite, ShardService } from '../../../src/shard/shard-service.js';
 
 /** Answers a write when the test says so. */
 interface Taken extends SessionWrite {

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/base/index.js';
-import type { ShardService } from '../../../src/engine/cluster/shard-service.js';
 import { routedCommits } from '../../../src/engine/router/routed-commits.js';
+import type { ShardService } from '../../../src/shard/shard-service.js';
 
 /** Loses the connection to the first node that it calls. */
 class LosingLeader {

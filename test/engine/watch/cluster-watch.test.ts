@@ -5,8 +5,8 @@ import { must } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
 import { feedsOf } from '../../../src/engine/watch/open-watch.js';
 import { type Commit, Watch } from '../../../src/engine/watch/watch.js';
-import { type Versions, versionsOf } from '../../../src/engine/watch/watch-position.js';
 import { holdProcess } from '../../../src/io/index.js';
+import { type Versions, versionsOf } from '../../../src/shard/watch-position.js';
 import type { KeyRange } from '../../../src/state/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

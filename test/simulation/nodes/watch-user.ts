@@ -6,8 +6,8 @@ import { codeOf, messageOf } from '../../../src/base/index.js';
 import type { RoutedStore } from '../../../src/engine/index.js';
 import { feedsOf } from '../../../src/engine/watch/open-watch.js';
 import { Watch } from '../../../src/engine/watch/watch.js';
-import { versionsOf } from '../../../src/engine/watch/watch-position.js';
 import type { RandomStream } from '../../../src/io/index.js';
+import { versionsOf } from '../../../src/shard/watch-position.js';
 import { isDoubt, isRefusal } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 

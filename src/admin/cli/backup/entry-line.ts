@@ -12,7 +12,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { bufferOf, ThemisError } from '../../../base/index.js';
-import { isTime } from '../../../engine/index.js';
+import { isTime } from '../../../shard/index.js';
 
 export const exportHeader = { themis: 'export', format: 1 };
 

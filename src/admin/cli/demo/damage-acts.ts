@@ -4,8 +4,9 @@
  */
 import { join, relative } from 'node:path';
 import { inLanes, must, ThemisError } from '../../../base/index.js';
-import type { DeviceStatus, Themis } from '../../../engine/index.js';
+import type { Themis } from '../../../engine/index.js';
 import type { FileSystem, RandomStream } from '../../../io/index.js';
+import type { DeviceStatus } from '../../../shard/index.js';
 import { bytesText, countText, durationText, plural } from '../units-text.js';
 import { throwIfAborted } from '../with-store.js';
 import { byteValues } from './ledger.js';

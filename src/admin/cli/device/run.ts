@@ -2,7 +2,8 @@
 import { must, ThemisError } from '../../../base/index.js';
 import { codeOfRedundancy } from '../../../blob/index.js';
 import { redundancyOf } from '../../../config/index.js';
-import type { DeviceStatus, Themis } from '../../../engine/index.js';
+import type { Themis } from '../../../engine/index.js';
+import type { DeviceStatus } from '../../../shard/index.js';
 import { absolute } from '../absolute.js';
 import type { Answer, CommandContext } from '../command.js';
 import { deviceTable, sharedDriveText, surveyed } from '../device-text.js';

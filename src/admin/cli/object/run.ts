@@ -1,6 +1,7 @@
 /** themis object put, get, list and stat. */
 import { ThemisError } from '../../../base/index.js';
-import type { Themis, ValueStat } from '../../../engine/index.js';
+import type { Themis } from '../../../engine/index.js';
+import type { ValueStat } from '../../../shard/index.js';
 import { absolute } from '../absolute.js';
 import type { Answer, CommandContext } from '../command.js';
 import { encodeBytes } from '../encoding.js';

@@ -1,7 +1,7 @@
 /** Positions of watches as text, and what is none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { positionOf, versionsOf } from '../../../src/engine/watch/watch-position.js';
+import { positionOf, versionsOf } from '../../src/shard/watch-position.js';
 
 const rows: [position: string, shards: number[], versions: [number, number][] | null][] = [
   ['52', [0], [[0, 52]]],

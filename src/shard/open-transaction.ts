@@ -2,15 +2,15 @@
  * A transaction at the leader of a shard, over all of its attempts there. It is opened by the first
  * key that the callback names.
  */
-import { isThemisError, must, ThemisError } from '../../base/index.js';
-import type { KeyRange } from '../../state/index.js';
+import { isThemisError, must, ThemisError } from '../base/index.js';
+import type { KeyRange } from '../state/index.js';
 import {
   defaultProtocol,
   type ProtocolName,
   type TransactionBudget,
   type TransactionOperation,
-} from '../../transaction/index.js';
-import type { LeaderTransaction, ShardTransactions } from '../cluster/shard-transactions.js';
+} from '../transaction/index.js';
+import type { LeaderTransaction, ShardTransactions } from './shard-transactions.js';
 
 /** The leader of a shard, as a transaction found it. */
 export interface TransactionPlace {

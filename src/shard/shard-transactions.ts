@@ -1,10 +1,10 @@
 /** Transactions that the leader of a shard tracks, while their callbacks run at the caller. */
-import type { KeyRange, StoreCursor } from '../../state/index.js';
+import type { KeyRange, StoreCursor } from '../state/index.js';
 import type {
   ProtocolName,
   TransactionBudget,
   TransactionOperation,
-} from '../../transaction/index.js';
+} from '../transaction/index.js';
 
 export interface TrackedValues {
   readonly values: readonly (Buffer | undefined)[];

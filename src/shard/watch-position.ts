@@ -8,8 +8,8 @@
  * A shard that came from a split has a log of its own, or only a part of its keys in the log: its
  * number is always said.
  */
-import { ThemisError } from '../../base/index.js';
-import { generationOf } from '../../metadata/index.js';
+import { ThemisError } from '../base/index.js';
+import { generationOf } from '../metadata/index.js';
 
 export type Versions = ReadonlyMap<number, number>;
 

@@ -2,7 +2,7 @@
  * A part of a log as a watch gets it: the commands that wrote in a range, with their versions, in
  * one piece of memory. It comes from another thread, where a command is one of a million objects.
  */
-import { ThemisError } from '../../base/index.js';
+import { ThemisError } from '../base/index.js';
 import {
   commandHeaderBytes,
   commandOperations,
@@ -14,8 +14,8 @@ import {
   operationKinds,
   operationValue,
   territoryKey,
-} from '../../state/index.js';
-import { isInRange, nameOf } from '../../transaction/index.js';
+} from '../state/index.js';
+import { isInRange, nameOf } from '../transaction/index.js';
 
 export interface ChangePage {
   readonly memory: Uint8Array;

@@ -6,7 +6,7 @@
 import { Readable } from 'node:stream';
 import { bufferOf, ThemisError } from '../base/index.js';
 import { abortedStream } from '../blob/index.js';
-import type { Lifetime } from './expiry/time-to-live.js';
+import type { Lifetime } from './time-to-live.js';
 
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;

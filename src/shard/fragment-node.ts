@@ -2,8 +2,8 @@
  * Fragments of large values at one node of a cluster, in this process or behind a connection: what
  * a device is to a store without replicas. Calls fail with a ThemisError when the node is away.
  */
-import type { BlobExtent, SharedSlab } from '../../blob/index.js';
-import type { ExpectedFragment, FragmentMemory, FragmentName } from '../../device/index.js';
+import type { BlobExtent, SharedSlab } from '../blob/index.js';
+import type { ExpectedFragment, FragmentMemory, FragmentName } from '../device/index.js';
 
 /** A sealed fragment in memory, as it lies on its device. */
 export interface SealedBytes {

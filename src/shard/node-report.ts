@@ -1,7 +1,7 @@
 /** What a node tells clients of itself. */
-import type { ShardHealthReport } from '../../blob/index.js';
-import type { OldestSnapshot } from '../snapshot-leases.js';
-import type { ReplicaStatus } from '../status.js';
+import type { ShardHealthReport } from '../blob/index.js';
+import type { OldestSnapshot } from './snapshot-leases.js';
+import type { ReplicaStatus } from './status.js';
 
 export interface NodeReport {
   readonly kernel: string;

@@ -1,5 +1,5 @@
 /** Large values at a node of a cluster, as routers write and read them. Any node will do. */
-import type { ByteRange } from '../../blob/index.js';
+import type { ByteRange } from '../blob/index.js';
 
 /** The chunks of a value, or of a part of it. */
 export type ValueChunks = (AsyncIterable<Uint8Array> | Iterable<Uint8Array>) & {

@@ -2,9 +2,9 @@
  * Values that the log can carry go there while too few nodes take fragments: some are away, or run
  * an earlier version.
  */
-import { isThemisError } from '../../base/index.js';
-import type { BlobDraft } from '../../blob/index.js';
-import type { WrittenValue } from '../value-writer.js';
+import { isThemisError } from '../base/index.js';
+import type { BlobDraft } from '../blob/index.js';
+import type { WrittenValue } from './value-writer.js';
 
 /** `inline`: the bytes of the value, or null if it is too long for the log. */
 export async function orInline(

@@ -5,11 +5,11 @@ import type { SagaMeter } from '../saga/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import type { BlobSource } from './blob-source.js';
+import type { ChangeFeed, WatchedShard } from './change-feed.js';
 import type { SnapshotLeases } from './snapshot-leases.js';
 import type { Health, StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { StreamSource } from './stream-source.js';
-import type { ChangeFeed, WatchedShard } from './watch/change-feed.js';
 import type { WriteOperation } from './write-operation.js';
 
 /** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, messageOf } from '../../src/base/index.js';
-import { noDevices } from '../../src/engine/no-devices.js';
+import { noDevices } from '../../src/shard/no-devices.js';
 
 test('writes of large values and work on devices are refused by name', async () => {
   const key = Uint8Array.of(1);

@@ -3,8 +3,8 @@
  * tracked there, and its writes stay here until they are committed in one call. See
  * served-transaction.ts.
  */
-import { isThemisError, ThemisError } from '../../base/index.js';
-import type { TransactionBudget, Transactions, TransactionWork } from '../../transaction/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
+import type { TransactionBudget, Transactions, TransactionWork } from '../transaction/index.js';
 import { acrossShards, OpenTransaction, type TransactionPlaces } from './open-transaction.js';
 import { RemoteAttempt } from './remote-attempt.js';
 

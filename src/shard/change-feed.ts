@@ -1,5 +1,5 @@
 /** The store as a watch reads it. */
-import type { KeyRange } from '../../state/index.js';
+import type { KeyRange } from '../state/index.js';
 import type { ChangePage } from './change-page.js';
 
 /** Where a watch goes on: behind a version, at the position that the page before gave. */

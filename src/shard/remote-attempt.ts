@@ -1,6 +1,6 @@
 /** One run of a callback whose reads are made and tracked at the other end of a connection. */
-import { isThemisError, ThemisError } from '../../base/index.js';
-import { type KeyRange, readBy, type StoreCursor } from '../../state/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
+import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import {
   type Attempt,
   endedError,
@@ -8,9 +8,9 @@ import {
   TransactionCursor,
   type TransactionOperation,
   WriteSet,
-} from '../../transaction/index.js';
-import type { LeaderTransaction } from '../cluster/shard-transactions.js';
+} from '../transaction/index.js';
 import type { OpenTransaction } from './open-transaction.js';
+import type { LeaderTransaction } from './shard-transactions.js';
 
 /** The callback may use the attempt only while it is open. */
 type AttemptState =

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
-import { HoldingCursor, WaitingCursor } from '../../src/engine/store-cursor.js';
+import { HoldingCursor, WaitingCursor } from '../../src/shard/store-cursor.js';
 import type { StoreCursor, VersionedCursor } from '../../src/state/index.js';
 
 function played(closing: () => Promise<void> = async () => undefined) {

@@ -5,10 +5,10 @@ import { codeOf, type ErrorCode, ThemisError } from '../../src/base/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import type { Committer } from '../../src/engine/committer.js';
-import { StreamSource } from '../../src/engine/stream-source.js';
-import { type BlobSink, ValueWriter } from '../../src/engine/value-writer.js';
-import type { WriteOperation } from '../../src/engine/write-operation.js';
 import { ManualClock, memoryTimers } from '../../src/io/index.js';
+import { StreamSource } from '../../src/shard/stream-source.js';
+import { type BlobSink, ValueWriter } from '../../src/shard/value-writer.js';
+import type { WriteOperation } from '../../src/shard/write-operation.js';
 import { hasCode } from '../fixtures/failures.js';
 
 const inlineBytesMax = 10;

@@ -3,9 +3,9 @@
  * is what the log has, so every replica deletes the same values.
  */
 import { inspect } from 'node:util';
-import { ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import type { Clock } from '../../io/index.js';
+import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
 
 export interface Lifetime {
   /** Milliseconds until the value is gone: above 0, up to 100 years. Default: it stays. */

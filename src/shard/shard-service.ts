@@ -6,16 +6,16 @@
  * and with THEMIS_SLOT_MOVED where the shard has given slots away since it had this number.
  */
 
-import type { KeyRange, StoreCursor, StoreEntry } from '../../state/index.js';
-import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
-import type { RepairPlace, RepairStep, RepairStepReport } from '../fragments/repair-step.js';
-import type { ValueService } from '../fragments/value-service.js';
-import type { ValueStat } from '../status.js';
-import type { StoreSpace } from '../store-space.js';
-import type { ChangeFeed } from '../watch/change-feed.js';
-import type { ChangePage } from '../watch/change-page.js';
-import type { WriteOperation } from '../write-operation.js';
+import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
+import type { ShardCommits, TransactionShard } from '../transaction/index.js';
+import type { ChangeFeed } from './change-feed.js';
+import type { ChangePage } from './change-page.js';
+import type { RepairPlace, RepairStep, RepairStepReport } from './repair-step.js';
 import type { ShardTransactions } from './shard-transactions.js';
+import type { ValueStat } from './status.js';
+import type { StoreSpace } from './store-space.js';
+import type { ValueService } from './value-service.js';
+import type { WriteOperation } from './write-operation.js';
 
 /** Which version a read sees. */
 export type ReadPoint =

@@ -1,0 +1,94 @@
+/**
+ * shard: what every store offers, whichever form it has: interfaces, operations, cursors, status.
+ * Invariants: no file here opens a folder, a thread or a connection.
+ */
+
+export type { BlobSource } from './blob-source.js';
+export type { ChangeFeed, ChangePlace, WatchedShard } from './change-feed.js';
+export {
+  type ChangePage,
+  ChangePageBuilder,
+  changesGone,
+  commitsOf,
+  type LoggedChange,
+} from './change-page.js';
+export type {
+  FragmentNode,
+  RepairFence,
+  SealedBytes,
+  SealedRoom,
+  ServedFragments,
+} from './fragment-node.js';
+export { LeasedCursor } from './leased-cursor.js';
+export { noDevices } from './no-devices.js';
+export type { NodeReport } from './node-report.js';
+export type { TransactionPlace } from './open-transaction.js';
+export { orInline } from './or-inline.js';
+export type { OpenStore, PublicStore, StoreUse } from './public-store.js';
+export { RemoteTransactions } from './remote-transactions.js';
+export {
+  nothingRepaired,
+  type RepairPlace,
+  type RepairStep,
+  type RepairStepReport,
+  repairStart,
+  repairSteps,
+} from './repair-step.js';
+export type {
+  PausedShard,
+  ReadPoint,
+  ScanPoint,
+  SessionPlace,
+  SessionWrite,
+  ShardService,
+  SlotMoves,
+  SlotPage,
+} from './shard-service.js';
+export type { LeaderTransaction, ShardTransactions, TrackedValues } from './shard-transactions.js';
+export {
+  createLeases,
+  type LeaseHolder,
+  type LeaseKind,
+  leasedChunks,
+  leaseKinds,
+  type OldestSnapshot,
+  SnapshotLease,
+  SnapshotLeases,
+} from './snapshot-leases.js';
+export type {
+  DeviceStatus,
+  GroupStatus,
+  Health,
+  RecoveryReport,
+  RepairRequest,
+  ReplicaStatus,
+  StateRebuildReport,
+  StoreStatus,
+  ValueStat,
+} from './status.js';
+export { HoldingCursor, WaitingCursor } from './store-cursor.js';
+export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
+export { type PutStreamOptions, StreamSource } from './stream-source.js';
+export {
+  checkTtl,
+  expiryOf,
+  isTime,
+  type Lifetime,
+  type TimedOperation,
+  type WriteOptions,
+  withExpiries,
+} from './time-to-live.js';
+export type { ValueChunks, ValueService } from './value-service.js';
+export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
+export { isSplit, positionOf, shardSplit, type Versions, versionsOf } from './watch-position.js';
+export {
+  checkedBytes,
+  checkKey,
+  checkValueBytes,
+  copyOf,
+  notFound,
+  sizeOf,
+  tooLarge,
+  type WriteOperation,
+  type WriteSize,
+} from './write-operation.js';
