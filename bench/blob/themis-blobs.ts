@@ -9,7 +9,6 @@ import { must } from '../../src/base/index.js';
 import { type BlobCompute, BlobStore, durableCode } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import { DeviceSet, SharedDeviceThreads } from '../../src/device/index.js';
-import { acquireFolderLock } from '../../src/engine/index.js';
 import {
   type Clock,
   nodeClock,
@@ -20,6 +19,7 @@ import {
 } from '../../src/io/index.js';
 import { loadCodingKernel, loadFragmentReads, loadKernel } from '../../src/kernel/index.js';
 import { createThreadPool, type ThreadPool, workerUrls } from '../../src/pool/index.js';
+import { acquireFolderLock } from '../../src/store/index.js';
 import { entryUrl } from '../harness/index.js';
 import type { BlobContestant, BlobPeer } from './contestant.js';
 import { rebuildDevice } from './rebuild.js';

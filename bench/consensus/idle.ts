@@ -7,14 +7,14 @@ import { performance } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
 import { ThemisError } from '../../src/base/index.js';
 import { limits, type ValidatedOptions, validateOptions } from '../../src/config/index.js';
-import type { Backend } from '../../src/engine/backend.js';
-import { openFolder, prepareFolder } from '../../src/engine/folder.js';
-import { defineMetrics } from '../../src/engine/metric-catalog.js';
 import { clusterBackendsFor } from '../../src/engine/open-any-store.js';
-import { firstGroup, firstMembership } from '../../src/engine/replica/first-group.js';
 import type { GroupListener } from '../../src/engine/replica/group-listener.js';
 import { ReplicaNode } from '../../src/engine/replica/replica-node.js';
 import type { Network } from '../../src/io/index.js';
+import type { Backend } from '../../src/store/backend/backend.js';
+import { firstGroup, firstMembership } from '../../src/store/backend/first-group.js';
+import { openFolder, prepareFolder } from '../../src/store/backend/folder.js';
+import { defineMetrics } from '../../src/store/backend/metric-catalog.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import type { Log } from '../../src/wal/index.js';
 

@@ -4,8 +4,8 @@ import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
 import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
 import { openClusterOn } from '../../src/engine/cluster/open-cluster.js';
 import { clusterBackendsFor } from '../../src/engine/open-any-store.js';
-import { openStore } from '../../src/engine/open-store.js';
 import { nodeTimers } from '../../src/io/index.js';
+import { openStore } from '../../src/store/open-store.js';
 import { SlowNetwork } from './slow-network.js';
 
 export const settings = ['three replicas', 'one dead', 'one slow', 'one voter'] as const;

@@ -2,7 +2,6 @@
 import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ResolverDeps } from '../discovery/index.js';
-import { arenaText } from '../engine/index.js';
 import {
   type Clock,
   holdProcess,
@@ -20,6 +19,7 @@ import { type Kernel, loadKernel } from '../kernel/index.js';
 import { clusterOf, type Dial, type NodeCall, NodeCalls, RpcClient } from '../rpc/index.js';
 import { defineSagaMetrics } from '../saga/index.js';
 import { CertificateFolder } from '../security/index.js';
+import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { ClientStore } from './client-store.js';

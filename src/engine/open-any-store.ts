@@ -5,7 +5,15 @@ import type { ValidatedOptions } from '../config/index.js';
 import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
 import type { OpenStore, PublicStore, StoreUse } from '../shard/index.js';
-import { type ClusterBackends, createClusterBackends } from './backend-node.js';
+import {
+  type ClusterBackends,
+  createClusterBackends,
+  lockFileIn,
+  nodeFileName,
+  openStore,
+  requireWritable,
+  useWhileLocked,
+} from '../store/index.js';
 import {
   type ClusterManifest,
   clusterName,
@@ -14,9 +22,6 @@ import {
   readCluster,
 } from './cluster/cluster-folder.js';
 import { openClusterOn } from './cluster/open-cluster.js';
-import { nodeFileName, requireWritable } from './folder.js';
-import { lockFileIn, useWhileLocked } from './folder-lock.js';
-import { openStore } from './open-store.js';
 import { openScratchCluster } from './read-only/scratch-cluster.js';
 import { serveStore } from './remote/serve-store.js';
 

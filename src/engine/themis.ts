@@ -34,6 +34,7 @@ import {
   withExpiries,
 } from '../shard/index.js';
 import { checkUserKey, ownKey, userRange } from '../state/index.js';
+import { absolute, databaseOptions } from '../store/index.js';
 import type { UnfinishedTransactions } from '../transaction/index.js';
 import { type BackupOptions, type BackupReport, backUp } from './backup/back-up.js';
 import {
@@ -43,7 +44,6 @@ import {
   type WriteConditions,
   writeIf,
 } from './conditional-writes.js';
-import { absolute, databaseOptions } from './database-options.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type { TransactionOptions, ValueEntry } from './entry-methods.js';
 import { ThemisIterator } from './iterator.js';

@@ -1,6 +1,5 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
 import { hostPortOf, must } from '../base/index.js';
-import { arenaText } from '../engine/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type {
   BackgroundFiles,
@@ -29,6 +28,7 @@ import {
   transactionService,
 } from '../rpc/index.js';
 import { AuditLog, CertificateFolder } from '../security/index.js';
+import { arenaText } from '../store/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
 import type { NodeHandlers, NodeLinks } from './node-links.js';
 import { dataHandlers } from './sharding-handlers.js';

@@ -6,9 +6,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RepairJob } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
-import type { Store } from '../../src/engine/store.js';
 import type { MemoryFileSystem } from '../../src/io/index.js';
 import type { RepairRequest } from '../../src/shard/status.js';
+import type { Store } from '../../src/store/store.js';
 import {
   bytesOf,
   finished,

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
 import { defineConsensusMetrics } from '../../src/consensus/consensus-metrics.js';
-import { defineMetrics } from '../../src/engine/metric-catalog.js';
+import { defineMetrics } from '../../src/store/backend/metric-catalog.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 
 const documented: Readonly<Record<string, string>> = {

@@ -4,9 +4,6 @@
  */
 import { assert, bufferOf, isThemisError, KiB } from '../../src/base/index.js';
 import { type ValidatedOptions, validateOptions } from '../../src/config/index.js';
-import { createMemoryBackend, type MemoryBackend } from '../../src/engine/backend-memory.js';
-import { openStoreOn } from '../../src/engine/open-store.js';
-import type { Store } from '../../src/engine/store.js';
 import {
   type CrashChoice,
   type FileSystem,
@@ -17,6 +14,9 @@ import {
 } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { BlobReference, MemoryStores, type StoredValue } from '../../src/state/index.js';
+import { createMemoryBackend, type MemoryBackend } from '../../src/store/backend/backend-memory.js';
+import { openStoreOn } from '../../src/store/open-store.js';
+import type { Store } from '../../src/store/store.js';
 import type { Contents } from './store-model.js';
 
 export const location = '/data';

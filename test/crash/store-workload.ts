@@ -5,8 +5,8 @@
  * moment what was acknowledged.
  */
 import { assert, isThemisError, type ThemisError } from '../../src/base/index.js';
-import type { Store } from '../../src/engine/store.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
+import type { Store } from '../../src/store/store.js';
 import {
   bytesOf,
   contentsOf,

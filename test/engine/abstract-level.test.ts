@@ -1,6 +1,7 @@
 /** abstract-level's compliance suite on real folders, on the database and on a sublevel. */
-import { openStore } from '../../src/engine/open-store.js';
+
 import { Themis } from '../../src/index.js';
+import { openStore } from '../../src/store/open-store.js';
 import { runLevelSuite } from './level-suite.js';
 
 // Small segments make opening cheap; not as an option, because hooks are shown all options.

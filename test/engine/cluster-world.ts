@@ -5,8 +5,6 @@ import {
   type ValidatedOptions,
   validateOptions,
 } from '../../src/config/index.js';
-import type { Backend } from '../../src/engine/backend.js';
-import { createMemoryBackend } from '../../src/engine/backend-memory.js';
 import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
 import { openClusterOn } from '../../src/engine/cluster/open-cluster.js';
 import {
@@ -21,6 +19,8 @@ import {
 } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { MemoryStores } from '../../src/state/index.js';
+import type { Backend } from '../../src/store/backend/backend.js';
+import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
 
 /** What outlives a process. */
 export interface ClusterDisk {

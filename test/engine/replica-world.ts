@@ -12,10 +12,7 @@ import {
   type Membership,
   type RecoveredGroup,
 } from '../../src/consensus/index.js';
-import { startLog } from '../../src/engine/log-service.js';
-import { firstGroup, firstMembership } from '../../src/engine/replica/first-group.js';
 import type { GroupListener } from '../../src/engine/replica/group-listener.js';
-import { reviveGroup } from '../../src/engine/replica/journal-recovery.js';
 import { ReplicaNode } from '../../src/engine/replica/replica-node.js';
 import type { ReplicaNodeOptions } from '../../src/engine/replica/replica-node-options.js';
 import {
@@ -28,6 +25,9 @@ import {
   type Transport,
 } from '../../src/io/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
+import { firstGroup, firstMembership } from '../../src/store/backend/first-group.js';
+import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
+import { startLog } from '../../src/store/backend/log-service.js';
 import { Log, LogInlineDriver, logControlWords } from '../../src/wal/index.js';
 
 export const segmentBytes = 64 * KiB;

@@ -8,7 +8,8 @@ import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, must, ThemisError } from '../../src/base/index.js';
-import { acquireFolderLock, open, type Themis } from '../../src/engine/index.js';
+import { open, type Themis } from '../../src/engine/index.js';
+import { acquireFolderLock } from '../../src/store/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const childPath = fileURLToPath(new URL('./shared-devices-child.js', import.meta.url));

@@ -5,8 +5,8 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Store } from '../../src/engine/store.js';
 import { StreamSource } from '../../src/shard/stream-source.js';
+import type { Store } from '../../src/store/store.js';
 import {
   bytesOf,
   contentsOf,

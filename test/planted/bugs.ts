@@ -6,7 +6,7 @@ import type { PlantedBug } from './run-planted.js';
 const powerCuts = 'test/crash/engine-power-cuts.test.js';
 const faults = 'test/crash/engine-faults.test.js';
 const damage = 'test/crash/engine-damage.test.js';
-const memory = 'test/engine/backend-memory.test.js';
+const memory = 'test/store/backend/backend-memory.test.js';
 
 const clientKills = 'test/crash/client-kills.test.js';
 const deviceCrashes = 'test/crash/device-crashes.test.js';
@@ -32,7 +32,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a put is acknowledged before it is written',
-    file: 'src/engine/committer.js',
+    file: 'src/store/committer.js',
     find: `this.#pending.add(at, index);
         return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));`,
     replace: `this.#pending.add(at, index);
@@ -42,7 +42,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a batch is proposed in pieces',
-    file: 'src/engine/committer.js',
+    file: 'src/store/committer.js',
     find: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);
@@ -108,7 +108,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the log is truncated beyond the older snapshot',
-    file: 'src/engine/checkpoint.js',
+    file: 'src/store/checkpoint.js',
     find: `this.#snapshots[kept - 1]?.index`,
     replace: `this.#snapshots[0]?.index`,
     test: damage,
@@ -133,7 +133,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read sees writes that are not acknowledged',
-    file: 'src/engine/store.js',
+    file: 'src/store/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex)`,
     replace: `getSync(key, version = this.#deps.log.proposedIndex)`,
     test: memory,
@@ -187,7 +187,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'the folder is not locked',
-    file: 'src/engine/open-store.js',
+    file: 'src/store/open-store.js',
     find: `undo.add(await backend.lock(directory));`,
     replace: '',
     test: memory,
@@ -426,7 +426,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a read sees what is not committed yet',
-    file: 'src/engine/store.js',
+    file: 'src/store/store.js',
     find: `async get(key, version = this.#deps.log.committedIndex, hasExpired) {`,
     replace: `async get(key, version = this.#deps.log.committedIndex + 1000, hasExpired) {`,
     test: clientKills,
@@ -434,7 +434,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a synchronous read lags behind what is committed',
-    file: 'src/engine/store.js',
+    file: 'src/store/store.js',
     find: `getSync(key, version = this.#deps.log.committedIndex) {`,
     replace: `getSync(key, version = Math.max(0, this.#deps.log.committedIndex - 3)) {`,
     test: clientKills,
@@ -442,7 +442,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write is acknowledged before the log has it',
-    file: 'src/engine/committer.js',
+    file: 'src/store/committer.js',
     find: `return this.#waitWith(operations, bytes, number);
         const index = this.#propose(operations, bytes, offset, number);`,
     replace: `return this.#waitWith(operations, bytes, number);

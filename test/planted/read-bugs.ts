@@ -1,7 +1,7 @@
 /** Bugs in reads and in what is kept of them. */
 import type { PlantedBug } from './run-planted.js';
 
-const memory = 'test/engine/backend-memory.test.js';
+const memory = 'test/store/backend/backend-memory.test.js';
 const scans = 'test/engine/scan-model.test.js';
 
 export const readBugs: readonly PlantedBug[] = [
@@ -39,7 +39,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',
-    file: 'src/engine/state/state-rebuild.js',
+    file: 'src/store/backend/state/state-rebuild.js',
     find: `live.acquire(version);`,
     replace: `void version;`,
     test: 'test/crash/state-damage.test.js',

@@ -3,9 +3,9 @@ import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must } from '../../src/base/index.js';
-import type { Backend } from '../../src/engine/backend.js';
 import { RemoteNode } from '../../src/engine/index.js';
 import { holdProcess, nodeTimers } from '../../src/io/index.js';
+import type { Backend } from '../../src/store/backend/backend.js';
 import { NodeWorld } from './node-world.js';
 
 /** Lets the event loop turn so often. */

@@ -13,10 +13,7 @@ import {
   type MemberName,
   type Membership,
 } from '../../src/consensus/index.js';
-import { type StartedLog, startLog } from '../../src/engine/log-service.js';
-import { firstGroup } from '../../src/engine/replica/first-group.js';
 import { type FitnessBounds, fitnessBounds } from '../../src/engine/replica/fitness.js';
-import { reviveGroup } from '../../src/engine/replica/journal-recovery.js';
 import { ReplicaNode } from '../../src/engine/replica/replica-node.js';
 import {
   FaultyFileSystem,
@@ -25,6 +22,9 @@ import {
   seededRandom,
 } from '../../src/io/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
+import { firstGroup } from '../../src/store/backend/first-group.js';
+import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
+import { type StartedLog, startLog } from '../../src/store/backend/log-service.js';
 import { Log, LogInlineDriver, logControlWords } from '../../src/wal/index.js';
 import { DiscardWatch } from './discard-watch.js';
 import { KvMachine } from './kv-machine.js';

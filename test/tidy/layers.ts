@@ -38,6 +38,12 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'saga', what: 'steps with compensations, resumed after a crash' },
   ],
   [{ folder: 'shard', what: 'what every store offers: interfaces, operations, cursors, status' }],
+  [
+    {
+      folder: 'store',
+      what: 'one log and its state; backend/ has its threads, folder and metrics',
+    },
+  ],
   [{ folder: 'engine', what: 'composes the above into the public store' }],
   [
     { folder: 'rpc', what: 'the gRPC edge' },
@@ -59,7 +65,7 @@ export const forbidden: readonly { readonly from: string; readonly to: string }[
   { from: 'engine', to: 'security' }, // An embedded store has no peers.
 ];
 
-/** Folders of src that a thread entry may name; engine wires what runs in a thread, too. */
+/** Folders of src that a thread entry may name; store wires what runs in a thread, too. */
 export const workersMayImport: readonly string[] = [
   'base',
   'config',
@@ -72,7 +78,6 @@ export const workersMayImport: readonly string[] = [
   'state',
   'blob',
   'store',
-  'engine',
 ];
 
 /** The line of a folder, or -1 for a folder that the order does not know. */

@@ -5,8 +5,8 @@
  * every read must give what the replay has there.
  */
 import { assert } from '../../src/base/index.js';
-import type { Store } from '../../src/engine/store.js';
 import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import type { Store } from '../../src/store/store.js';
 import {
   type TransactionAttempt,
   TransactionRunner,

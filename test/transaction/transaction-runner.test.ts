@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import type { Store } from '../../src/engine/store.js';
+import type { Store } from '../../src/store/store.js';
 import { RecentWrites, type TransactionAttempt } from '../../src/transaction/index.js';
 import { bytesOf, newMachine, openOn, textOf } from '../crash/memory-machine.js';
 

@@ -9,7 +9,7 @@
 import { dirname, relative, sep } from 'node:path';
 import { codeOf, ThemisError } from '../../base/index.js';
 import { copyFolder, type FileSystem, removeFolder } from '../../io/index.js';
-import { acquireFolderLock, type FolderLock } from '../folder-lock.js';
+import { acquireFolderLock, type FolderLock } from '../../store/index.js';
 import { backupName } from './copied-values.js';
 
 export interface PlaceOptions {

@@ -35,7 +35,7 @@ import { limits } from '../../config/index.js';
 import { type FileSystem, readDamaged, writeWhole } from '../../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../kernel/index.js';
 import type { NodeBoot } from '../../metadata/index.js';
-import type { Backend } from '../backend.js';
+import type { Backend } from '../../store/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 1 };
 const memberFormat: BlockFormat = { magic: 'THEMISME', version: 1 };

@@ -1,8 +1,8 @@
 /** The folder that a cluster is opened in: what is there, what may be created, and its manifest. */
 import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
+import type { Backend } from '../../store/index.js';
 import { identityBytes } from '../../wal/index.js';
-import type { Backend } from '../backend.js';
 import {
   type FoundCluster,
   holdsCluster,

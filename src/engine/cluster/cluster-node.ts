@@ -17,16 +17,13 @@ import {
 import { type Network, systemFailure, type Transport } from '../../io/index.js';
 import { generationOf, generationsMax, groupOf, type NodeBoot } from '../../metadata/index.js';
 import type { FragmentNode, ShardService } from '../../shard/index.js';
+import { type Backend, type EngineMetrics, firstGroup, type LogReport } from '../../store/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { Log } from '../../wal/index.js';
-import type { Backend } from '../backend.js';
 import type { LargeValues } from '../fragments/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from '../fragments/fragment-upkeep.js';
 import type { ShardRedundancy } from '../fragments/shard-redundancy.js';
-import type { LogReport } from '../log-service.js';
-import type { EngineMetrics } from '../metric-catalog.js';
-import { firstGroup } from '../replica/first-group.js';
 import type { ReplicaHost } from '../replica/replica-host.js';
 import { ReplicaNode } from '../replica/replica-node.js';
 import { ReplicaService } from '../replica/replica-service.js';

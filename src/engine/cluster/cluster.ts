@@ -8,7 +8,7 @@ import { limits } from '../../config/index.js';
 import type { MemberName } from '../../consensus/index.js';
 import type { Clock } from '../../io/index.js';
 import type { FragmentNode, GroupStatus, ReplicaStatus, ShardService } from '../../shard/index.js';
-import type { Backend } from '../backend.js';
+import type { Backend } from '../../store/index.js';
 import type { ReplicaHost } from '../replica/replica-host.js';
 import type { ShardReplica } from '../replica/shard-replica.js';
 import { ShardLeader } from '../router/shard-leader.js';

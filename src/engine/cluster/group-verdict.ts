@@ -12,8 +12,7 @@
  */
 import { must, ThemisError } from '../../base/index.js';
 import { quorumsOf, votersOf } from '../../consensus/index.js';
-import type { Backend } from '../backend.js';
-import { damageText } from '../damage-verdict.js';
+import { type Backend, damageText } from '../../store/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import { canElect } from './election-rehearsal.js';
 import { isBehind, type LogEnd, unknownEnd } from './log-ends.js';

@@ -1,6 +1,6 @@
 /** How much of the log of a group fits into memory, a command and a record. */
 import { limits, type ValidatedOptions } from '../../config/index.js';
-import type { LogReport } from '../log-service.js';
+import type { LogReport } from '../../store/index.js';
 
 /** For members that lag by less than two snapshots. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {

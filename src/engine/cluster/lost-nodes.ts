@@ -6,8 +6,8 @@
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import { systemFailure } from '../../io/index.js';
 import { isOlderStart } from '../../metadata/index.js';
+import { lostName, nodeFileName } from '../../store/index.js';
 import { readSuperblock, superblockPath } from '../../wal/index.js';
-import { lostName, nodeFileName } from '../folder.js';
 import {
   type ClusterPorts,
   checkMember,

@@ -2,7 +2,7 @@
 import { assert } from '../../base/index.js';
 import type { EntryRange, MetadataStore, StorePut } from '../../metadata/index.js';
 import { BlobReference, pagesOf, type StoredValue } from '../../state/index.js';
-import type { Store } from '../store.js';
+import type { Store } from '../../store/index.js';
 
 const pageEntries = 256;
 

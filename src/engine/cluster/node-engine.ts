@@ -20,13 +20,16 @@ import {
   type ShardService,
   type SnapshotLeases,
 } from '../../shard/index.js';
+import {
+  type Backend,
+  defineMetrics,
+  type EngineMetrics,
+  firstMembership,
+  Metrics,
+} from '../../store/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
-import type { Backend } from '../backend.js';
 import type { LargeValues } from '../fragments/cluster-values.js';
-import { defineMetrics, type EngineMetrics } from '../metric-catalog.js';
-import { Metrics } from '../metrics.js';
-import { firstMembership } from '../replica/first-group.js';
 import type { ReplicaNode } from '../replica/replica-node.js';
 import type { ClusterNode } from './cluster-node.js';
 import { handOver, MembershipKeeper } from './membership-keeper.js';

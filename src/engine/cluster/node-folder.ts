@@ -16,7 +16,7 @@ import { limits } from '../../config/index.js';
 import { systemFailure } from '../../io/index.js';
 import { type BlockFormat, checkSeal, type LoadedKernel, sealBlock } from '../../kernel/index.js';
 import { type NodeMembership, SlotMap } from '../../metadata/index.js';
-import { nodeFileName, prepareFolder } from '../folder.js';
+import { nodeFileName, prepareFolder } from '../../store/index.js';
 import { portsOf } from './cluster-folder.js';
 import { lastBootOf, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';

@@ -10,9 +10,12 @@ import {
   systemRandom,
 } from '../../io/index.js';
 import { type LoadedKernel, loadFileSystem, loadKernel } from '../../kernel/index.js';
-import { type ClusterBackends, createClusterBackends } from '../backend-node.js';
-import { databaseOptions } from '../database-options.js';
-import { acquireFolderLock } from '../folder-lock.js';
+import {
+  acquireFolderLock,
+  type ClusterBackends,
+  createClusterBackends,
+  databaseOptions,
+} from '../../store/index.js';
 
 export interface NodeMachine {
   readonly fileSystem: FileSystem;

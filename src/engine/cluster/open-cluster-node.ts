@@ -2,17 +2,20 @@
 import { ThemisError, Undo } from '../../base/index.js';
 import type { RecoveredGroup } from '../../consensus/index.js';
 import type { FragmentNode } from '../../shard/index.js';
+import {
+  type Backend,
+  damageText,
+  defineMetrics,
+  type LogReport,
+  openFolder,
+  prepareFolder,
+  reviveGroup,
+  type TaskSetting,
+} from '../../store/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 import type { Identity } from '../../wal/index.js';
-import type { Backend } from '../backend.js';
-import type { TaskSetting } from '../compute-tasks.js';
-import { damageText } from '../damage-verdict.js';
-import { openFolder, prepareFolder } from '../folder.js';
 import { ClusterValues, type LargeValues } from '../fragments/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from '../fragments/local-fragments.js';
-import type { LogReport } from '../log-service.js';
-import { defineMetrics } from '../metric-catalog.js';
-import { reviveGroup } from '../replica/journal-recovery.js';
 import { groupSnapshotLogBytesMax, ReplicaHost } from '../replica/replica-host.js';
 import { type PreparedReplica, prepareReplicaState } from '../replica/replica-state.js';
 import { portsOf, shardFolder } from './cluster-folder.js';

@@ -4,9 +4,8 @@ import type { Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import type { Network } from '../../io/index.js';
 import type { NodeBoot } from '../../metadata/index.js';
+import type { Backend, EngineMetrics } from '../../store/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
-import type { Backend } from '../backend.js';
-import type { EngineMetrics } from '../metric-catalog.js';
 import type { ClusterManifest } from './cluster-folder.js';
 import type { forcedGroups } from './group-verdict.js';
 

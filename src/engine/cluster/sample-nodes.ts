@@ -1,7 +1,7 @@
 /** Gauges of what nodes of this process know; they are set before somebody reads the metrics. */
 import { showRedundancy, sumOfReports } from '../../blob/index.js';
 import type { SnapshotLeases } from '../../shard/index.js';
-import type { EngineMetrics } from '../metric-catalog.js';
+import type { EngineMetrics } from '../../store/index.js';
 import type { ClusterNode } from './cluster-node.js';
 
 export function sampleNodes(

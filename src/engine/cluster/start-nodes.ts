@@ -4,7 +4,7 @@
  */
 import { messageOf } from '../../base/index.js';
 import type { Membership } from '../../consensus/index.js';
-import { firstMembership } from '../replica/first-group.js';
+import { firstMembership } from '../../store/index.js';
 import type { Cluster } from './cluster.js';
 import { nodeFolder, portsOf, writeCluster, writeMember } from './cluster-folder.js';
 import type { ClusterNode } from './cluster-node.js';

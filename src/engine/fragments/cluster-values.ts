@@ -29,7 +29,7 @@ import {
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import { pause } from '../../io/index.js';
 import type { FragmentNode, RepairFence, ValueChunks, ValueService } from '../../shard/index.js';
-import type { Backend } from '../backend.js';
+import type { Backend } from '../../store/index.js';
 import { codeOfBegun, codeOfCluster } from './cluster-code.js';
 import { FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';

@@ -21,8 +21,8 @@ import {
   sealedFragment,
 } from '../../device/index.js';
 import type { FragmentNode, RepairFence, SealedBytes, SealedRoom } from '../../shard/index.js';
+import type { Backend } from '../../store/index.js';
 import type { Identity } from '../../wal/index.js';
-import type { Backend } from '../backend.js';
 import { RecentValues } from './recent-values.js';
 
 export interface LocalFragmentsDeps {

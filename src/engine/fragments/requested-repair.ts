@@ -9,7 +9,7 @@ import {
   type RepairStepReport,
   repairStart,
 } from '../../shard/index.js';
-import type { BlobCatalog } from '../blob-catalog.js';
+import type { BlobCatalog } from '../../store/index.js';
 import type { ClusterValues } from './cluster-values.js';
 import type { MendedValue } from './value-mending.js';
 

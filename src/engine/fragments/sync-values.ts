@@ -4,7 +4,7 @@ import { type BlobDevices, decodeManifest, type SharedSlab, SyncReader } from '.
 import { limits } from '../../config/index.js';
 import type { DeviceSet } from '../../device/index.js';
 import type { FragmentNode } from '../../shard/index.js';
-import type { Backend } from '../backend.js';
+import type { Backend } from '../../store/index.js';
 import { LocalFragments } from './local-fragments.js';
 
 export interface SyncValuesDeps {

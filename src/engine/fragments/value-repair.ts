@@ -9,7 +9,7 @@ import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import type { RepairFence } from '../../shard/index.js';
-import type { BlobCatalog } from '../blob-catalog.js';
+import type { BlobCatalog } from '../../store/index.js';
 import { notLeader } from '../replica/replica-requests.js';
 import type { ClusterValues } from './cluster-values.js';
 import { RequestedRepair } from './requested-repair.js';

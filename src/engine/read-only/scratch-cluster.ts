@@ -13,14 +13,16 @@ import {
   shadowFolder,
 } from '../../io/index.js';
 import type { PublicStore } from '../../shard/index.js';
-import type { Backend } from '../backend.js';
-import type { ClusterBackends } from '../backend-node.js';
+import {
+  acquireReadLock,
+  type Backend,
+  type ClusterBackends,
+  readingOnly,
+  unchangingStore,
+} from '../../store/index.js';
 import { clusterName, isNodeName } from '../cluster/cluster-folder.js';
 import { prepareLocation } from '../cluster/cluster-location.js';
 import { openClusterOn } from '../cluster/open-cluster.js';
-import { acquireReadLock } from '../folder-lock.js';
-import { readingOnly } from './read-only-backend.js';
-import { unchangingStore } from './unchanging-store.js';
 
 /** Opens a cluster without a change to its folders. Throws what opening one throws. */
 export async function openScratchCluster(

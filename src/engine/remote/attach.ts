@@ -11,7 +11,7 @@ import {
   pause,
   socketFramePort,
 } from '../../io/index.js';
-import { lockFileIn } from '../folder-lock.js';
+import { lockFileIn } from '../../store/index.js';
 import type { Themis } from '../themis.js';
 import { callerOver } from './caller-over.js';
 import { ask, RemoteStore } from './remote-store.js';

@@ -18,12 +18,14 @@ import {
 } from '../../consensus/index.js';
 import type { TimerHandle } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
+import {
+  type Backend,
+  type EngineMetrics,
+  firstRecord,
+  type TaskSetting,
+} from '../../store/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
-import type { Backend } from '../backend.js';
-import type { TaskSetting } from '../compute-tasks.js';
 import type { ClusterValues } from '../fragments/cluster-values.js';
-import type { EngineMetrics } from '../metric-catalog.js';
-import { firstRecord } from './first-group.js';
 import type { GroupListener } from './group-listener.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';

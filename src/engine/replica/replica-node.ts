@@ -26,8 +26,8 @@ import {
   type RecoveredGroup,
 } from '../../consensus/index.js';
 import { queueMicrotask, type TimerHandle } from '../../io/index.js';
+import { firstRecord } from '../../store/index.js';
 import type { LogWriterStatus } from '../../wal/index.js';
-import { firstRecord } from './first-group.js';
 import { Fitness, fitnessBounds } from './fitness.js';
 import { JournalQueue } from './journal-queue.js';
 import { Outbox } from './outbox.js';

@@ -26,8 +26,8 @@ import {
   type StoreCursor,
   transactionKeysStart,
 } from '../../state/index.js';
+import type { Store } from '../../store/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
-import type { Store } from '../store.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import { notLeader } from './replica-requests.js';

@@ -12,11 +12,15 @@
 import { isThemisError, type ThemisError } from '../../base/index.js';
 import { type EntryBlock, markIn, splitAt, stateMark } from '../../consensus/index.js';
 import type { TimerHandle, Timers } from '../../io/index.js';
-import type { Backend } from '../backend.js';
-import { Checkpoint, type WrittenSnapshot } from '../checkpoint.js';
-import type { SnapshotSurvey, TaskSetting } from '../compute-tasks.js';
-import type { EngineMetrics } from '../metric-catalog.js';
-import type { StateClient } from '../state/state-client.js';
+import {
+  type Backend,
+  Checkpoint,
+  type EngineMetrics,
+  type SnapshotSurvey,
+  type StateClient,
+  type TaskSetting,
+  type WrittenSnapshot,
+} from '../../store/index.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
 

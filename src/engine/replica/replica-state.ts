@@ -3,10 +3,14 @@
  * of its shard, beside the main loop, which reads it through a handle of its own.
  */
 import { type KeyValueStore, LiveSnapshots, StateControl } from '../../state/index.js';
-import type { Backend } from '../backend.js';
-import type { SnapshotSurvey, TaskSetting } from '../compute-tasks.js';
-import type { StateClient } from '../state/state-client.js';
-import { type PreparedState, stateDirectory } from '../state/state-service.js';
+import {
+  type Backend,
+  type PreparedState,
+  type SnapshotSurvey,
+  type StateClient,
+  stateDirectory,
+  type TaskSetting,
+} from '../../store/index.js';
 
 export interface PreparedReplica {
   readonly setting: TaskSetting;

@@ -26,22 +26,25 @@ import {
   ReadCache,
   VersionedReader,
 } from '../../state/index.js';
+import {
+  type Backend,
+  BlobCatalog,
+  type Checkpoint,
+  type Committer,
+  createExpiringCommitter,
+  type EngineMetrics,
+  type ExpirySweeper,
+  isStateBroken,
+  type Observation,
+  type OperationKind,
+  ShardSpace,
+  StateReader,
+  Store,
+} from '../../store/index.js';
 import { nameOf, recordKeys, type TransactionPeer } from '../../transaction/index.js';
-import type { Backend } from '../backend.js';
-import { BlobCatalog } from '../blob-catalog.js';
-import type { Checkpoint } from '../checkpoint.js';
-import type { Committer } from '../committer.js';
-import { createExpiringCommitter } from '../expiry/expiring-committer.js';
-import type { ExpirySweeper } from '../expiry/expiry-sweeper.js';
 import type { ClusterValues } from '../fragments/cluster-values.js';
 import { ShardValues } from '../fragments/shard-values.js';
 import type { ValueRepair } from '../fragments/value-repair.js';
-import type { EngineMetrics, OperationKind } from '../metric-catalog.js';
-import type { Observation } from '../observation.js';
-import { ShardSpace } from '../shard-space.js';
-import { isStateBroken } from '../state/corruption-marker.js';
-import { StateReader } from '../state-reader.js';
-import { Store } from '../store.js';
 import { readGroupChanges } from '../watch/group-changes.js';
 import type { ReplicaNode } from './replica-node.js';
 import { notLeader } from './replica-requests.js';

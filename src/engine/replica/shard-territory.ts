@@ -17,9 +17,7 @@ import {
   transactionKeysStart,
   type VersionedReader,
 } from '../../state/index.js';
-import type { Backend } from '../backend.js';
-import type { Committer } from '../committer.js';
-import type { Store } from '../store.js';
+import type { Backend, Committer, Store } from '../../store/index.js';
 import { notLeader } from './replica-requests.js';
 import type { ReplicaState } from './replica-state.js';
 import type { ShardLog } from './shard-log.js';

@@ -6,12 +6,12 @@ import type { ExitCode } from '../../../src/admin/cli/exit-codes.js';
 import { runProgram } from '../../../src/admin/cli/program.js';
 import { MiB, ThemisError } from '../../../src/base/index.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
-import { createMemoryBackend } from '../../../src/engine/backend-memory.js';
 import { Themis } from '../../../src/engine/index.js';
-import { openStoreOn } from '../../../src/engine/open-store.js';
 import { MemoryFileSystem, nodeClock, nodeTimers, seededRandom } from '../../../src/io/index.js';
 import { loadKernel } from '../../../src/kernel/index.js';
 import { MemoryStores } from '../../../src/state/index.js';
+import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
+import { openStoreOn } from '../../../src/store/open-store.js';
 import type { UnfinishedTransactions } from '../../../src/transaction/index.js';
 import { program } from './spawn-cli.js';
 

@@ -6,10 +6,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB } from '../../../src/base/index.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
-import { createNodeBackend } from '../../../src/engine/backend-node.js';
 import { open, restore, Themis } from '../../../src/engine/index.js';
-import { openStoreOn } from '../../../src/engine/open-store.js';
 import { nodeClock } from '../../../src/io/index.js';
+import { createNodeBackend } from '../../../src/store/backend/backend-node.js';
+import { openStoreOn } from '../../../src/store/open-store.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();

@@ -14,9 +14,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, messageOf } from '../../../src/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../../src/config/index.js';
-import { createClusterBackends } from '../../../src/engine/backend-node.js';
 import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
 import { openClusterOn } from '../../../src/engine/cluster/open-cluster.js';
+import { createClusterBackends } from '../../../src/store/backend/backend-node.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const bytes = (text: string): Buffer => Buffer.from(text);

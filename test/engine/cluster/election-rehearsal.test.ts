@@ -3,9 +3,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { blockOf, logStart, type RecoveredGroup } from '../../../src/consensus/index.js';
 import { canElect } from '../../../src/engine/cluster/election-rehearsal.js';
-import { firstGroup, firstMembership } from '../../../src/engine/replica/first-group.js';
 import { seededRandom } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
+import { firstGroup, firstMembership } from '../../../src/store/backend/first-group.js';
 import { command } from '../replica-world.js';
 
 const names = [1, 2, 3].map((node) => ({ node, incarnation: 1 }));

@@ -6,7 +6,7 @@ import { must } from '../../../src/base/index.js';
 import type { MemberName, Membership } from '../../../src/consensus/index.js';
 import { changeOf } from '../../../src/consensus/membership-change.js';
 import { changesTo } from '../../../src/engine/cluster/membership-plan.js';
-import { firstMembership } from '../../../src/engine/replica/first-group.js';
+import { firstMembership } from '../../../src/store/backend/first-group.js';
 
 const everybody = { isReachable: () => true, isCaughtUp: () => true };
 

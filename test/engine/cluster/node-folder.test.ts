@@ -2,8 +2,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/base/index.js';
-import type { Backend } from '../../../src/engine/backend.js';
-import { createMemoryBackend } from '../../../src/engine/backend-memory.js';
 import { NodeEngine, NodeFolder, type NodeMachine } from '../../../src/engine/index.js';
 import {
   backgroundFilesOver,
@@ -20,6 +18,8 @@ import {
 import { loadKernel } from '../../../src/kernel/index.js';
 import { foundingTopology, type NodeMembership } from '../../../src/metadata/index.js';
 import { MemoryStores } from '../../../src/state/index.js';
+import type { Backend } from '../../../src/store/backend/backend.js';
+import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
 import { clusterOptions } from '../cluster-world.js';
 
 const membership: NodeMembership = {

@@ -9,8 +9,8 @@ import {
   type RecoveredGroup,
 } from '../../../src/consensus/index.js';
 import { bestLog, forceGroup, repairedLog } from '../../../src/engine/cluster/unsafe-recover.js';
-import { firstGroup, firstMembership } from '../../../src/engine/replica/first-group.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
+import { firstGroup, firstMembership } from '../../../src/store/backend/first-group.js';
 import { command } from '../replica-world.js';
 
 const names = [1, 2, 3, 4, 5].map((node) => ({ node, incarnation: 1 }));

@@ -6,13 +6,8 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  acquireFolderLock,
-  attach,
-  declareCommand,
-  open,
-  type Themis,
-} from '../../../src/engine/index.js';
+import { attach, declareCommand, open, type Themis } from '../../../src/engine/index.js';
+import { acquireFolderLock } from '../../../src/store/index.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 

@@ -1,7 +1,6 @@
 /** The state of a replica: opened, applied to from a ring, and there after it was closed. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createMemoryBackend } from '../../../src/engine/backend-memory.js';
 import {
   openReplicaState,
   prepareReplicaState,
@@ -9,6 +8,7 @@ import {
 import { ManualClock, memoryTimers, seededRandom } from '../../../src/io/index.js';
 import { loadKernel } from '../../../src/kernel/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
+import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
 import {
   RingWriter,
   recordHeaderBytes,

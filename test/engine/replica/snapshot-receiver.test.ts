@@ -3,7 +3,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../src/base/index.js';
 import type { GroupMessage, PaxosGroup, SnapshotPart } from '../../../src/consensus/index.js';
-import { firstMembership } from '../../../src/engine/replica/first-group.js';
 import type { ReplicaNode } from '../../../src/engine/replica/replica-node.js';
 import {
   type InstalledSnapshot,
@@ -17,6 +16,7 @@ import {
   memoryTimers,
 } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
+import { firstMembership } from '../../../src/store/backend/first-group.js';
 import {
   adoptSnapshot,
   openSnapshot,

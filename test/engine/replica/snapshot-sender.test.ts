@@ -2,11 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PaxosGroup } from '../../../src/consensus/index.js';
-import { firstMembership } from '../../../src/engine/replica/first-group.js';
 import type { ReplicaNode } from '../../../src/engine/replica/replica-node.js';
 import { SnapshotSender } from '../../../src/engine/replica/snapshot-sender.js';
 import { ManualClock, MemoryFileSystem, memoryTimers } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
+import { firstMembership } from '../../../src/store/backend/first-group.js';
 import { snapshotPath } from '../../../src/wal/index.js';
 
 const sessions = new Uint8Array(0);

@@ -6,9 +6,6 @@
  */
 import { KiB } from '../../../src/base/index.js';
 import { validateOptions } from '../../../src/config/index.js';
-import { createMemoryBackend } from '../../../src/engine/backend-memory.js';
-import { openStoreOn } from '../../../src/engine/open-store.js';
-import type { Store } from '../../../src/engine/store.js';
 import { MemoryFileSystem, type RandomStream, seededRandom } from '../../../src/io/index.js';
 import {
   type LoadedCodingKernel,
@@ -16,6 +13,9 @@ import {
   loadCodingKernel,
 } from '../../../src/kernel/index.js';
 import { MemoryStores } from '../../../src/state/index.js';
+import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
+import { openStoreOn } from '../../../src/store/open-store.js';
+import type { Store } from '../../../src/store/store.js';
 import { copyFolder, rot } from '../../device/device-damage.js';
 import { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';

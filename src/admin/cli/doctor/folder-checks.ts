@@ -16,20 +16,22 @@
 import { codeOf, messageOf, must } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
 import {
-  acquireFolderLock,
-  acquireReadLock,
-  type FolderLock,
   findCluster,
-  findState,
   holdsCluster,
   nodeFolder,
-  openFolder,
   shardFolder,
   whyLost,
 } from '../../../engine/index.js';
 import { alignedBytes, type FileSystem, unchangedFiles } from '../../../io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../kernel/index.js';
 import { auditLevelDb } from '../../../state/index.js';
+import {
+  acquireFolderLock,
+  acquireReadLock,
+  type FolderLock,
+  findState,
+  openFolder,
+} from '../../../store/index.js';
 import {
   type Identity,
   type LogIdentity,

@@ -1,0 +1,226 @@
+/**
+ * A store in one thread, over the files and states that are given: in memory for tests and for the
+ * simulator, where the same steps come in the same order at every run, so that a failing case is
+ * repeated by its seed. Stores that are only read take parts of it (read-only/).
+ *
+ * Nothing happens by time: what the log's thread does when it finds nothing to write (marks, spare
+ * segments, looking for space on a full disk) is done by `tick`.
+ */
+import { KiB, ThemisError } from '../../base/index.js';
+import { type BlobCompute, inlineCompute, TaskSetting } from '../../blob/index.js';
+import { limits } from '../../config/index.js';
+import { type DeviceTasks, deviceAround, runDeviceTaskOn } from '../../device/index.js';
+import {
+  alignedBytes,
+  type Clock,
+  type FileSystem,
+  isTransient,
+  queueMicrotask,
+  type Random,
+  type Timers,
+} from '../../io/index.js';
+import {
+  type LoadedCodingKernel,
+  type LoadedKernel,
+  loadCodingKernel,
+} from '../../kernel/index.js';
+import { outcomeOf, outcomeValue } from '../../pool/index.js';
+import type { AuditResult, BlobReference, KeyValueStores } from '../../state/index.js';
+import { attachLane } from '../../telemetry/index.js';
+import { Log, LogInlineDriver, logControlWords } from '../../wal/index.js';
+import type { Backend, RenewState, SharedDeps } from './backend.js';
+import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
+import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
+import { logMeter } from './log-meter.js';
+import { startLog } from './log-service.js';
+import { startState } from './state/start-state.js';
+import { StateClient } from './state/state-client.js';
+import { StateInlineDriver } from './state/state-inline-driver.js';
+import { stateMeter } from './state/state-meter.js';
+import { type StateServe, serveReplica, serveState } from './state/state-service.js';
+
+/** Stores whose files can be checked before they are opened. */
+export type RepairableStores = KeyValueStores & {
+  repair(statePath: string): AuditResult;
+};
+
+export interface MemoryBackendOptions {
+  /** A MemoryFileSystem, or a FaultyFileSystem over one. */
+  readonly fileSystem: FileSystem;
+  readonly stores: RepairableStores;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+  /** When the log and the state take their steps. Default: the next microtask. */
+  readonly defer?: (task: () => void) => void;
+  /** Loaded once for many stores: its self-test costs more than opening a small one. */
+  readonly kernel: LoadedKernel;
+  /** Size of one file of fragments. Default limits.volumeBytes. */
+  readonly volumeBytes?: number;
+  /** The same for coding. Default: the best, loaded when a large value needs it. */
+  readonly coding?: LoadedCodingKernel;
+}
+
+export interface MemoryBackend extends Backend {
+  /** What the log does while nothing is written: see LogInlineDriver.background. */
+  tick(): void;
+}
+
+/** So little that records make way for others. */
+const memoryCacheBytes = 32 * KiB;
+
+/** Folders that are open, by what they lie in. */
+const locked = new WeakMap<RepairableStores, Set<string>>();
+
+export function createMemoryBackend(options: MemoryBackendOptions): MemoryBackend {
+  const { fileSystem, stores, clock, random } = options;
+  const defer = options.defer ?? queueMicrotask;
+  const { kernel } = options.kernel;
+  const around: ComputeTaskDeps = {
+    fileSystem,
+    stores,
+    kernel,
+    repair: (statePath) => stores.repair(statePath),
+  };
+  let logDriver: LogInlineDriver | null = null;
+  return {
+    fileSystem,
+    clock,
+    expiryClock: clock,
+    timers: options.timers,
+    random,
+    kernel: options.kernel,
+    ...blobPartsOf(options),
+    computeQueued: 0,
+    defer,
+    endOfTurn: queueMicrotask,
+    hold: () => () => undefined,
+    eventLoopDelay: () => new EventLoopDelay(punctualLoop),
+    lock: async (directory) => lock(stores, directory),
+    startLog: async (start, shared) => {
+      const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
+      const surroundings = {
+        fileSystem,
+        kernel,
+        clock,
+        staging: stagingFor(start.segmentBytes ?? limits.segmentBytes),
+        memory: shared.ring,
+        control,
+        meter: logMeter(attachLane(shared.metrics.layout(), 'log')),
+      };
+      // Errors cross as they do from a thread.
+      const { loop, writer, report } = outcomeValue(
+        await outcomeOf(() => startLog(start, surroundings)),
+        'log',
+      );
+      logDriver = new LogInlineDriver(loop, writer, defer);
+      return { log: new Log(shared.ring, control, logDriver), report };
+    },
+    cacheBytes: memoryCacheBytes,
+    openReadHandle: (statePath) => stores.open(statePath),
+    startState: (serve, shared, renew) => {
+      const start = (started: StateServe) => startStateInline(started, shared, around, defer);
+      return startState(serve, shared.stateControl, start, renew && rebuildOnly(renew));
+    },
+    startReplicaState: async (serve, { ring, stateControl: control, liveSnapshots }) => {
+      let driver: StateInlineDriver | null = null;
+      const { loop, store } = await serveReplica(serve, {
+        stores,
+        kernel,
+        ring,
+        control,
+        liveSnapshots,
+        unreferenced: (blobs) => defer(() => driver?.unreferenced(blobs)),
+      });
+      driver = new StateInlineDriver({ loop, store, control, defer });
+      return new StateClient(control, driver, serve.meta.appliedIndex);
+    },
+    compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
+      outcomeValue(await runTask({ task, argument }, around), task) as ComputeTasks[T]['result'],
+    tick: () => logDriver?.background(),
+    close: async () => undefined,
+  };
+}
+
+/** What large values stand on: their tasks run in this thread, one after the other. */
+function blobPartsOf(
+  options: MemoryBackendOptions,
+): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
+  const { fileSystem, volumeBytes = limits.volumeBytes } = options;
+  const { kernel } = options.kernel;
+  const around = deviceAround(fileSystem, kernel);
+  let loaded = options.coding ?? null;
+  let tasks: BlobCompute | null = null;
+  const coding = (): LoadedCodingKernel => {
+    loaded ??= loadCodingKernel();
+    return loaded;
+  };
+  return {
+    coding,
+    fragmentReads: () => null,
+    volumeBytes,
+    deviceThreads: {
+      run: async (task, argument) => {
+        const outcome = await runDeviceTaskOn({ task, argument }, around);
+        return outcomeValue(outcome, task) as DeviceTasks[typeof task]['result'];
+      },
+    },
+    blobCompute: {
+      threads: 1,
+      run: (task, argument) => {
+        tasks ??= inlineCompute(new TaskSetting({ fileSystem, kernel, coding: coding().kernel }));
+        return tasks.run(task, argument);
+      },
+    },
+  };
+}
+
+/** Tables get second names on a real disk only. */
+function rebuildOnly(renew: RenewState): RenewState {
+  return async (why, ...wanted) => {
+    if (isTransient(why)) throw why;
+    return renew(why, ...wanted);
+  };
+}
+
+async function startStateInline(
+  serve: StateServe,
+  shared: SharedDeps,
+  around: ComputeTaskDeps,
+  defer: (task: () => void) => void,
+): Promise<StateInlineDriver> {
+  const { ring, stateControl: control, liveSnapshots } = shared;
+  const staging = stagingFor(serve.segmentBytes);
+  const meter = stateMeter(attachLane(shared.metrics.layout(), 'state'));
+  let driver: StateInlineDriver | null = null;
+  const unreferenced = (blobs: readonly BlobReference[]) =>
+    defer(() => driver?.unreferenced(blobs));
+  const serving = outcomeValue(
+    await outcomeOf(() =>
+      serveState(serve, { ...around, ring, control, liveSnapshots, staging, meter, unreferenced }),
+    ),
+    'state',
+  );
+  const { loop, store } = serving;
+  driver = new StateInlineDriver({ loop, store, control, defer });
+  driver.wake();
+  return driver;
+}
+
+/** A batch never exceeds its segment. */
+function stagingFor(segmentBytes: number): Uint8Array {
+  return alignedBytes(segmentBytes);
+}
+
+function lock(stores: RepairableStores, directory: string): () => Promise<void> {
+  const folders = locked.get(stores) ?? new Set<string>();
+  locked.set(stores, folders);
+  if (folders.has(directory)) {
+    const message = `${directory} is open already; close it there first, or use that handle.`;
+    throw new ThemisError('LEVEL_LOCKED', message);
+  }
+  folders.add(directory);
+  return async () => {
+    folders.delete(directory);
+  };
+}

@@ -1,0 +1,221 @@
+/** The production backend: a log thread, a state thread, compute threads, real files. */
+import { must } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
+import {
+  atEndOfTurn,
+  type Clock,
+  holdProcess,
+  MemoryNetwork,
+  type Network,
+  nodeClock,
+  nodeTimers,
+  setImmediate,
+  systemRandom,
+} from '../../io/index.js';
+import {
+  type LoadedCodingKernel,
+  loadCodingKernel,
+  loadFileSystem,
+  loadFragmentReads,
+  loadKernel,
+} from '../../kernel/index.js';
+import {
+  createThreadPool,
+  PoolShare,
+  SharedThread,
+  type ThreadPool,
+  type ThreadUser,
+  workerUrls,
+} from '../../pool/index.js';
+import { openLevelStore } from '../../state/index.js';
+import { createPreparationPool } from '../../wal/index.js';
+import type { Backend, SharedDeps } from './backend.js';
+import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
+import { acquireFolderLock } from './folder-lock.js';
+import { LogStarter } from './log-starter.js';
+import { ReplicaStates } from './replica-states.js';
+import { startState } from './state/start-state.js';
+import type { StateServe } from './state/state-service.js';
+import { StateThreadDriver } from './state/state-thread-driver.js';
+import type { StateThreadArgument } from './state/state-thread-start.js';
+
+export interface NodeBackendOptions {
+  /** The kernel tier to force, or undefined for the best. */
+  readonly kernel: string | undefined;
+  /** The coding kernel to force, or undefined for the best. */
+  readonly coder: string | undefined;
+  readonly computeThreads: number;
+  readonly deviceThreads: number;
+  /** Memory for values of one state that were read, in bytes. */
+  readonly cacheBytes: number;
+  /** No value expires: none is read as absent, and none is deleted. Default false. */
+  readonly keepsExpired?: boolean | undefined;
+  /** What nodes of one cluster share; whoever gives it closes it. */
+  readonly shared?: SharedThreads;
+}
+
+/** Tasks that may wait for the threads of all databases together; each has a bound of its own. */
+const sharedQueueMax = 64 * limits.computeQueueMax;
+
+interface SharedThreads {
+  readonly compute: ThreadPool;
+  readonly states: ReplicaStates;
+}
+
+const beforeAllExpiries: Clock = { ...nodeClock(), wallMs: () => 0 };
+
+const stateThread = new SharedThread({ name: 'state', url: workerUrls.state }, nodeTimers());
+const deviceThreads = new SharedDeviceThreads({
+  start: () => {
+    const queueMax = limits.computeQueueMax;
+    return createThreadPool({ name: 'device', url: workerUrls.device, threads: 1, queueMax });
+  },
+  clock: nodeClock(),
+  timers: nodeTimers(),
+});
+/** Compute threads of all databases with as many of them. */
+const computePools = new Map<number, ThreadPool>();
+
+export function createNodeBackend(options: NodeBackendOptions): Backend {
+  const { kernel, shared: threads } = options;
+  const isAlone = threads === undefined;
+  const compute = threads?.compute ?? shareOfCompute(options.computeThreads);
+  const preparation = createPreparationPool();
+  const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
+  const devices = deviceThreads.use(options.deviceThreads);
+  // Nodes of a cluster share a thread for their states, and others for their tasks.
+  const states: ThreadUser | null = isAlone ? stateThread.use() : null;
+  let isOpening = true;
+  const fileSystem = loadFileSystem(kernel);
+  return {
+    fileSystem,
+    clock: nodeClock(),
+    expiryClock: options.keepsExpired === true ? beforeAllExpiries : nodeClock(),
+    timers: nodeTimers(),
+    random: systemRandom(),
+    kernel: loadKernel({ force: kernel }),
+    ...blobPartsOf(options, compute, devices),
+    defer: setImmediate,
+    endOfTurn: atEndOfTurn,
+    hold: holdProcess,
+    eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
+    lock: async (directory) => {
+      const lock = await acquireFolderLock(directory, kernel);
+      // The data folder is the first to be locked.
+      logs.warm(directory);
+      return () => lock.release();
+    },
+    startLog: (start, shared) => logs.start(start, shared),
+    cacheBytes: options.cacheBytes,
+    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel),
+    startState: (serve, shared, renew) => {
+      isOpening = false;
+      const user = must(states, 'a store without replicas has a state thread');
+      const start = (started: StateServe) => startStateIn(user, kernel, started, shared);
+      return startState(serve, shared.stateControl, start, renew);
+    },
+    startReplicaState: (serve, shared) =>
+      must(threads, 'replicas are of a cluster').states.open(serve, shared),
+    // While one store opens, the state thread has nothing else to do; no other one need be started.
+    compute: (task, argument) =>
+      isOpening && states?.isAlone === true
+        ? states.run('compute', { task, argument })
+        : compute.run(task, argument),
+    get computeQueued() {
+      return compute.queued;
+    },
+    close: async () => {
+      isOpening = false;
+      states?.leave();
+      logs.leave();
+      await preparation.close();
+      if (isAlone) await compute.close();
+      await devices.close();
+    },
+  };
+}
+
+async function startStateIn(
+  user: ThreadUser,
+  kernel: string | undefined,
+  serve: StateServe,
+  shared: SharedDeps,
+): Promise<StateThreadDriver> {
+  const { stateControl: control, metrics } = shared;
+  const part = user.part();
+  const driver = new StateThreadDriver(part, control, nodeTimers());
+  const argument: StateThreadArgument = {
+    serve,
+    kernel,
+    ring: shared.ring,
+    control: control.buffer,
+    liveSnapshots: shared.liveSnapshots.buffer,
+    metrics: metrics.layout(),
+  };
+  await user.open(part, () => part.request('open', argument));
+  return driver;
+}
+
+/** What a cluster in one process stands on: its own backend, and one for each node. */
+export function createClusterBackends(
+  options: Omit<NodeBackendOptions, 'shared'>,
+): ClusterBackends {
+  const compute = shareOfCompute(options.computeThreads);
+  const states = new ReplicaStates(options.kernel, nodeTimers());
+  const member = () => createNodeBackend({ ...options, shared: { compute, states } });
+  const own = member();
+  const close = async (): Promise<void> => {
+    await own.close();
+    await states.close();
+    await compute.close();
+  };
+  const network = new MemoryNetwork({ defer: own.defer });
+  return { own: { ...own, close }, member, network };
+}
+
+export interface ClusterBackends {
+  readonly own: Backend;
+  readonly network: Network;
+  member(): Backend;
+}
+
+function shareOfCompute(threads: number): ThreadPool {
+  let pool = computePools.get(threads);
+  if (pool === undefined) {
+    pool = createThreadPool({
+      name: 'compute',
+      url: workerUrls.compute,
+      // One more than large values keep busy: when reads hang on a slow device, others go around.
+      threads: threads + 1,
+      queueMax: sharedQueueMax,
+    });
+    computePools.set(threads, pool);
+  }
+  return new PoolShare(pool, threads + 1 + limits.computeQueueMax);
+}
+
+/** What large values stand on. */
+function blobPartsOf(
+  { kernel, coder, computeThreads }: NodeBackendOptions,
+  compute: ThreadPool,
+  deviceThreads: DeviceThreads,
+): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
+  const names = { kernel, coder };
+  let loaded: LoadedCodingKernel | null = null;
+  const coding = (): LoadedCodingKernel => {
+    loaded ??= loadCodingKernel({ force: coder });
+    return loaded;
+  };
+  return {
+    coding,
+    fragmentReads: () =>
+      loadFragmentReads(loadKernel({ force: kernel }).kernel.name, coding().kernel.name),
+    deviceThreads,
+    volumeBytes: limits.volumeBytes,
+    blobCompute: {
+      threads: computeThreads,
+      run: (task, argument) => compute.run(task, { names, argument }),
+    },
+  };
+}

@@ -1,0 +1,111 @@
+/**
+ * Reads changes from the files of a log while it is written. It runs in a compute thread and opens
+ * what it needs each time, so a watch that is not read holds no file and keeps no segment.
+ */
+
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../shard/index.js';
+import type { KeyRange } from '../../state/index.js';
+import { LogReader, segmentSequence } from '../../wal/index.js';
+import type { LogFiles } from './log-service.js';
+import type { LogPlace } from './state-reader.js';
+
+/** Plain data. */
+export interface ChangeQuery {
+  readonly log: LogPlace;
+  readonly stream: number;
+  readonly range: KeyRange;
+  /** Changes behind this version ... */
+  readonly after: number;
+  /** ... up to this one, which is committed and before `log.limit`. */
+  readonly upTo: number;
+  /** As the page before said; null to look for the place. */
+  readonly position: number | null;
+}
+
+/** Log that one call reads, at most, while it finds little of the range. */
+const scannedBytesMax = 16 << 20;
+
+/** Throws THEMIS_REVISION_COMPACTED when changes in between are not kept. */
+export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
+  let position = query.position;
+  for (;;) {
+    const sequences = sequencesOf(query, deps);
+    const [oldest = 0] = sequences;
+    if (position !== null && position < oldest * query.log.segmentBytes) position = null;
+    try {
+      return readPage(query, deps, position ?? startOf(query, deps, sequences));
+    } catch (error) {
+      // Truncation takes segments away and uses their files again: it may look like damage.
+      if (sequencesOf(query, deps)[0] === oldest) throw error;
+    }
+  }
+}
+
+function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangePage {
+  const { log, stream, range, after, upTo } = query;
+  const page = new ChangePageBuilder(range, after);
+  const reader = new LogReader({ ...deps, ...log }, position);
+  /** The batch with the first command that is not committed: the next page begins there. */
+  let uncommitted: number | null = null;
+  try {
+    let isMore = true;
+    while (isMore && !page.isFull && uncommitted === null) {
+      if (reader.position - position > scannedBytesMax) break;
+      isMore = reader.next(log.limit, (record) => {
+        if (record.stream !== stream) return;
+        if (record.index <= upTo) page.add(record.index, record.payload);
+        else uncommitted ??= record.batchPosition;
+      });
+    }
+    // Behind accepted damage the log may begin anew, with a higher index.
+    if (!isMore && page.upTo < upTo) throw changesGone(page.upTo, upTo);
+    return page.build(uncommitted ?? reader.position);
+  } finally {
+    reader.close();
+  }
+}
+
+/** Start of the newest segment that begins at or before the change behind `after`. */
+function startOf(query: ChangeQuery, deps: LogFiles, sequences: readonly number[]): number {
+  let [from, to] = [0, sequences.length];
+  while (to - from > 1) {
+    const middle = (from + to) >>> 1;
+    const first = firstIndexIn(sequences[middle] as number, query, deps);
+    if (first !== null && first <= query.after + 1) from = middle;
+    else to = middle;
+  }
+  return (sequences[from] ?? 0) * query.log.segmentBytes;
+}
+
+/** Index of the stream's first record in a segment; null without one. */
+export function firstIndexIn(
+  sequence: number,
+  { log, stream }: Pick<ChangeQuery, 'log' | 'stream'>,
+  deps: LogFiles,
+): number | null {
+  const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
+  const reader = new LogReader({ ...deps, ...log }, sequence * log.segmentBytes);
+  let first: number | null = null;
+  try {
+    while (first === null && reader.position < end) {
+      const isMore = reader.next(end, (record) => {
+        if (record.stream === stream) first ??= record.index;
+      });
+      if (!isMore) break;
+    }
+    return first;
+  } finally {
+    reader.close();
+  }
+}
+
+/** Of the segments of a log, ascending. */
+export function sequencesOf(
+  { log }: Pick<ChangeQuery, 'log'>,
+  { fileSystem }: Pick<LogFiles, 'fileSystem'>,
+): number[] {
+  return fileSystem
+    .list(`${log.directory}/log`)
+    .flatMap((name) => segmentSequence(name) ?? [])
+    .sort((a, b) => a - b);
+}

@@ -1,0 +1,303 @@
+/**
+ * Starts the log where it runs: recovers it, raises the ballot, and builds its loop. In the log
+ * thread in production (workers/log.ts), inline over the memory file system in tests.
+ */
+import { ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { ceilingFor } from '../../consensus/index.js';
+import { type Clock, type FileSystem, systemFailure } from '../../io/index.js';
+import type { Kernel } from '../../kernel/index.js';
+import { outcomeOf } from '../../pool/index.js';
+import { BacklogBuilder, type BacklogData } from '../../state/index.js';
+import {
+  type Damage,
+  type Identity,
+  LogLoop,
+  type LogMeter,
+  type LogRecord,
+  type LogTail,
+  LogWriter,
+  type RecoveredLog,
+  raiseLogPosition,
+  readSuperblock,
+  recoverLog,
+  type Superblock,
+  type SyncMode,
+  segmentBytesOf,
+  superblockPath,
+  writeSuperblock,
+} from '../../wal/index.js';
+import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
+
+/** The stream of the engine's own commands. */
+export const commandStream = 0;
+
+/** Plain data: travels to the log thread. */
+export interface LogStart {
+  readonly directory: string;
+  readonly identity: Identity;
+  readonly syncMode: SyncMode;
+  /** Default: that of the log, limits.segmentBytes for a new one. */
+  readonly segmentBytes?: number | undefined;
+  readonly acceptLoss: boolean;
+  /** What the state has; records behind it go into the backlog. */
+  readonly appliedIndex: number;
+  /** Streams are journals of groups: they are folded, and there is no backlog. */
+  readonly journals?: JournalOptions;
+}
+
+export interface BatchPlace {
+  /** Of the segment, and where in it the batch begins. */
+  readonly sequence: number;
+  readonly offset: number;
+}
+
+export interface LogReport {
+  /** The ballot of this run, higher than of any before. */
+  readonly ballot: number;
+  readonly incarnation: number;
+  readonly membershipEpoch: number;
+  /** No replica of this node promised a ballot at or above this before this start. */
+  readonly ceilingBefore: number;
+  /** Ballots below this may be promised in this run; Log.raiseBallotCeiling for more. */
+  readonly ballotCeiling: number;
+  readonly superblockRepaired: number;
+  /** Higher at every start of this node. */
+  readonly boot: number;
+  /** First and last index of the command stream in the log; both 0 when it is empty. */
+  readonly firstIndex: number;
+  readonly lastIndex: number;
+  readonly segmentBytes: number;
+  readonly tail: LogTail;
+  readonly damages: readonly Damage[];
+  readonly torn: RecoveredLog['torn'];
+  readonly cut: RecoveredLog['cut'];
+  readonly repairedBlocks: number;
+  /** The sync mode in force. */
+  readonly mode: SyncMode;
+  /** Most bytes of records that one batch can carry. */
+  readonly batchBytesMax: number;
+  readonly records: number;
+  readonly bytes: number;
+  /** What the state does not have yet, or null. */
+  readonly backlog: BacklogData | null;
+  /** The first batch with a record that the state does not have, or null. */
+  readonly replayFrom: BatchPlace | null;
+  /** What the replicas of this node know; none where streams are no journals. */
+  readonly journals: readonly JournalFound[];
+}
+
+export interface LogFiles {
+  readonly fileSystem: FileSystem;
+  readonly kernel: Kernel;
+  /** Memory that batches are read and formed in, page aligned. */
+  readonly staging: Uint8Array;
+}
+
+export interface LogDeps extends LogFiles {
+  readonly clock: Clock;
+  readonly memory: Uint8Array;
+  readonly control: Int32Array;
+  readonly meter: LogMeter;
+}
+
+export interface StartedLog {
+  readonly report: LogReport;
+  readonly loop: LogLoop;
+  readonly writer: LogWriter;
+}
+
+/** Bytes of staging memory that any batch fits in. */
+export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 * 1024;
+
+/** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
+export function startLog(start: LogStart, around: LogDeps): StartedLog {
+  const { options, recovered, reportOf } = readLog(start, around);
+  const writer = new LogWriter(options, recovered.tail);
+  const promised = beginRun(start, around, writer, recovered.damages.length > 0);
+  const loop = new LogLoop({
+    memory: around.memory,
+    control: around.control,
+    writer,
+    monotonicMs: () => around.clock.monotonicMs(),
+    meter: around.meter,
+  });
+  const { batchBytesMax } = writer;
+  return {
+    report: reportOf({ ...promised, mode: writer.status().mode, batchBytesMax }),
+    loop,
+    writer,
+  };
+}
+
+/** Reads a log that nothing is written to; its file system drops what recovery would change. */
+export function examineLog(start: LogStart, around: LogFiles): LogReport {
+  const { before, reportOf } = readLog(start, around);
+  const batchBytesMax = limits.commandBytesMax;
+  return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
+}
+
+/** Only a log that can be written reports these. */
+type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax'>;
+
+function readLog(start: LogStart, around: LogFiles) {
+  const { fileSystem, kernel } = around;
+  const { superblock: before, repaired } = typed(start, () => superblockOf(start, around));
+  const reading = readingOf(start, kernel);
+  const segmentBytes = start.segmentBytes ?? segmentBytesOf(fileSystem, start.directory, kernel);
+  let replayFrom: LogReport['replayFrom'] = null;
+  // Those of recovery and of the writer that goes on behind it.
+  const options = {
+    fileSystem,
+    kernel,
+    directory: start.directory,
+    identity: { ...start.identity, incarnation: before.incarnation },
+    syncMode: start.syncMode,
+    segmentBytes,
+    staging: around.staging,
+    ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
+    reached: (position: number) => {
+      raiseLogPosition(fileSystem, start.directory, kernel, position);
+    },
+    acceptLoss: start.acceptLoss,
+    reachedPosition: before.logPosition,
+    onRecord: (record: LogRecord) => {
+      if (reading.kind === 'commands') {
+        const needed = record.stream === commandStream && record.index > start.appliedIndex;
+        if (needed) replayFrom ??= placeOf(record.batchPosition, segmentBytes);
+      }
+      reading.builder.add(record);
+    },
+  };
+  const recovered = recoverLog(options);
+  const stream = recovered.streams.get(commandStream);
+  const reportOf = (run: RunReport): LogReport => ({
+    ...run,
+    superblockRepaired: repaired,
+    firstIndex: stream?.firstIndex ?? 0,
+    lastIndex: stream?.lastIndex ?? 0,
+    segmentBytes,
+    tail: recovered.tail,
+    damages: recovered.damages,
+    torn: recovered.torn,
+    cut: recovered.cut,
+    repairedBlocks: recovered.repaired.length,
+    records: recovered.records,
+    bytes: recovered.bytes,
+    backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
+    replayFrom,
+    journals:
+      reading.kind === 'journals'
+        ? reading.builder.finish(recovered.damages, before.ballotCeiling)
+        : [],
+  });
+  return { before, options, recovered, reportOf };
+}
+
+/** Makes the ballot of this run durable. The writer is closed when that fails. */
+function beginRun(
+  start: LogStart,
+  around: LogDeps,
+  writer: LogWriter,
+  isDamaged: boolean,
+): Promises {
+  try {
+    // Damage is judged first: what is written now would only hide how little is left.
+    if (!isDamaged) writer.markAnew();
+    return typed(start, () => raiseBallot(start, around, writer.position));
+  } catch (error) {
+    // The first failure is reported; a failing close frees the descriptors as well.
+    void outcomeOf(() => writer.close());
+    throw error;
+  }
+}
+
+/** What the records of the log are made into. */
+type Reading =
+  | { readonly kind: 'commands'; readonly builder: BacklogBuilder }
+  | { readonly kind: 'journals'; readonly builder: JournalRecovery };
+
+function readingOf({ journals, appliedIndex }: LogStart, kernel: Kernel): Reading {
+  if (journals !== undefined) {
+    return { kind: 'journals', builder: new JournalRecovery(journals, kernel) };
+  }
+  return { kind: 'commands', builder: new BacklogBuilder(commandStream, appliedIndex) };
+}
+
+function placeOf(position: number, segmentBytes: number): BatchPlace {
+  const sequence = Math.floor(position / segmentBytes);
+  return { sequence, offset: position - sequence * segmentBytes };
+}
+
+/** The system's errors at the superblock, typed; in a thread they would lose their names. */
+function typed<T>(start: LogStart, work: () => T): T {
+  try {
+    return work();
+  } catch (error) {
+    throw systemFailure(`The superblock of ${start.directory}`, error);
+  }
+}
+
+/** What this node promised. A new folder is given a superblock before its log is begun. */
+function superblockOf(start: LogStart, around: LogFiles) {
+  const { fileSystem, kernel } = around;
+  const path = superblockPath(start.directory);
+  const read = readSuperblock(fileSystem, path, kernel, start.identity);
+  if (read.kind === 'valid') return read;
+  if (fileSystem.stat(`${start.directory}/log`) !== null) {
+    const used = fileSystem.list(`${start.directory}/log`).some((name) => name.endsWith('.wal'));
+    if (used) {
+      const message = `${path} is missing although the log has segments; restore it from a backup, or open with recovery: 'accept-loss'.`;
+      if (!start.acceptLoss) throw new ThemisError('THEMIS_INCARNATION_STALE', message);
+    }
+  }
+  const superblock = firstSuperblock(start.identity);
+  writeSuperblock(fileSystem, path, kernel, superblock);
+  return { superblock, repaired: 0 };
+}
+
+/**
+ * Every run writes under a ballot of its own, durable before its first record, and says how far the
+ * log has come.
+ */
+function raiseBallot(start: LogStart, around: LogDeps, logPosition: number) {
+  const { fileSystem, kernel } = around;
+  const { superblock: before } = superblockOf(start, around);
+  const next = {
+    ...before,
+    sequence: before.sequence + 1,
+    ballot: before.ballot + 1,
+    ballotCeiling: ceilingFor(before.ballotCeiling),
+    logPosition,
+  };
+  writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
+  return promisesOf(before, next);
+}
+
+type Promises = ReturnType<typeof promisesOf>;
+
+function promisesOf(before: Superblock, now: Superblock) {
+  return {
+    ballot: now.ballot,
+    boot: now.sequence,
+    incarnation: now.incarnation,
+    membershipEpoch: now.membershipEpoch,
+    ceilingBefore: before.ballotCeiling,
+    ballotCeiling: now.ballotCeiling,
+  };
+}
+
+/** Before the first start: nothing was promised. */
+function firstSuperblock(identity: Identity): Superblock {
+  const { clusterId, nodeId } = identity;
+  return {
+    clusterId,
+    nodeId,
+    incarnation: 1,
+    sequence: 1,
+    ballot: 0,
+    membershipEpoch: 1,
+    ballotCeiling: 0,
+    logPosition: 0,
+  };
+}

@@ -1,0 +1,73 @@
+/**
+ * The parts below a read-only store. They write nothing to its folder or its devices.
+ *
+ *   files     changes are dropped: what an open repairs is repaired in memory
+ *   log       recovered over such files, in this thread; it takes no record
+ *   state     a copy in a temporary folder, which the rest of the log is applied to
+ *   devices   refuse what would write, as those on a read-only disk do
+ */
+import type { DeviceTasks, DeviceThreads } from '../../device/index.js';
+import {
+  alignedBytes,
+  nodeFileSystem,
+  SystemError,
+  setImmediate,
+  unchangedFiles,
+} from '../../io/index.js';
+import type { Backend } from './backend.js';
+import { createMemoryBackend } from './backend-memory.js';
+import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
+import { acquireReadLock } from './folder-lock.js';
+import { examineLog, stagingBytes } from './log-service.js';
+import { ReadOnlyLog } from './read-only-log.js';
+import { ScratchState } from './scratch-state.js';
+
+const readingTasks: ReadonlySet<keyof DeviceTasks> = new Set([
+  'probe',
+  'list-volumes',
+  'load-volume',
+  'verify',
+  'close-files',
+]);
+
+/** Refuses tasks that write, as a read-only disk does. */
+export function readingOnly(threads: DeviceThreads): DeviceThreads {
+  return {
+    run: async (task, argument) => {
+      if (readingTasks.has(task)) return threads.run(task, argument);
+      throw new SystemError('EROFS', task, argument.setting.path);
+    },
+  };
+}
+
+export function createReadOnlyBackend(location: string, options: NodeBackendOptions): Backend {
+  const node = createNodeBackend(options);
+  const { clock, timers, random, kernel } = node;
+  const fileSystem = unchangedFiles(nodeFileSystem());
+  const state = new ScratchState(kernel.kernel);
+  const { stores } = state;
+  const defer = setImmediate;
+  const inline = createMemoryBackend({ fileSystem, stores, clock, timers, random, kernel, defer });
+  return {
+    ...node,
+    fileSystem,
+    deviceThreads: readingOnly(inline.deviceThreads),
+    lock: async (directory) => {
+      const lock = acquireReadLock(directory, options.kernel);
+      if (directory === location) await state.open(directory);
+      return async () => {
+        if (directory === location) await state.close();
+        await lock.release();
+      };
+    },
+    startLog: async (start, { ring }) => {
+      const staging = alignedBytes(Math.max(stagingBytes, start.segmentBytes ?? 0));
+      const report = examineLog(start, { fileSystem, kernel: kernel.kernel, staging });
+      return { log: new ReadOnlyLog(ring), report };
+    },
+    openReadHandle: inline.openReadHandle,
+    // Nothing is written that a rebuilt state could be kept in.
+    startState: (start, shared) => inline.startState(start, shared),
+    compute: inline.compute,
+  };
+}

@@ -1,0 +1,51 @@
+/**
+ * The state of a store that is only read. LevelDB writes when it opens, so it opens a copy: a
+ * temporary folder with links to the tables, which it never changes, and copies of the rest.
+ */
+import {
+  type FileSystem,
+  makeTemporaryFolder,
+  nodeFileSystem,
+  removeFolder,
+  shadowFolder,
+} from '../../io/index.js';
+import type { Kernel } from '../../kernel/index.js';
+import { levelStores, repairLevelDb } from '../../state/index.js';
+import type { RepairableStores } from './backend-memory.js';
+import { findState } from './state/state-copy.js';
+
+export class ScratchState {
+  readonly #files: FileSystem = nodeFileSystem();
+  readonly #kernel: Kernel;
+  #path = '';
+
+  constructor(kernel: Kernel) {
+    this.#kernel = kernel;
+  }
+
+  /** Makes the copy; no process may write to the folder until it is closed. */
+  async open(directory: string): Promise<void> {
+    this.#path = await makeTemporaryFolder();
+    const source = findState(this.#files, directory);
+    if (this.#files.stat(source) === null) return;
+    await shadowFolder(source, this.#path, (name) =>
+      /\.(?:ldb|sst)$/.test(name) ? 'link' : 'copy',
+    );
+  }
+
+  async close(): Promise<void> {
+    await removeFolder(this.#path);
+  }
+
+  /** Whatever folder of the state is named, the copy is meant; one set aside is given up. */
+  get stores(): RepairableStores {
+    const stores = levelStores(this.#files, this.#kernel.name);
+    return {
+      open: () => stores.open(this.#path),
+      exists: () => stores.exists(this.#path),
+      rename: () => stores.remove(this.#path),
+      remove: () => stores.remove(this.#path),
+      repair: () => repairLevelDb(this.#files, this.#path, this.#kernel),
+    };
+  }
+}

@@ -1,0 +1,307 @@
+/**
+ * The state as the engine sees it: applied behind the log, in a thread or inline. Positions are
+ * the ring's.
+ */
+
+import { isThemisError, ThemisError } from '../../../base/index.js';
+import { limits } from '../../../config/index.js';
+import { holdProcess, isTransient, queueMicrotask } from '../../../io/index.js';
+import type { BlobReference, StateControl } from '../../../state/index.js';
+import { unitBytes, unitsBetween } from '../../../wal/index.js';
+import { isStateBroken } from './corruption-marker.js';
+
+export interface StateListener {
+  /** Everything up to `index` is applied and visible to store reads; the ring is free behind it. */
+  applied(index: number, position: number): void;
+  /** No readable value names these blobs any more, and never will. */
+  unreferenced(blobs: readonly BlobReference[]): void;
+  /** The state can apply nothing any more; reads of what is applied may still work. */
+  failed(error: ThemisError): void;
+}
+
+/** Where the state's loop runs: in its thread, or inline in tests. */
+export interface StateDriver {
+  /** Shared words changed: let the loop look at them. */
+  wake(): void;
+  /** The same within `limits.applyLingerMs`: so that little work is done together. */
+  wakeSoon(): void;
+  /** Calls `changed` once when the control's signal is no longer `seen`. */
+  watch(seen: number, changed: () => void): void;
+  /** Called with blobs that lost their last reference. */
+  unreferenced: (blobs: readonly BlobReference[]) => void;
+  /** Why the loop ended, once the control says that it failed. */
+  failure(): Promise<ThemisError>;
+  close(): Promise<void>;
+}
+
+/**
+ * Starts the loop again on another LevelDB, while it is wanted; rejects with why it cannot. With
+ * `canStay` it starts on the same one if there can be no other.
+ */
+export type RestartState = (
+  why: ThemisError,
+  isWanted: () => boolean,
+  canStay: boolean,
+) => Promise<StateDriver>;
+
+interface Waiter {
+  readonly index: number;
+  readonly resolve: () => void;
+  readonly reject: (error: ThemisError) => void;
+}
+
+export class StateClient {
+  readonly #control: StateControl;
+  #driver: StateDriver;
+  readonly #restart: RestartState | null;
+  readonly #waiters: Waiter[] = [];
+  readonly #syncs = new Map<number, Waiter>();
+  #committedIndex: number;
+  #appliedIndex: number;
+  #appliedPosition: number;
+  #watching = false;
+  #failure: ThemisError | null = null;
+  #isHeld = false;
+  #interruption: ThemisError | null = null;
+  #restarting: Promise<void> | null = null;
+  /** LevelDB takes writes: a read found damage. */
+  #canStay = false;
+  #isClosing = false;
+  /** The folder belongs to its next user soon. */
+  #isClosed = false;
+  /** The newest commit since the state is held. */
+  #next: { readonly position: number; readonly index: number } | null = null;
+  listener: StateListener = {
+    applied: () => undefined,
+    unreferenced: () => undefined,
+    failed: () => undefined,
+  };
+
+  /** `committedIndex`: what the log holds, which the state may not have applied yet. */
+  constructor(
+    control: StateControl,
+    driver: StateDriver,
+    committedIndex: number,
+    restart: RestartState | null = null,
+  ) {
+    this.#control = control;
+    this.#restart = restart;
+    this.#driver = driver;
+    this.#appliedPosition = control.appliedPosition;
+    this.#appliedIndex = control.appliedIndex;
+    this.#committedIndex = committedIndex;
+    this.#listen(driver);
+    this.#watch();
+  }
+
+  /** The newest index whose effects reads of the store see. */
+  get appliedIndex(): number {
+    return this.#appliedIndex;
+  }
+
+  /** Why the state applies nothing for now; null while it does. */
+  get interruption(): ThemisError | null {
+    return this.#interruption;
+  }
+
+  /** Everything up to `index`, which ends at `position`, is committed and may be applied. */
+  commit(position: number, index: number): void {
+    if (this.#isHeld) {
+      this.#next = { position, index };
+      return;
+    }
+    this.#committedIndex = index;
+    this.#control.publishCommitted(position);
+    // Nobody waits for it: reads find what is pending.
+    const mayWait =
+      this.#waiters.length === 0 &&
+      index - this.#appliedIndex < limits.applyEagerRecords &&
+      unitsBetween(this.#appliedPosition, position) * unitBytes < limits.applyEagerBytes;
+    if (mayWait) this.#driver.wakeSoon();
+    else this.#driver.wake();
+    this.#watch();
+  }
+
+  /** A read found damage: the loop goes on with a state that is built anew, if it can be. */
+  replace(why: ThemisError): void {
+    const hasEnded = this.#failure !== null || this.#isClosing || this.#control.failed;
+    if (this.#restart === null || hasEnded) return;
+    this.#interruption = why;
+    this.#canStay = true;
+    this.#control.publishFailure();
+    this.#driver.wake();
+    if (!this.#watching) this.#changed();
+  }
+
+  /** Applies nothing that is committed from now on, until `release`. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  release(): void {
+    const next = this.#next;
+    this.#isHeld = false;
+    this.#next = null;
+    if (next !== null) this.commit(next.position, next.index);
+  }
+
+  /** Resolves when everything up to `index` is applied; rejects when the state fails first. */
+  whenApplied(index: number): Promise<void> {
+    if (this.#appliedIndex >= index) return Promise.resolve();
+    if (this.#failure !== null) return Promise.reject(this.#failure);
+    return new Promise((resolve, reject) => {
+      this.#waiters.push({ index, resolve, reject });
+      this.#driver.wake();
+      this.#watch();
+    });
+  }
+
+  /** Makes what is applied durable; resolves with the index that is. */
+  async sync(): Promise<number> {
+    if (this.#failure !== null) throw this.#failure;
+    const request = this.#control.requestSync();
+    const done = new Promise<void>((resolve, reject) => {
+      this.#syncs.set(request, { index: 0, resolve, reject });
+    });
+    this.#driver.wake();
+    this.#watch();
+    await done;
+    return this.#control.syncedIndex;
+  }
+
+  /** The store is about to close: whoever waits for a state without space is told so. */
+  async stopWaiting(): Promise<void> {
+    this.#isClosing = true;
+    // One that has just ended may have been followed by another.
+    for (let last: Promise<void> | null = null; last !== this.#restarting; ) {
+      last = this.#restarting;
+      await last;
+    }
+  }
+
+  /** Ends the loop after what is committed was applied. */
+  async close(): Promise<void> {
+    await this.stopWaiting();
+    this.#isClosed = true;
+    this.release();
+    this.#control.requestStop();
+    this.#driver.wake();
+    await this.#driver.close();
+    const message = 'The database was closed while something waited for its state.';
+    this.#rejectAll(new ThemisError('THEMIS_CLOSED', message));
+  }
+
+  #watch(): void {
+    if (this.#watching) return;
+    if (this.#appliedIndex >= this.#committedIndex && this.#syncs.size === 0) return;
+    this.#watching = true;
+    const seen = this.#control.signal;
+    if (this.#news()) {
+      queueMicrotask(() => this.#changed());
+      return;
+    }
+    this.#driver.watch(seen, () => this.#changed());
+  }
+
+  #news(): boolean {
+    if (this.#control.failed) return true;
+    if (this.#control.appliedPosition !== this.#appliedPosition) return true;
+    if (this.#control.appliedIndex !== this.#appliedIndex) return true;
+    return this.#syncs.size > 0 && [...this.#syncs.keys()].some((key) => this.#isDone(key));
+  }
+
+  #changed(): void {
+    this.#watching = false;
+    if (this.#control.failed) {
+      // A commit that comes meanwhile must not find the same failure again.
+      this.#watching = true;
+      this.#restarting = this.#driver
+        .failure()
+        .then((error) => this.#ended(this.#interruption ?? error));
+      return;
+    }
+    const position = this.#control.appliedPosition;
+    const index = this.#control.appliedIndex;
+    if (position !== this.#appliedPosition || index !== this.#appliedIndex) {
+      this.#appliedPosition = position;
+      this.#appliedIndex = Math.min(index, this.#committedIndex);
+      this.listener.applied(this.#appliedIndex, position);
+      this.#resolveWaiters();
+    }
+    for (const [request, waiter] of this.#syncs) {
+      if (!this.#isDone(request)) continue;
+      this.#syncs.delete(request);
+      waiter.resolve();
+    }
+    this.#watch();
+  }
+
+  /** The loop has ended: LevelDB takes no writes any more, or there is no way to go on. */
+  async #ended(why: ThemisError): Promise<void> {
+    if (this.#restart === null || this.#isClosed || !(isTransient(why) || isStateBroken(why))) {
+      this.#fail(why);
+      return;
+    }
+    this.#interruption = why;
+    // As while a driver is watched: what is committed is still to be applied.
+    const release = holdProcess();
+    try {
+      await this.#driver.close();
+      const driver = await this.#restarted(why, this.#restart);
+      this.#driver = driver;
+      this.#interruption = null;
+      this.#canStay = false;
+      this.#watching = false;
+      this.#listen(driver);
+      this.#watch();
+    } catch (error) {
+      this.#fail(isThemisError(error) ? error : why);
+    } finally {
+      release();
+    }
+  }
+
+  /** The new LevelDB may be refused space, too, before its loop runs. */
+  async #restarted(first: ThemisError, restart: RestartState): Promise<StateDriver> {
+    for (let why = first; ; ) {
+      try {
+        return await restart(why, () => !this.#isClosing, this.#canStay);
+      } catch (error) {
+        // A copy has the damage of the state that it was made of.
+        this.#canStay = false;
+        const isNext = isTransient(error) || (isTransient(why) && isStateBroken(error));
+        if (this.#isClosing || !isNext) throw error;
+        why = error;
+      }
+    }
+  }
+
+  #listen(driver: StateDriver): void {
+    driver.unreferenced = (blobs) => this.listener.unreferenced(blobs);
+  }
+
+  #isDone(request: number): boolean {
+    return this.#control.syncDone - request >= 0;
+  }
+
+  #resolveWaiters(): void {
+    const ready = this.#waiters.filter((waiter) => waiter.index <= this.#appliedIndex);
+    if (ready.length === 0) return;
+    const rest = this.#waiters.filter((waiter) => waiter.index > this.#appliedIndex);
+    this.#waiters.splice(0, this.#waiters.length, ...rest);
+    for (const waiter of ready) waiter.resolve();
+  }
+
+  #fail(error: ThemisError): void {
+    if (this.#failure !== null) return;
+    this.#failure = error;
+    this.#rejectAll(error);
+    this.listener.failed(error);
+  }
+
+  #rejectAll(error: ThemisError): void {
+    for (const waiter of [...this.#waiters.splice(0), ...this.#syncs.values()])
+      waiter.reject(error);
+    this.#syncs.clear();
+  }
+}

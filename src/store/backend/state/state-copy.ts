@@ -1,0 +1,83 @@
+/**
+ * Folders of a state that moved while it was open: `state.1`, `state.2`, ... (state-renewal.ts).
+ * The next open gives the newest one the usual name.
+ */
+import { codeOf } from '../../../base/index.js';
+import { copyFolder, type FileSystem, removeFolder } from '../../../io/index.js';
+import type { Kernel } from '../../../kernel/index.js';
+import { removeUnusedTables } from '../../../state/index.js';
+import { stateDirectory } from './state-service.js';
+
+const movedName = /^state\.(\d+)$/;
+
+/** Folder of a state that is being made, for now. */
+export function copyingPath(directory: string): string {
+  return `${stateDirectory(directory)}.copying`;
+}
+
+/** Numbers of the folders that the state moved to, ascending. */
+function movedNumbers(fileSystem: FileSystem, directory: string): number[] {
+  return fileSystem
+    .list(directory)
+    .flatMap((name) => movedName.exec(name)?.[1] ?? [])
+    .map(Number)
+    .sort((a, b) => a - b);
+}
+
+/** The folder that the state is in. */
+export function findState(fileSystem: FileSystem, directory: string): string {
+  const newest = movedNumbers(fileSystem, directory).at(-1);
+  const path = stateDirectory(directory);
+  return newest === undefined ? path : `${path}.${newest}`;
+}
+
+/** Before a state is opened: the newest folder is the state, and the others go. */
+export function adoptMovedState(fileSystem: FileSystem, directory: string): void {
+  const numbers = movedNumbers(fileSystem, directory);
+  fileSystem.removeTree(copyingPath(directory));
+  const newest = numbers.pop();
+  if (newest === undefined) return;
+  const path = stateDirectory(directory);
+  for (const number of numbers) fileSystem.removeTree(`${path}.${number}`);
+  fileSystem.removeTree(path);
+  fileSystem.rename(`${path}.${newest}`, path);
+  fileSystem.syncDirectory(directory);
+}
+
+/** Plain data. */
+export interface StateCopy {
+  readonly directory: string;
+  readonly from: string;
+  readonly to: string;
+  /** Deletes what the failed LevelDB left: there was no space for a copy beside it. */
+  readonly isSpaceShort: boolean;
+}
+
+/**
+ * Gives the files of a LevelDB that failed a second name in another folder; LevelDB never changes
+ * its tables, and only the MANIFEST is copied. Returns false when LevelDB changed them meanwhile.
+ */
+export async function copyState(
+  { directory, from, to, isSpaceShort }: StateCopy,
+  { fileSystem, kernel }: { readonly fileSystem: FileSystem; readonly kernel: Kernel },
+): Promise<boolean> {
+  const copying = copyingPath(directory);
+  for (const left of [copying, to]) await removeFolder(left);
+  if (isSpaceShort) removeUnusedTables(fileSystem, from, kernel);
+  const before = manifestsOf(fileSystem, from);
+  try {
+    await copyFolder(from, copying, (name) => /\.(?:ldb|sst|log)$/.test(name));
+  } catch (error) {
+    if (codeOf(error) === 'ENOENT') return false;
+    throw error;
+  }
+  if (manifestsOf(fileSystem, from) !== before) return false;
+  fileSystem.rename(copying, to);
+  fileSystem.syncDirectory(directory);
+  return true;
+}
+
+function manifestsOf(fileSystem: FileSystem, path: string): string {
+  const names = fileSystem.list(path).filter((name) => name.startsWith('MANIFEST'));
+  return names.map((name) => `${name} ${fileSystem.stat(`${path}/${name}`)?.bytes}`).join();
+}

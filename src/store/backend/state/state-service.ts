@@ -1,0 +1,248 @@
+/**
+ * Brings the state up where it runs: opened or rebuilt, then brought up to the end of the log. In
+ * the state thread in production (workers/state.ts), inline over memory twins in tests.
+ *
+ * Two phases, because the handle that the main loop reads through must be the first to open the
+ * LevelDB folder (it owns the cache that all handles share):
+ *   prepare   audit's verdict, open or rebuild, close again; says what index the state has. The
+ *             main loop's handle is open meanwhile, unless the state is set aside (StateOpener).
+ *   serve     open as a second handle; the loop applies the rest of the log, then the ring
+ */
+import { isThemisError, ThemisError } from '../../../base/index.js';
+import type { FileSystem } from '../../../io/index.js';
+import type { Kernel } from '../../../kernel/index.js';
+import {
+  Applier,
+  applyBatchBytesOf,
+  type BlobReference,
+  type KeyValueStore,
+  type KeyValueStores,
+  type LiveSnapshots,
+  LogReplay,
+  type OpenedState,
+  openState,
+  type RebuildSource,
+  type StateControl,
+  StateLoop,
+  type StateMeta,
+} from '../../../state/index.js';
+import {
+  type Identity,
+  LogReader,
+  type LogTail,
+  openSnapshot,
+  positionOf,
+  RingReader,
+  setSnapshotAside,
+} from '../../../wal/index.js';
+import { type BatchPlace, commandStream } from '../log-service.js';
+import type { StateMeter } from './state-meter.js';
+
+/** The folder of the applied state in a data folder. */
+export function stateDirectory(directory: string): string {
+  return `${directory}/state`;
+}
+
+export interface StatePrepare {
+  /** The data folder, and the state's in it. */
+  readonly directory: string;
+  readonly statePath: string;
+  readonly identity: Identity;
+  /** What the audit found wrong, or null. */
+  readonly damage: string | null;
+  /** The log has the records behind this index; 0 while nothing is known of it. */
+  readonly logStart: number;
+  /** Newest first. */
+  readonly snapshots: readonly { readonly path: string; readonly index: number }[];
+  /**
+   * `open`: another handle has the state open, so that it cannot be set aside; THEMIS_STATE_CORRUPT
+   * says that it has to be. `new`: the same, and nothing was written to it. Default: `closed`.
+   */
+  readonly folder?: 'closed' | 'open' | 'new';
+}
+
+export interface PreparedState {
+  /** What the state contains. */
+  readonly meta: StateMeta;
+  readonly rebuilt: { readonly why: string; readonly from: string } | null;
+  /** Snapshots that were moved aside because they failed their checks. */
+  readonly setAside: readonly string[];
+}
+
+export interface StateDeps {
+  readonly fileSystem: FileSystem;
+  readonly stores: KeyValueStores;
+  readonly kernel: Kernel;
+  /** Called after each batch of a build; what it throws ends that. */
+  readonly checkStop?: () => void;
+}
+
+/** Opens or rebuilds the state and closes it again. */
+export async function prepareState(start: StatePrepare, around: StateDeps): Promise<PreparedState> {
+  const setAside: string[] = [];
+  let unusable: string | null = null;
+  // The log does not go on behind one that ends before it begins.
+  const usable = start.snapshots.filter(({ index }) => index >= start.logStart);
+  for (const snapshot of [...usable, null]) {
+    try {
+      const opened = await openFrom(start, around, snapshot, (reason) => {
+        if (start.folder === 'open') throw new ThemisError('THEMIS_STATE_CORRUPT', reason);
+        unusable ??= reason;
+      });
+      await opened.store.close();
+      const from = snapshot === null ? 'the log' : `${snapshot.path} and the log`;
+      return {
+        meta: opened.meta,
+        rebuilt: opened.rebuilt === null ? null : { why: unusable ?? opened.rebuilt, from },
+        setAside,
+      };
+    } catch (error) {
+      if (snapshot === null || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+      setAside.push(setSnapshotAside(around.fileSystem, start.directory, snapshot.path));
+      around.stores.remove(start.statePath);
+    }
+  }
+  throw new ThemisError('THEMIS_ASSERTION', 'the list of sources ends with none');
+}
+
+async function openFrom(
+  start: StatePrepare,
+  around: StateDeps,
+  snapshot: { readonly path: string; readonly index: number } | null,
+  onUnusable: (why: string) => void,
+): Promise<OpenedState> {
+  return openState({
+    stores: around.stores,
+    path: start.statePath,
+    kernel: around.kernel,
+    clusterId: start.identity.clusterId,
+    isNew: start.folder === 'new',
+    damage: start.damage,
+    logStart: start.logStart,
+    // A state that is ahead of the log has what the log lost; the engine decides about that.
+    logEnd: Number.MAX_SAFE_INTEGER,
+    source: lazySource(start, around, snapshot),
+    onProgress: () => around.checkStop?.(),
+    onUnusable,
+  });
+}
+
+/** Opens the snapshot only when the state must be rebuilt from it. */
+function lazySource(
+  start: StatePrepare,
+  around: StateDeps,
+  snapshot: { readonly path: string; readonly index: number } | null,
+): RebuildSource {
+  if (snapshot === null) return { index: 0, ballot: 0, entries: () => noEntries(start) };
+  let reader: ReturnType<typeof openSnapshot> | null = null;
+  const open = () => {
+    reader ??= openSnapshot(around.fileSystem, snapshot.path, around.kernel, start.identity);
+    return reader;
+  };
+  return {
+    index: snapshot.index,
+    get ballot() {
+      return open().manifest.ballot;
+    },
+    entries: () => open().entries(),
+  };
+}
+
+function noEntries(start: StatePrepare): readonly never[] {
+  if (start.logStart === 0) return [];
+  throw new ThemisError(
+    'THEMIS_SNAPSHOT_CORRUPT',
+    `The state must be rebuilt, but the log begins after ${start.logStart} and no sound snapshot ` +
+      'reaches up to there. Restore the folder from a backup.',
+  );
+}
+
+export interface StateServe {
+  readonly directory: string;
+  readonly statePath: string;
+  readonly meta: StateMeta;
+  readonly segmentBytes: number;
+  readonly tail: LogTail;
+  /** See LogReport; damage before it is in nobody's way. */
+  readonly replayFrom: BatchPlace | null;
+  /** The last record that is committed: of the log, or what the state has. */
+  readonly lastIndex: number;
+}
+
+export interface ServingState {
+  readonly loop: StateLoop;
+  readonly store: KeyValueStore;
+}
+
+export interface ServeDeps extends StateDeps {
+  readonly ring: Uint8Array;
+  readonly control: StateControl;
+  readonly liveSnapshots: LiveSnapshots;
+  /** Memory to read the log through; looked at only when the state lacks records. */
+  readonly staging: Uint8Array;
+  readonly meter: StateMeter;
+  /** Told of blobs that no readable value names any more. */
+  readonly unreferenced: (blobs: readonly BlobReference[]) => void;
+}
+
+/** Opens the prepared state and makes the loop that applies the rest of the log, then the ring. */
+export async function serveState(start: StateServe, around: ServeDeps): Promise<ServingState> {
+  const { kernel, fileSystem, liveSnapshots, control } = around;
+  const { tail, segmentBytes, directory } = start;
+  const store = await around.stores.open(start.statePath);
+  const applier = new Applier({
+    store,
+    kernel,
+    liveSnapshots,
+    meta: start.meta,
+    stream: commandStream,
+    batchBytesMax: applyBatchBytesOf(around.ring),
+    applied: around.meter.batch,
+    unreferenced: around.unreferenced,
+  });
+  await applier.load();
+  const segment = positionOf(tail, segmentBytes, commandStream, start.meta.appliedIndex + 1);
+  const { sequence, offset } = start.replayFrom ?? { sequence: 0, offset: 0 };
+  const from = Math.max(segment, sequence * segmentBytes + offset);
+  const limit = tail.sequence * segmentBytes + tail.offset;
+  const loopParts = { control, ring: new RingReader(around.ring), applier, liveSnapshots };
+  if (from >= limit) return { loop: new StateLoop(loopParts), store };
+  const { staging } = around;
+  const reader = new LogReader({ fileSystem, directory, kernel, segmentBytes, staging }, from);
+  const replay = new LogReplay({ reader, applier, stream: commandStream, limit });
+  return { loop: new StateLoop({ ...loopParts, replay }), store };
+}
+
+/** The state of a replica: what is committed comes through its ring alone. Plain data. */
+export interface ReplicaServe {
+  readonly statePath: string;
+  readonly meta: StateMeta;
+  /** Of the commands in the ring: the group. */
+  readonly stream: number;
+}
+
+type ReplicaDeps = Pick<
+  ServeDeps,
+  'stores' | 'kernel' | 'ring' | 'control' | 'liveSnapshots' | 'unreferenced'
+>;
+
+/** Opens the prepared state of a replica and makes the loop that applies its ring. */
+export async function serveReplica(
+  { statePath, meta, stream }: ReplicaServe,
+  { stores, kernel, ring, control, liveSnapshots, unreferenced }: ReplicaDeps,
+): Promise<ServingState> {
+  const store = await stores.open(statePath);
+  const batchBytesMax = applyBatchBytesOf(ring);
+  const applier = new Applier({
+    store,
+    kernel,
+    liveSnapshots,
+    meta,
+    stream,
+    batchBytesMax,
+    unreferenced,
+  });
+  await applier.load();
+  const loop = new StateLoop({ control, ring: new RingReader(ring), applier, liveSnapshots });
+  return { loop, store };
+}

@@ -1,0 +1,80 @@
+/**
+ * The thread that applies the states of all stores in this process. Each state has a loop over its
+ * own ring, and none blocks the others: LevelDB's own threads do the writing. While one store alone
+ * uses the thread, it runs the tasks of its opening, too.
+ */
+import type { MessagePort } from 'node:worker_threads';
+import { alignedBytes, nodeClock, nodeTimers } from '../../../io/index.js';
+import { loadFileSystem, loadKernel } from '../../../kernel/index.js';
+import {
+  answerRequests,
+  createThreadPort,
+  type Outcome,
+  outcomeOf,
+  outcomeValue,
+  type ThreadPort,
+} from '../../../pool/index.js';
+import { gatedStores, LiveSnapshots, levelStores, StateControl } from '../../../state/index.js';
+import { type ArenaLayout, attachLane } from '../../../telemetry/index.js';
+import { type ComputeMessage, runComputeTask } from '../compute-tasks.js';
+import { stagingBytes } from '../log-service.js';
+import { stateMeter } from './state-meter.js';
+import { type ServingState, type StateServe, serveState } from './state-service.js';
+
+/** Message that opens a state in the thread. */
+export interface StateThreadArgument {
+  readonly serve: StateServe;
+  readonly kernel: string | undefined;
+  readonly ring: Uint8Array;
+  readonly control: SharedArrayBuffer;
+  readonly liveSnapshots: SharedArrayBuffer;
+  readonly metrics: ArenaLayout;
+}
+
+/** Leaves the thread waiting for states, each a part of it, and for tasks. */
+export function runStateThread(message: { readonly port: MessagePort }): Promise<Outcome<null>> {
+  return outcomeOf(() => {
+    const port = createThreadPort(message.port);
+    answerRequests(message.port, async (argument, part) => {
+      if (part !== 0) return openState(argument as StateThreadArgument, port, part);
+      const task = argument as ComputeMessage;
+      return outcomeValue(await runComputeTask(task), task.task);
+    });
+    return null;
+  });
+}
+
+async function openState(argument: StateThreadArgument, port: ThreadPort, part: number) {
+  const fileSystem = loadFileSystem(argument.kernel);
+  const control = new StateControl(argument.control);
+  const isStopping = () => control.stopWanted;
+  const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping };
+  const serving = await serveState(argument.serve, {
+    fileSystem,
+    stores: gatedStores(levelStores(fileSystem, argument.kernel), gate),
+    kernel: loadKernel({ force: argument.kernel }).kernel,
+    ring: argument.ring,
+    control,
+    liveSnapshots: new LiveSnapshots(argument.liveSnapshots),
+    get staging() {
+      return alignedBytes(stagingBytes);
+    },
+    meter: stateMeter(attachLane(argument.metrics, 'state')),
+    unreferenced: (blobs) =>
+      port.report({ unreferenced: blobs.map(({ manifest }) => manifest) }, part),
+  });
+  void serve(serving).then((ended) => port.report({ ended }, part));
+  return null;
+}
+
+/** Runs the loop to its end and says how it ended; never rejects. */
+function serve({ loop, store }: ServingState): Promise<Outcome<null>> {
+  return outcomeOf(async () => {
+    try {
+      await loop.run();
+    } finally {
+      await store.close();
+    }
+    return null;
+  });
+}

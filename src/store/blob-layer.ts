@@ -1,0 +1,380 @@
+/**
+ * Large values, as the store sees them: devices, blobs and their repair, opened with the store when
+ * it has large values, otherwise with the first one, so that others pay nothing.
+ *
+ * Unreferenced blobs are deleted when that is durable: a buffered log is synced first, so that a
+ * crash never restores a name without its data. Blobs that could not be deleted take space until
+ * the next open. `health` reports them, and no call fails.
+ */
+import { ThemisError, unreachable } from '../base/index.js';
+import {
+  asThemisError,
+  type BlobDraft,
+  BlobStore,
+  type BlobWriteStream,
+  type ByteRange,
+  decodeManifest,
+  type RedundancyRules,
+  type RepairJob,
+  type RepairMetrics,
+  type ShardHealthReport,
+  ShardRepairEngine,
+  stripeCount,
+} from '../blob/index.js';
+import { limits, type ValidatedOptions } from '../config/index.js';
+import { DeviceSet, type DeviceView } from '../device/index.js';
+import type {
+  BlobSink,
+  BlobSource,
+  DeviceStatus,
+  RepairRequest,
+  ValueStat,
+} from '../shard/index.js';
+import type { BlobEntry, BlobReference } from '../state/index.js';
+import type { Identity } from '../wal/index.js';
+import type { Backend } from './backend/backend.js';
+import { readOnlyError } from './backend/read-only-log.js';
+import type { BlobCatalog } from './blob-catalog.js';
+import { rulesOf, storeRedundancy } from './store-redundancy.js';
+
+export interface BlobLayerDeps {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly identity: Identity;
+  readonly catalog: BlobCatalog;
+  /** Resolves when all that the log had at the open is applied. */
+  readonly recovered: () => Promise<void>;
+  /** Makes all that was committed survive a power cut. */
+  readonly syncLog: () => Promise<void>;
+  /** The blob that is the value of a key now; null when it is none. */
+  readonly find: (key: Uint8Array) => Promise<BlobEntry | null>;
+  readonly metrics: RepairMetrics;
+}
+
+interface OpenedLayer {
+  readonly devices: DeviceSet;
+  readonly blobs: BlobStore;
+  readonly repair: ShardRepairEngine;
+}
+
+export class BlobLayer implements BlobSource, BlobSink {
+  readonly #deps: BlobLayerDeps;
+  #opening: Promise<OpenedLayer> | null = null;
+  #opened: OpenedLayer | null = null;
+  #dead: BlobReference[] = [];
+  #deleting: Promise<void> | null = null;
+  #collecting: Promise<void> | null = null;
+  #isClosed = false;
+  #garbageFailure: ThemisError | null = null;
+
+  constructor(deps: BlobLayerDeps) {
+    this.#deps = deps;
+  }
+
+  /** True when some value may lie on devices. */
+  get inUse(): boolean {
+    return this.#opened !== null;
+  }
+
+  /** Why what nothing names any more could not be forgotten, or null: the first reason. */
+  get garbageFailure(): ThemisError | null {
+    return this.#garbageFailure;
+  }
+
+  get devices(): readonly DeviceStatus[] {
+    return this.#opened?.devices.devices.map(statusOf) ?? [];
+  }
+
+  /** How the shard of large values is; empty while there are none. */
+  get reports(): readonly ShardHealthReport[] {
+    return this.#opened?.repair.getShardHealthReports() ?? [];
+  }
+
+  /** Brings the gauges of repair up to date. */
+  sample(): void {
+    this.#opened?.repair.sample();
+  }
+
+  /** Surveys or reads everything, or looks after one key, and repairs; resolves at the end. */
+  async repair(what: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+    this.#requireWritable();
+    const { repair } = await this.#open();
+    await this.#collecting;
+    switch (what.kind) {
+      case 'survey':
+        return repair.whenDone(repair.triggerRepair(onChange));
+      case 'scrub':
+        return repair.whenDone(repair.triggerFullScan(onChange));
+      case 'key':
+        return repair.whenDone(repair.triggerDocumentRepair(what.key, onChange));
+      default:
+        return unreachable(what);
+    }
+  }
+
+  async addDevice(path: string, isSpare: boolean): Promise<DeviceStatus> {
+    this.#requireWritable();
+    const { devices } = await this.#open();
+    return statusOf(await devices.addDevice(path, isSpare ? 'spare' : 'active'));
+  }
+
+  async replaceDevice(device: number, path: string): Promise<DeviceStatus> {
+    this.#requireWritable();
+    const { devices } = await this.#open();
+    checkKnown(devices, device);
+    return statusOf(await devices.replaceDevice(device, path));
+  }
+
+  async removeDevice(device: number): Promise<void> {
+    this.#requireWritable();
+    const { devices } = await this.#open();
+    checkKnown(devices, device);
+    await devices.removeDevice(device);
+  }
+
+  async stat({ manifest, blob }: BlobReference): Promise<ValueStat> {
+    const { devices } = await this.#open();
+    const layout = decodeManifest(this.#deps.backend.kernel.kernel, manifest);
+    const { data, parity, length } = layout;
+    const stripes = stripeCount(layout);
+    let present = 0;
+    for (let stripe = 0; stripe < stripes; stripe++) {
+      for (let number = 0; number < data + parity; number++) {
+        if (devices.locate(blob, stripe, number) !== null) present++;
+      }
+    }
+    const fragments = stripes * (data + parity);
+    return { bytes: length, large: { blob, data, parity, stripes, fragments, present } };
+  }
+
+  /**
+   * Opens the devices when there are large values, or when the options name devices. Throws what
+   * DeviceSet.open throws.
+   */
+  async openIfUsed(): Promise<void> {
+    const { backend, options, catalog } = this.#deps;
+    const hasTable = backend.fileSystem.stat(`${options.location}/devices`) !== null;
+    const isNamed = options.devices !== undefined || options.spares !== undefined;
+    if (hasTable || isNamed || (await catalog.list(0, 1)).length > 0) await this.#open();
+  }
+
+  async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
+    this.#requireWritable();
+    if (this.#opened !== null) return this.#opened.blobs.write(key, value, isStable);
+    const ownKey = Uint8Array.from(key);
+    const ownValue = isStable ? value : new Uint8Array(value);
+    const { blobs } = await this.#open();
+    return blobs.write(ownKey, ownValue, true);
+  }
+
+  async openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
+    this.#requireWritable();
+    const { blobs } = await this.#open();
+    return blobs.openWriteStream(key, signal);
+  }
+
+  settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void {
+    this.#opened?.blobs.settle(draft, outcome);
+  }
+
+  async read({ manifest }: BlobReference): Promise<Buffer> {
+    const { blobs } = await this.#open();
+    return blobs.read(manifest);
+  }
+
+  readSync({ manifest, blob }: BlobReference): Buffer {
+    if (this.#opened !== null) return this.#opened.blobs.readSync(manifest);
+    const message = `Blob ${blob} cannot be read: the devices are not open yet; use get().`;
+    throw new ThemisError('THEMIS_BLOB_LOST', message);
+  }
+
+  async *readStream(
+    { manifest }: BlobReference,
+    range: ByteRange,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const { blobs } = await this.#open();
+    yield* blobs.readStream(manifest, range);
+  }
+
+  unreferenced(references: readonly BlobReference[]): void {
+    if (this.#isClosed) return;
+    this.#dead.push(...references);
+    this.#deleting ??= this.#forgetting(() => this.#deleteUnreferenced()).finally(() => {
+      this.#deleting = null;
+    });
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    this.#dead = [];
+    // Whoever asked for the devices has been told why they did not open.
+    const opened = await this.#opening?.catch(() => null);
+    await this.#deleting;
+    await this.#collecting;
+    await opened?.repair.stop();
+    await opened?.blobs.close();
+    await opened?.devices.close();
+  }
+
+  #requireWritable(): void {
+    if (this.#deps.options.readOnly) throw readOnlyError();
+  }
+
+  #open(): Promise<OpenedLayer> {
+    if (this.#isClosed) {
+      const message = 'The database is closing; open it again.';
+      return Promise.reject(new ThemisError('THEMIS_CLOSED', message));
+    }
+    this.#opening ??= this.#openNow().catch((error: unknown) => {
+      this.#opening = null;
+      throw error;
+    });
+    return this.#opening;
+  }
+
+  async #openNow(): Promise<OpenedLayer> {
+    const { backend, options } = this.#deps;
+    const redundancy = storeRedundancy(backend, options);
+    const rules = rulesOf(redundancy);
+    const devices = await this.#openDevices(rules.width, JSON.stringify(redundancy));
+    try {
+      const blobs = this.#createBlobs(devices, rules);
+      const repair = this.#createRepair(devices, blobs);
+      const opened = { devices, blobs, repair };
+      this.#opened = opened;
+      if (!options.readOnly) this.#collecting = this.#forgetting(() => this.#collect(opened));
+      return opened;
+    } catch (error) {
+      await devices.close();
+      throw error;
+    }
+  }
+
+  #openDevices(width: number, redundancy: string): Promise<DeviceSet> {
+    const { backend, options, identity } = this.#deps;
+    const { fileSystem, clock, timers, random } = backend;
+    return DeviceSet.open({
+      ...identity,
+      fileSystem,
+      clock,
+      timers,
+      random,
+      kernel: backend.kernel.kernel,
+      directory: options.location,
+      paths: options.devices ?? null,
+      defaultPaths: this.#defaultPaths(width),
+      spares: options.spares ?? [],
+      redundancy,
+      kernelName: options.kernel,
+      threads: backend.deviceThreads,
+      lockFolder: (path) => backend.lock(path),
+      volumeBytes: backend.volumeBytes,
+      isReadOnly: options.readOnly,
+    });
+  }
+
+  #createBlobs(devices: DeviceSet, rules: RedundancyRules): BlobStore {
+    const { backend, options, identity, catalog, recovered } = this.#deps;
+    const { fileSystem, clock, timers, random } = backend;
+    return new BlobStore({
+      devices,
+      fileSystem,
+      clock,
+      timers,
+      defer: backend.defer,
+      kernel: backend.kernel.kernel,
+      compute: backend.blobCompute,
+      coding: backend.coding().kernel,
+      reads: backend.fragmentReads(),
+      random: random.stream('blobs'),
+      clusterId: identity.clusterId,
+      memoryBytes: options.blobMemoryBytes,
+      redundancyOf: (key) => rules.codeOf(key),
+      knownBlobMax: async () => {
+        await recovered();
+        return catalog.highest();
+      },
+    });
+  }
+
+  /** Inside the data folder, as many as the widest code needs. */
+  #defaultPaths(width: number): readonly string[] {
+    const { location } = this.#deps.options;
+    const length = Math.max(limits.defaultDevices, width);
+    return Array.from({ length }, (_, i) => `${location}/device-${i}`);
+  }
+
+  #createRepair(devices: DeviceSet, blobs: BlobStore): ShardRepairEngine {
+    const { backend, options, identity, catalog, find, metrics } = this.#deps;
+    const { location: directory } = options;
+    const repair = new ShardRepairEngine({
+      catalog: { list: (after, count) => catalog.list(after, count), find },
+      devices,
+      blobs,
+      compute: backend.blobCompute,
+      kernel: backend.kernel.kernel,
+      clock: backend.clock,
+      timers: backend.timers,
+      defer: backend.defer,
+      random: backend.random.stream('repair'),
+      place: { directory, clusterId: identity.clusterId },
+      metrics,
+      scrubBytesPerSecond: options.scrubBytesPerSecond,
+      isBusy: () => blobs.active > 0,
+      isOwnFolder: (path) => path.startsWith(`${directory}/device-`),
+    });
+    devices.listener = {
+      deviceChanged: (device) => repair.deviceChanged(device),
+      fragmentDamaged: ({ number: device }, name, why) =>
+        repair.noteDamage({ ...name, device, kind: 'damaged', why }),
+    };
+    blobs.listener = {
+      damaged: (damage) => repair.noteDamage(damage),
+      incomplete: (names) => repair.noteIncomplete(new Set(names.map(({ blob }) => blob))),
+    };
+    return repair;
+  }
+
+  /** Once it is known what is named: forgets what crashed writes left, and begins to repair. */
+  async #collect({ blobs, repair }: OpenedLayer): Promise<void> {
+    const { catalog, recovered } = this.#deps;
+    await recovered();
+    const named = await catalog.blobs();
+    await blobs.collectGarbage((blob) => named.has(blob));
+    if (!this.#isClosed) repair.start();
+  }
+
+  /** Deletes unreferenced blobs in batches. The next open retries a failed batch. */
+  async #deleteUnreferenced(): Promise<void> {
+    const { blobs } = await this.#open();
+    while (this.#dead.length > 0 && !this.#isClosed) {
+      const dead = this.#dead;
+      this.#dead = [];
+      if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
+      blobs.unreferenced(dead);
+    }
+  }
+
+  /** Nobody waits for what runs beside the calls: its failure is noted, and never a rejection. */
+  async #forgetting(work: () => Promise<void>): Promise<void> {
+    try {
+      await work();
+    } catch (error) {
+      const failure = asThemisError(error, 'forgetting dead values');
+      if (failure.code !== 'THEMIS_CLOSED') this.#garbageFailure ??= failure;
+    }
+  }
+}
+
+function statusOf(device: DeviceView): DeviceStatus {
+  const { number, id, path, role, state, why } = device;
+  const { fragments, liveBytes, deadBytes, freeBytes } = device;
+  return { number, id, path, role, state, why, fragments, liveBytes, deadBytes, freeBytes };
+}
+
+function checkKnown(devices: DeviceSet, number: number): void {
+  if (devices.devices.some((device) => device.number === number)) return;
+  const known = devices.devices.map((device) => `${device.number} (${device.path})`).join(', ');
+  const message = `There is no device ${String(number)}; there are ${known || 'none'}.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

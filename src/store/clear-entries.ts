@@ -1,0 +1,80 @@
+/** Deletes keys in rounds of bounded batches, and nothing that was written later. */
+import { must, ThemisError } from '../base/index.js';
+import type { StoreCursor } from '../state/index.js';
+import { nameOf } from '../transaction/index.js';
+import type { StateReader } from './backend/state-reader.js';
+import type { Committer } from './committer.js';
+
+interface ClearedStore {
+  readonly committer: Committer;
+  readonly reader: StateReader;
+}
+
+/** Keys that one round deletes. */
+const keysMax = 1000;
+
+/**
+ * Deletes up to `limit` keys of a cursor that were not written behind the version `upTo`, and
+ * closes it; returns how many.
+ */
+export async function clearEntries(
+  store: ClearedStore,
+  cursor: StoreCursor,
+  upTo: number,
+  limit: number,
+): Promise<number> {
+  let deleted = 0;
+  try {
+    while (deleted < limit) {
+      const entries = await cursor.nextv(Math.min(limit - deleted, keysMax));
+      if (entries.length === 0) break;
+      const keys = entries.map(([key]) => key);
+      deleted += await deleteOlder(store, keys, upTo);
+    }
+  } finally {
+    await cursor.close();
+  }
+  return deleted;
+}
+
+/** Deletes those of the keys that were not written behind the version `upTo`; returns how many. */
+export async function deleteOlder(
+  store: ClearedStore,
+  keys: readonly Uint8Array[],
+  upTo: number,
+): Promise<number> {
+  for (;;) {
+    const deleted = await tryToDelete(store, keys, upTo);
+    if (deleted !== null) return deleted;
+  }
+}
+
+/** Null when one of the keys was written meanwhile: none was deleted then. */
+async function tryToDelete(
+  { committer, reader }: ClearedStore,
+  keys: readonly Uint8Array[],
+  upTo: number,
+): Promise<number | null> {
+  const { recentWrites } = committer;
+  const begun = committer.beginTransaction();
+  let isUnchanged = true;
+  try {
+    const versions = await reader.newestVersions(keys);
+    const old = keys.filter((_, at) => must(versions[at], 'one for each key') <= upTo);
+    const reads = { keys: old.map(nameOf), spans: [] };
+    const check = (): void => {
+      isUnchanged = recentWrites.isUnchanged(begun.version, reads);
+      if (isUnchanged) return;
+      throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'A key was written meanwhile.');
+    };
+    const operations = old.map((key) => ({ type: 'del', key }) as const);
+    // Not through the writer: there it would come behind what was called later than the clearing.
+    if (old.length > 0) await committer.writeChecked(operations, { check, place: null });
+    return old.length;
+  } catch (error) {
+    if (isUnchanged) throw error;
+    return null;
+  } finally {
+    recentWrites.end(begun);
+  }
+}

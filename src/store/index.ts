@@ -1,0 +1,47 @@
+/**
+ * store: one log and its state. backend/ has its threads, its folder and its metrics.
+ * Invariants: every write goes through the log; a read without a snapshot sees every
+ * acknowledged write; nothing is served that failed its checksum.
+ */
+
+export type { Backend } from './backend/backend.js';
+export { type ClusterBackends, createClusterBackends } from './backend/backend-node.js';
+export type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
+export {
+  lostName,
+  nodeFileName,
+  openFolder,
+  prepareFolder,
+  requireWritable,
+} from './backend/folder.js';
+export {
+  acquireFolderLock,
+  acquireReadLock,
+  type FolderLock,
+  lockFileIn,
+  useWhileLocked,
+} from './backend/folder-lock.js';
+export { reviveGroup } from './backend/journal-recovery.js';
+export type { LogReport } from './backend/log-service.js';
+export { defineMetrics, type EngineMetrics, type OperationKind } from './backend/metric-catalog.js';
+export { arenaText, Metrics } from './backend/metrics.js';
+export { readingOnly } from './backend/read-only-backend.js';
+export { isStateBroken } from './backend/state/corruption-marker.js';
+export { StateClient } from './backend/state/state-client.js';
+export { findState } from './backend/state/state-copy.js';
+export { type PreparedState, stateDirectory } from './backend/state/state-service.js';
+export { StateReader } from './backend/state-reader.js';
+export { BlobCatalog } from './blob-catalog.js';
+export { blobFindings } from './blob-findings.js';
+export { Checkpoint, type WrittenSnapshot } from './checkpoint.js';
+export { Committer } from './committer.js';
+export { damageText } from './damage-verdict.js';
+export { absolute, databaseOptions } from './database-options.js';
+export { createExpiringCommitter } from './expiring-committer.js';
+export { ExpirySweeper } from './expiry-sweeper.js';
+export { Observation } from './observation.js';
+export { openStore } from './open-store.js';
+export { ShardSpace } from './shard-space.js';
+export { Store } from './store.js';
+export { unchangingStore } from './unchanging-store.js';

@@ -1,0 +1,105 @@
+/** What a running store shows: metrics, their optional port, and its status. */
+import type { ThemisError } from '../base/index.js';
+import type { ValidatedOptions } from '../config/index.js';
+import type { ReplicatedLog } from '../consensus/index.js';
+import type { RecoveryReport, SnapshotLeases, StoreStatus } from '../shard/index.js';
+import type { PendingIndex } from '../state/index.js';
+import type { MetricsArena } from '../telemetry/index.js';
+import type { Log } from '../wal/index.js';
+import type { Backend } from './backend/backend.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import { Metrics } from './backend/metrics.js';
+import type { StateClient } from './backend/state/state-client.js';
+import type { StateRenewal } from './backend/state/state-renewal.js';
+import type { Checkpoint } from './checkpoint.js';
+import { type StoreRedundancy, storeRedundancy } from './store-redundancy.js';
+
+export interface ObservedDeps {
+  readonly options: ValidatedOptions;
+  readonly backend: Backend;
+  readonly arena: MetricsArena;
+  readonly metrics: EngineMetrics;
+  readonly log: Log;
+  readonly replicated: ReplicatedLog;
+  readonly state: StateClient;
+  readonly pending: PendingIndex;
+  readonly liveSnapshots: { readonly count: number };
+  readonly leases: SnapshotLeases;
+  readonly checkpoint: Checkpoint;
+  readonly recovery: RecoveryReport;
+  /** Since the open; a replica has none of them. */
+  readonly rebuilds: Pick<StateRenewal, 'rebuilds' | 'lastRebuild'>;
+  /** How the log syncs here. */
+  readonly syncMode: string;
+  readonly openWriters: () => number;
+  /** Why the store cannot serve, or null. */
+  readonly failure: () => ThemisError | null;
+  /** Brings the gauges of large values up to date. */
+  readonly sampleBlobs: () => void;
+}
+
+export class Observation {
+  readonly #deps: ObservedDeps;
+  readonly #redundancy: StoreRedundancy;
+  readonly #metrics: Metrics;
+
+  constructor(deps: ObservedDeps) {
+    this.#deps = deps;
+    this.#redundancy = storeRedundancy(deps.backend, deps.options);
+    const { arena, backend, metrics, recovery } = deps;
+    this.#metrics = new Metrics({ arena, backend, sample: () => this.#sample() });
+    metrics.recoverySeconds.set(recovery.durationMs / 1000);
+    metrics.recoveryRecords.set(recovery.logRecords);
+    metrics.recoveryCutBytes.set(recovery.tornTail?.bytes ?? 0);
+    if (recovery.rebuilt !== null) metrics.stateRebuilds.inc();
+  }
+
+  /** Opens the port when the options name one. Throws THEMIS_PORT_UNAVAILABLE. */
+  listen(): Promise<void> {
+    const { options, failure } = this.#deps;
+    return this.#metrics.listen(options, () => failure()?.message ?? null);
+  }
+
+  metricsText(): Promise<string> {
+    return this.#metrics.metricsText();
+  }
+
+  status(): StoreStatus {
+    const { options, backend, log, replicated, state, pending, checkpoint, recovery } = this.#deps;
+    const { rebuilds, lastRebuild } = this.#deps.rebuilds;
+    return {
+      location: options.location,
+      kernel: { name: backend.kernel.kernel.name, reason: backend.kernel.reason },
+      durability: options.durability,
+      syncMode: this.#deps.syncMode,
+      ...this.#redundancy,
+      committedIndex: replicated.committedIndex,
+      appliedIndex: state.appliedIndex,
+      pendingOperations: pending.size,
+      openWriters: this.#deps.openWriters(),
+      ringUsedBytes: log.usedBytes,
+      ringBytes: log.memory.length,
+      liveSnapshots: this.#deps.liveSnapshots.count,
+      oldestSnapshot: this.#deps.leases.oldest,
+      snapshotIndex: checkpoint.index,
+      stateRebuilds: rebuilds + (recovery.rebuilt === null ? 0 : 1),
+      lastRebuild: lastRebuild ?? recovery.rebuilt,
+      recovery,
+    };
+  }
+
+  close(): Promise<void> {
+    return this.#metrics.close();
+  }
+
+  #sample(): void {
+    const { backend, metrics, log, pending, replicated, state } = this.#deps;
+    metrics.ringUsedBytes.set(log.usedBytes);
+    metrics.pendingOperations.set(pending.size);
+    metrics.cacheBytes.set(pending.cache?.bytes ?? 0);
+    metrics.showLeases(this.#deps.leases);
+    metrics.computeQueued.set(backend.computeQueued);
+    metrics.applyLagOperations.set(replicated.committedIndex - state.appliedIndex);
+    this.#deps.sampleBlobs();
+  }
+}

@@ -1,0 +1,83 @@
+/** Readers of a recovered store: of values, and of changes in the log. */
+import { must } from '../base/index.js';
+import { alignedBytes } from '../io/index.js';
+import { type PendingIndex, ReadCache, VersionedReader } from '../state/index.js';
+import type { LogWriterStatus } from '../wal/index.js';
+import { LogSearch } from './backend/log-search.js';
+import { commandStream, stagingBytes } from './backend/log-service.js';
+import { findInLog, StateReader } from './backend/state-reader.js';
+import type { Opening, Recovered } from './opening.js';
+import type { ReadChanges } from './store-changes.js';
+
+/** Reads of what is pending, in the backlog, or applied; a damaged record of the state is noted. */
+export function createReader(opening: Opening, recovered: Recovered, pending: PendingIndex) {
+  const { backend, shared, metrics } = opening;
+  const { readHandle: store, marker } = recovered;
+  const versioned = new VersionedReader({
+    store,
+    kernel: backend.kernel.kernel,
+    pending,
+    memory: shared.ring,
+    liveSnapshots: shared.liveSnapshots,
+    cache: new ReadCache(backend.cacheBytes, metrics.cachedReads),
+    failed: (error) => {
+      metrics.countFailure(error);
+      marker.readFailed(error);
+    },
+    wallMs: () => backend.expiryClock.wallMs(),
+    endOfTurn: (task) => backend.endOfTurn(task),
+    clock: backend.clock,
+  });
+  return createStateReader(opening, recovered, versioned, pending);
+}
+
+function createStateReader(
+  { backend, metrics }: Opening,
+  { report, setting, state }: Recovered,
+  reader: VersionedReader,
+  pending: PendingIndex,
+): StateReader {
+  const { backlog, segmentBytes, tail } = report;
+  const limit = tail.sequence * segmentBytes + tail.offset;
+  const log = { directory: setting.directory, segmentBytes, limit };
+  const { fileSystem } = backend;
+  const { kernel } = backend.kernel;
+  const query = (keys: readonly Uint8Array[]) => {
+    return { log, backlog: must(backlog, 'there is a backlog to read'), keys };
+  };
+  const search = new LogSearch({
+    find: (keys) => backend.compute('find-in-log', { ...setting, ...query(keys) }),
+    isNeeded: () => state.appliedIndex < (backlog?.lastIndex ?? 0),
+  });
+  let staging: Uint8Array | null = null;
+  return new StateReader({
+    reader,
+    pending,
+    backlog,
+    findSync: (key) => {
+      staging ??= alignedBytes(stagingBytes);
+      const [found] = findInLog(query([key]), { fileSystem, kernel, staging });
+      return must(found, 'one answer for one key');
+    },
+    find: (key) => search.find(key),
+    failed: metrics.countFailure,
+  });
+}
+
+export function createChangeReader(
+  { backend }: Opening,
+  { log, report, setting }: Recovered,
+): ReadChanges {
+  const { directory } = setting;
+  const { segmentBytes } = report;
+  return async (place, range, upTo) => {
+    // After `upTo` was committed: the log is written behind it.
+    const { position: limit } = await log.status<LogWriterStatus>();
+    const query = { ...place, range, upTo, stream: commandStream };
+    return backend.compute('read-changes', {
+      ...setting,
+      ...query,
+      log: { directory, segmentBytes, limit },
+    });
+  };
+}

@@ -1,0 +1,466 @@
+/**
+ * Opens a folder, step by step; every step that was taken is undone when a later one fails.
+ *
+ *   1  lock       one process at a time
+ *   2  folder     identity, or a new folder
+ *   3  prepare    snapshots are looked through, the state is audited, then opened or rebuilt, with
+ *                 the handle for reads
+ *   4  log        superblock, recovery, ballot; what the state has not yet becomes the backlog
+ *   5  decide     is what the log lost, if anything, in the state already?
+ *   6  serve      the state thread applies the backlog behind the first reads
+ */
+
+import { bufferOf, isThemisError, Undo } from '../base/index.js';
+import { limits, type ValidatedOptions } from '../config/index.js';
+import { SingleVoter } from '../consensus/index.js';
+import { systemFailure } from '../io/index.js';
+import {
+  createLeases,
+  type RecoveryReport,
+  type SnapshotLeases,
+  ValueWriter,
+} from '../shard/index.js';
+import {
+  BlobReference,
+  LiveSnapshots,
+  PendingIndex,
+  StateControl,
+  SwitchedStore,
+} from '../state/index.js';
+import { MetricsArena } from '../telemetry/index.js';
+import { type LogWriterStatus, releaseWholeReserve, setSnapshotAside } from '../wal/index.js';
+import type { Backend, StartedLogClient } from './backend/backend.js';
+import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
+import type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+import { openFolder, prepareFolder } from './backend/folder.js';
+import { commandStream } from './backend/log-service.js';
+import { defineMetrics } from './backend/metric-catalog.js';
+import { createReadOnlyBackend } from './backend/read-only-backend.js';
+import { readOnlyError } from './backend/read-only-log.js';
+import { CorruptionMarker } from './backend/state/corruption-marker.js';
+import { StateOpener } from './backend/state/state-opener.js';
+import { StateRenewal } from './backend/state/state-renewal.js';
+import { stateDirectory } from './backend/state/state-service.js';
+import type { StateReader } from './backend/state-reader.js';
+import { BlobCatalog } from './blob-catalog.js';
+import { BlobLayer } from './blob-layer.js';
+import { Checkpoint } from './checkpoint.js';
+import type { Committer } from './committer.js';
+import { judgeLog } from './damage-verdict.js';
+import { createExpiringCommitter } from './expiring-committer.js';
+import { Observation } from './observation.js';
+import { createChangeReader, createReader } from './open-readers.js';
+import type { Opening, Recovered } from './opening.js';
+import { ShardSpace } from './shard-space.js';
+import { SpaceRelief } from './space-relief.js';
+import { Store } from './store.js';
+
+/** Opens the store of a folder that holds one log. */
+export const openStore = (
+  options: ValidatedOptions,
+  use: Pick<NodeBackendOptions, 'keepsExpired'> = {},
+): Promise<Store> => {
+  const { readOnly, location, kernel, coder, computeThreads, deviceThreads, cacheBytes } = options;
+  const given = { kernel, coder, computeThreads, deviceThreads, cacheBytes, ...use };
+  const backend = readOnly ? createReadOnlyBackend(location, given) : createNodeBackend(given);
+  return openStoreOn(backend, readOnly ? { ...options, createIfMissing: false } : options);
+};
+
+/** Bytes of a command beside key and value, with room to spare. */
+const commandOverheadBytes = 64;
+
+export async function openStoreOn(backend: Backend, options: ValidatedOptions): Promise<Store> {
+  const undo = new Undo();
+  undo.add(() => backend.close());
+  const arena = new MetricsArena();
+  const opening: Opening = {
+    backend,
+    options,
+    undo,
+    metrics: defineMetrics(arena),
+    shared: {
+      // Not a WebAssembly.Memory: each of those reserves 10 GiB of addresses until it is collected.
+      ring: new Uint8Array(new SharedArrayBuffer(options.ringBytes)),
+      stateControl: new StateControl(),
+      liveSnapshots: new LiveSnapshots(),
+      metrics: arena,
+    },
+    beganMs: backend.clock.monotonicMs(),
+  };
+  try {
+    return await assemble(opening, await recover(opening));
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw systemFailure(`Opening ${options.location}`, error);
+  }
+}
+
+/** Steps 1 to 6. */
+async function recover(opening: Opening): Promise<Recovered> {
+  const { backend, options, shared, undo } = opening;
+  const directory = options.location;
+  prepareFolder(backend, options);
+  undo.add(await backend.lock(directory));
+  const { clusterId, nodeId, isNew } = openFolder(backend, options);
+  const identity = { clusterId, nodeId };
+  const setting: TaskSetting = { directory, kernel: options.kernel, identity };
+  const survey = await backend.compute('survey-snapshots', setting);
+  const opener = new StateOpener(backend, setting, survey);
+  undo.add(() => opener.close());
+  const { first, log, report } = await startBoth(opening, setting, opener, isNew);
+  const prepared = await opener.closeGap(report, first);
+  const { appliedIndex } = prepared.meta;
+  const verdict = judgeLog(report, appliedIndex, recoveryOf(options));
+  if (verdict.restartLog) await log.restart(commandStream);
+  const readHandle = new SwitchedStore(await opener.handle());
+  const marker = new CorruptionMarker(async (error) => {
+    await backend.compute('doubt-state', { ...setting, why: error.message });
+    state.replace(error);
+  });
+  const renewal = createRenewal(opening, { setting, log, report, readHandle, marker });
+  undo.add(() => renewal.close());
+  undo.add(() => readHandle.close());
+  undo.add(() => marker.settled());
+  const lastIndex = Math.max(report.lastIndex, appliedIndex);
+  shared.stateControl.reset(0, appliedIndex);
+  const { segmentBytes, tail, replayFrom } = report;
+  const { meta } = prepared;
+  const state = await backend.startState(
+    {
+      directory,
+      statePath: stateDirectory(directory),
+      meta,
+      segmentBytes,
+      tail,
+      replayFrom,
+      lastIndex,
+    },
+    shared,
+    (why, isWanted, canStay) => {
+      const { appliedIndex: index } = shared.stateControl;
+      return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
+    },
+  );
+  log.isStateFull = () => renewal.isSpaceShort || state.interruption?.code === 'THEMIS_DISK_FULL';
+  undo.add(() => state.close());
+  const replicated = new SingleVoter({
+    storage: log,
+    stream: commandStream,
+    ballot: report.ballot,
+    lastIndex,
+  });
+  const current = withoutNewer(backend, directory, survey, lastIndex);
+  const found = { setting, survey: current, prepared, verdict, lastIndex };
+  return { ...found, log, report, state, readHandle, marker, renewal, replicated };
+}
+
+function createRenewal(
+  { backend, shared, metrics }: Opening,
+  found: Pick<Recovered, 'setting' | 'log' | 'report' | 'readHandle' | 'marker'>,
+): StateRenewal {
+  const { setting, log, report, readHandle: handle, marker } = found;
+  const { directory } = setting;
+  const { segmentBytes } = report;
+  return new StateRenewal({
+    backend,
+    setting,
+    handle,
+    liveSnapshots: shared.liveSnapshots,
+    makeRoom: () => log.makeRoom(),
+    findLog: async () => {
+      const { position: limit } = await log.status<LogWriterStatus>();
+      return { directory, segmentBytes, limit };
+    },
+    rebuilt: () => {
+      marker.stateRebuilt();
+      metrics.stateRebuilds.inc();
+    },
+  });
+}
+
+/**
+ * Sets aside snapshots that are newer than log and state. They are of another life of the folder: a
+ * backup was copied over it. New snapshots with lower indexes would be pruned in their place.
+ */
+function withoutNewer(
+  { fileSystem }: Backend,
+  directory: string,
+  survey: SnapshotSurvey,
+  lastIndex: number,
+): SnapshotSurvey {
+  const why = `It is newer than record ${lastIndex}, the last one of log and state.`;
+  const snapshots = survey.snapshots.filter(({ index }) => index <= lastIndex);
+  const newer = survey.snapshots.filter(({ index }) => index > lastIndex);
+  const setAside = newer.map(({ path }) => {
+    return { path: setSnapshotAside(fileSystem, directory, path), why };
+  });
+  return { snapshots, setAside: [...survey.setAside, ...setAside] };
+}
+
+/**
+ * Prepares the state, then starts the log: at once in a new folder, where both are empty. Both
+ * write, and a quota may refuse that although the system reports free space.
+ */
+async function startBoth(
+  opening: Opening,
+  setting: TaskSetting,
+  opener: StateOpener,
+  isNew: boolean,
+) {
+  if (!isNew) {
+    const start = async () => {
+      const first = await opener.prepare(0);
+      return { first, ...(await startLog(opening, setting, first.meta.appliedIndex)) };
+    };
+    return start().catch((error: unknown) => {
+      const isFull = isThemisError(error, 'THEMIS_DISK_FULL');
+      if (isFull && releaseWholeReserve(opening.backend.fileSystem, setting.directory))
+        return start();
+      throw error;
+    });
+  }
+  const starting = [opener.prepare(0), startLog(opening, setting, 0)] as const;
+  // Neither is under way any more when the other's failure is reported.
+  await Promise.allSettled(starting);
+  const [first, started] = await Promise.all(starting);
+  return { first, ...started };
+}
+
+async function startLog(
+  opening: Opening,
+  setting: TaskSetting,
+  appliedIndex: number,
+): Promise<StartedLogClient> {
+  const { backend, options, shared, undo } = opening;
+  const started = await backend.startLog(
+    {
+      directory: setting.directory,
+      identity: setting.identity,
+      syncMode: syncModeOf(options),
+      segmentBytes: options.segmentBytes,
+      acceptLoss: options.recovery === 'accept-loss',
+      appliedIndex,
+    },
+    shared,
+  );
+  undo.add(() => started.log.close());
+  return started;
+}
+
+/** `auto` is the fastest that survives measurement here: see docs/ARCHITECTURE.md. */
+function syncModeOf(options: ValidatedOptions) {
+  if (options.durability === 'buffered') return 'buffered';
+  return options.syncMode === 'auto' ? 'direct' : options.syncMode;
+}
+
+/** Puts the store together from what was recovered. */
+async function assemble(opening: Opening, recovered: Recovered): Promise<Store> {
+  const { backend, shared, undo, metrics, options } = opening;
+  const { log, report, state, replicated } = recovered;
+  const { liveSnapshots } = shared;
+  const pending = new PendingIndex(shared.ring);
+  const commandBytesMax = Math.min(limits.commandBytesMax, report.batchBytesMax - 64);
+  const { committer, expiries } = createExpiringCommitter({
+    backend,
+    log: replicated,
+    state,
+    store: recovered.readHandle,
+    pending,
+    commandBytesMax,
+    rejected: metrics.countFailure,
+  });
+  const reader = createReader(opening, recovered, pending);
+  const blobs = createBlobLayer(opening, recovered, reader);
+  const checkpoint = createCheckpoint(opening, recovered);
+  relieveDisk(opening, recovered, checkpoint);
+  const leases = createLeases(backend, options, metrics);
+  const observation = createObservation(opening, recovered, {
+    leases,
+    pending,
+    committer,
+    checkpoint,
+    blobs,
+  });
+  undo.add(() => observation.close());
+  await observation.listen();
+  const shutDown = () => undo.run();
+  const endLog = () => log.close();
+  await blobs.openIfUsed();
+  const inlineBytesMax = inlineBytesMaxOf(options, commandBytesMax);
+  const writer = new ValueWriter({
+    committer,
+    blobs,
+    timers: backend.timers,
+    inlineBytesMax,
+    rejected: metrics.countFailure,
+  });
+  const parts = { log: replicated, pending, reader, state, liveSnapshots, leases, blobs };
+  const store = new Store({
+    ...parts,
+    backend,
+    confirm: async () => undefined,
+    readChanges: createChangeReader(opening, recovered),
+    committer,
+    writer,
+    checkpoint,
+    expiries,
+    space: spaceOf(recovered, backend),
+    observation,
+    metrics,
+    endLog,
+    shutDown,
+  });
+  if (options.readOnly) return store;
+  if (recovered.verdict.snapshotWanted) {
+    // Until the snapshot is written, only the state has what the log lacks.
+    await state.sync();
+    checkpoint.want();
+  }
+  // A record behind the gap: without one, the next open would refuse the log again.
+  if (recovered.verdict.isLossAccepted) await committer.write([]);
+  expiries.start();
+  return store;
+}
+
+function createObservation(
+  opening: Opening,
+  recovered: Recovered,
+  parts: {
+    readonly leases: SnapshotLeases;
+    readonly pending: PendingIndex;
+    readonly committer: Committer;
+    readonly checkpoint: Checkpoint;
+    readonly blobs: BlobLayer;
+  },
+): Observation {
+  const { backend, shared, metrics, options } = opening;
+  const { log, report, state, renewal, replicated } = recovered;
+  const { leases, pending, committer, checkpoint, blobs } = parts;
+  return new Observation({
+    options,
+    backend,
+    arena: shared.metrics,
+    metrics,
+    log,
+    replicated,
+    state,
+    pending,
+    liveSnapshots: shared.liveSnapshots,
+    leases,
+    checkpoint,
+    recovery: recoveryReport(opening, recovered),
+    rebuilds: renewal,
+    syncMode: report.mode,
+    openWriters: () => committer.openWriters,
+    failure: () => committer.failure,
+    sampleBlobs: () => blobs.sample(),
+  });
+}
+
+function spaceOf({ readHandle: store, state, replicated }: Recovered, { kernel }: Backend) {
+  const applied = () => state.whenApplied(replicated.committedIndex);
+  return new ShardSpace({ store, kernel: kernel.kernel, applied });
+}
+
+/** What no command of this log can carry goes to the devices, whatever the options say. */
+function inlineBytesMaxOf(options: ValidatedOptions, commandBytesMax: number): number {
+  const carried = Math.max(0, commandBytesMax - limits.keyBytesMax - commandOverheadBytes);
+  return Math.min(options.inlineBytesMax, carried);
+}
+
+function createBlobLayer(opening: Opening, recovered: Recovered, reader: StateReader): BlobLayer {
+  const { backend, options, metrics, undo } = opening;
+  const { log, state, replicated, readHandle, lastIndex, setting } = recovered;
+  const blobs = new BlobLayer({
+    backend,
+    options,
+    identity: setting.identity,
+    catalog: new BlobCatalog(readHandle, backend.kernel.kernel),
+    recovered: () => state.whenApplied(lastIndex),
+    syncLog: () => log.sync(),
+    find: async (key) => {
+      const value = await reader.get(key, replicated.committedIndex);
+      if (!(value instanceof BlobReference)) return null;
+      return { blob: value.blob, key: bufferOf(key), manifest: value.manifest };
+    },
+    metrics: metrics.repair,
+  });
+  undo.add(() => blobs.close());
+  return blobs;
+}
+
+function createCheckpoint(opening: Opening, recovered: Recovered): Checkpoint {
+  const { backend, options, metrics } = opening;
+  const { state, log, replicated, survey, report, setting, renewal, marker } = recovered;
+  return new Checkpoint({
+    snapshotLogBytes: options.snapshotLogBytes,
+    snapshots: survey.snapshots,
+    loggedBytes: report.bytes,
+    whenApplied: () => state.whenApplied(replicated.committedIndex),
+    write: async () => {
+      if (options.readOnly) throw readOnlyError();
+      const wallMs = backend.clock.wallMs();
+      const { membershipEpoch } = report;
+      const snapshot = { ...setting, statePath: renewal.path, membershipEpoch, wallMs };
+      return backend.compute('write-snapshot', snapshot).catch((error: unknown) => {
+        if (snapshot.statePath === renewal.path) marker.readFailed(error);
+        throw error;
+      });
+    },
+    prune: async (kept) => {
+      await backend.compute('prune-snapshots', { ...setting, kept });
+    },
+    // A state that is ahead of the log after a power cut is refused at the next open.
+    syncState: async () => {
+      if (options.durability === 'buffered') await log.sync();
+      return state.sync();
+    },
+    truncateLog: (index) => log.truncate(commandStream, index),
+    logBytes: () => log.appendedBytes,
+    taken: () => metrics.snapshotsTaken.inc(),
+    spaceLeft: () => log.spaceLeft,
+  });
+}
+
+/** Frees space when the disk is full. */
+function relieveDisk(
+  { backend, metrics, undo }: Opening,
+  { log, replicated, state, readHandle }: Recovered,
+  checkpoint: Checkpoint,
+): void {
+  const relief = new SpaceRelief({
+    clock: backend.clock,
+    timers: backend.timers,
+    isFull: () => log.isFull,
+    committedIndex: () => replicated.committedIndex,
+    whenApplied: (index) => state.whenApplied(index),
+    state: readHandle,
+    syncState: async () => {
+      await state.sync();
+    },
+    checkpoint,
+    failed: metrics.countFailure,
+  });
+  log.onFull = () => relief.start();
+  undo.add(() => relief.close());
+}
+
+function recoveryReport(opening: Opening, recovered: Recovered): RecoveryReport {
+  const { report, prepared, survey, verdict, replicated } = recovered;
+  const { torn } = report;
+  return {
+    durationMs: opening.backend.clock.monotonicMs() - opening.beganMs,
+    logRecords: report.records,
+    logBytes: report.bytes,
+    replayedRecords: replicated.committedIndex - prepared.meta.appliedIndex,
+    tornTail: torn === null ? null : { ...torn, aside: torn.aside.join(', ') },
+    damages: verdict.notes,
+    rebuilt: prepared.rebuilt,
+    setAside: [...survey.setAside.map(({ path }) => path), ...prepared.setAside],
+  };
+}
+
+/** A store without replicas has no majority to lose. */
+function recoveryOf({ recovery }: ValidatedOptions): 'refuse' | 'accept-loss' {
+  return recovery === 'accept-loss' ? recovery : 'refuse';
+}

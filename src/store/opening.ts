@@ -1,0 +1,39 @@
+/** State shared by the steps of an open. */
+
+import type { Undo } from '../base/index.js';
+import type { ValidatedOptions } from '../config/index.js';
+import type { ReplicatedLog } from '../consensus/index.js';
+import type { SwitchedStore } from '../state/index.js';
+import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
+import type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { CorruptionMarker } from './backend/state/corruption-marker.js';
+import type { StateClient } from './backend/state/state-client.js';
+import type { StateRenewal } from './backend/state/state-renewal.js';
+import type { PreparedState } from './backend/state/state-service.js';
+import type { LogVerdict } from './damage-verdict.js';
+
+/** Dependencies of every step. */
+export interface Opening {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly shared: SharedDeps;
+  readonly metrics: EngineMetrics;
+  readonly undo: Undo;
+  readonly beganMs: number;
+}
+
+/** Results of steps 3 to 6. */
+export interface Recovered extends StartedLogClient {
+  readonly state: StateClient;
+  readonly setting: TaskSetting;
+  readonly survey: SnapshotSurvey;
+  readonly prepared: PreparedState;
+  readonly verdict: LogVerdict;
+  readonly readHandle: SwitchedStore;
+  readonly marker: CorruptionMarker;
+  readonly renewal: StateRenewal;
+  readonly replicated: ReplicatedLog;
+  /** The newest record that log or state had at the open. */
+  readonly lastIndex: number;
+}

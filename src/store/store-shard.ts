@@ -1,0 +1,186 @@
+/** The store of one log, as transactions read and write it. */
+import { isThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { ReplicatedLog } from '../consensus/index.js';
+import { type ChangeFeed, type ValueWriter, WaitingCursor } from '../shard/index.js';
+import {
+  BlobReference,
+  far,
+  type HasExpired,
+  type KeyRange,
+  type PendingIndex,
+  type StoreCursor,
+} from '../state/index.js';
+import {
+  type KeyLocks,
+  keyOf,
+  nameOf,
+  Participant,
+  type Reader,
+  type RecentWrites,
+  type TransactionOperation,
+  type TransactionShard,
+  type WriteCheck,
+  type WritePlace,
+} from '../transaction/index.js';
+import type { Backend } from './backend/backend.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { StateClient } from './backend/state/state-client.js';
+import type { StateReader } from './backend/state-reader.js';
+import type { Committer } from './committer.js';
+
+interface ReadableStore {
+  getMany(
+    keys: readonly Uint8Array[],
+    version: number,
+    hasExpired: HasExpired,
+  ): Promise<(Buffer | undefined)[]>;
+  iterate(range: KeyRange, version: undefined, hasExpired: HasExpired): StoreCursor;
+  changes(range: KeyRange): Promise<ChangeFeed>;
+}
+
+interface StoreShardDeps {
+  readonly log: ReplicatedLog;
+  readonly committer: Committer;
+  readonly writer: ValueWriter;
+  readonly pending: PendingIndex;
+  readonly reader: StateReader;
+  readonly state: StateClient;
+  readonly confirm: () => Promise<unknown>;
+  readonly backend: Pick<Backend, 'timers' | 'clock'>;
+  readonly metrics: Pick<EngineMetrics, 'operations' | 'transactions'>;
+}
+
+export class StoreShard implements TransactionShard {
+  readonly #store: ReadableStore;
+  readonly #deps: StoreShardDeps;
+  /** Last index of the log at the open. */
+  readonly #openedIndex: number;
+  readonly participant: Participant;
+  #isOver = false;
+
+  constructor(store: ReadableStore, parts: StoreShardDeps, former?: StoreShard) {
+    const { log, committer, confirm, backend, metrics } = parts;
+    this.#store = store;
+    this.#deps = parts;
+    this.#openedIndex = former?.openedIndex ?? log.committedIndex;
+    this.participant =
+      former?.participant ??
+      new Participant({
+        locks: committer.locks,
+        write: (operations, check) => committer.writeChecked(operations, check),
+        hasRoom: (operations) => committer.hasRoomAhead(operations),
+        nextIndex: () => log.proposedIndex + 1,
+        confirm: async () => {
+          await committer.whenCommitted(log.proposedIndex);
+          await confirm();
+        },
+        timers: backend.timers,
+        meter: metrics.transactions,
+        nowMs: () => backend.clock.monotonicMs(),
+      });
+    committer.locks.blocked = (change) => metrics.transactions.blocked(change);
+  }
+
+  get locks(): KeyLocks {
+    return this.#deps.committer.locks;
+  }
+
+  /** Below zero once the shard may have other keys than those who use this know of. */
+  get ballot(): number {
+    return this.#isOver ? -this.#deps.log.ballot : this.#deps.log.ballot;
+  }
+
+  get openedIndex(): number {
+    return this.#openedIndex;
+  }
+
+  /** The same for transactions that begin from now on; others have to begin anew. */
+  next(): StoreShard {
+    this.#isOver = true;
+    return new StoreShard(this.#store, this.#deps, this);
+  }
+
+  get recentWrites(): RecentWrites {
+    return this.#deps.committer.recentWrites;
+  }
+
+  beginTransaction(): Reader {
+    return this.#deps.committer.beginTransaction();
+  }
+
+  getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]> {
+    const get = () => this.#store.getMany(keys, this.#deps.log.proposedIndex, hasExpired);
+    return this.locks.areHeld ? this.locks.whenReleased(keys.map(nameOf)).then(get) : get();
+  }
+
+  getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far {
+    if (this.locks.isWritten(name)) return far;
+    const { reader, log, metrics } = this.#deps;
+    const value = reader.getNear(key, log.proposedIndex, hasExpired);
+    if (value === far || value instanceof BlobReference) return far;
+    metrics.operations.get.inc();
+    return value;
+  }
+
+  get wallMs(): number {
+    return this.#deps.reader.wallMs;
+  }
+
+  whenCommitted(version: number): Promise<void> {
+    return this.#deps.committer.whenCommitted(version);
+  }
+
+  whenReadCommitted(names: Iterable<string>, version: number): Promise<void> {
+    const { committer, pending, log } = this.#deps;
+    let newest = 0;
+    if (version > log.committedIndex) {
+      for (const name of names) newest = Math.max(newest, pending.newestVersion(keyOf(name)));
+    }
+    return committer.whenCommitted(Math.min(newest, version));
+  }
+
+  confirm(): Promise<unknown> {
+    return this.#deps.confirm();
+  }
+
+  async versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number> {
+    const { state, reader, log } = this.#deps;
+    await this.locks.whenReleased([nameOf(key)]);
+    // Versions are in the state and among what is pending, and not in the backlog of a start.
+    await state.whenApplied(this.#openedIndex);
+    if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
+    const [version = 0] = await reader.newestVersions([key], hasExpired);
+    return version;
+  }
+
+  async hasChanged(range: KeyRange, version: number): Promise<boolean> {
+    await this.locks.whenReleased(this.locks.writesIn(range));
+    const { proposedIndex } = this.#deps.log;
+    if (proposedIndex - version > limits.checkedChangesMax) return true;
+    await this.whenCommitted(proposedIndex);
+    const feed = await this.#store.changes(range);
+    try {
+      const { commands } = await feed.read({ after: version, position: null }, range);
+      return commands.length > 0;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
+      throw error;
+    }
+  }
+
+  iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor {
+    const iterate = () => this.#store.iterate(range, undefined, hasExpired);
+    const locked = this.locks.writesIn(range);
+    if (locked.length === 0) return iterate();
+    return new WaitingCursor(this.locks.whenReleased(locked).then(iterate));
+  }
+
+  writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
+    return this.#deps.writer.write(operations, check);
+  }
+
+  takePlace(): WritePlace {
+    return this.#deps.committer.takePlace();
+  }
+}

@@ -1,0 +1,503 @@
+/**
+ * The store: puts the parts together that one open folder consists of. Writes go through the
+ * committer to the replicated log and nowhere else; the state thread applies what is committed;
+ * reads look at pending writes first, then at the state.
+ *
+ * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly what
+ * was committed when it was created; the ring is freed only behind what is applied.
+ */
+import { inLanes, isThemisError, must, type ThemisError } from '../base/index.js';
+import type { ByteRange } from '../blob/index.js';
+import { limits } from '../config/index.js';
+import type { ReplicatedLog } from '../consensus/index.js';
+import {
+  type BlobSource,
+  type ChangeFeed,
+  type Health,
+  HoldingCursor,
+  notFound,
+  type SnapshotLeases,
+  type StoreSpace,
+  type StoreStatus,
+  type StreamSource,
+  type ValueStat,
+  type ValueWriter,
+  WaitingCursor,
+  type WriteOperation,
+} from '../shard/index.js';
+import {
+  BlobReference,
+  type HasExpired,
+  type KeyRange,
+  type LiveSnapshots,
+  type PendingIndex,
+  type StoreCursor,
+  type StoredValue,
+} from '../state/index.js';
+import {
+  isInRange,
+  nameOf,
+  TransactionRunner,
+  type TransactionShards,
+} from '../transaction/index.js';
+import type { Backend } from './backend/backend.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { StateClient } from './backend/state/state-client.js';
+import type { StateReader } from './backend/state-reader.js';
+import { blobFindings } from './blob-findings.js';
+import type { Checkpoint } from './checkpoint.js';
+import { clearEntries, deleteOlder } from './clear-entries.js';
+import type { Committer, OperationsAt } from './committer.js';
+import type { ExpirySweeper } from './expiry-sweeper.js';
+import type { Observation } from './observation.js';
+import { type ReadChanges, StoreChanges } from './store-changes.js';
+import { StoreShard } from './store-shard.js';
+
+/** What the store is built from; open-store.ts builds it. */
+export interface StoreDeps {
+  readonly log: ReplicatedLog;
+  readonly pending: PendingIndex;
+  readonly reader: StateReader;
+  readonly state: StateClient;
+  readonly liveSnapshots: LiveSnapshots;
+  readonly leases: SnapshotLeases;
+  readonly committer: Committer;
+  readonly writer: ValueWriter;
+  readonly checkpoint: Checkpoint;
+  readonly expiries: ExpirySweeper;
+  readonly space: StoreSpace;
+  readonly observation: Pick<Observation, 'status' | 'metricsText'>;
+  readonly metrics: EngineMetrics;
+  readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock'>;
+  /** Resolves when this replica has shown that it leads. */
+  readonly confirm: () => Promise<unknown>;
+  readonly readChanges: ReadChanges;
+  readonly blobs: BlobSource;
+  /** Writes what was proposed, as far as there is space, and ends the log. */
+  readonly endLog: () => Promise<void>;
+  /** Ends threads and releases files and locks, in order. */
+  readonly shutDown: () => Promise<void>;
+}
+
+export class Store {
+  readonly #deps: StoreDeps;
+  readonly #committer: Committer;
+  readonly #count: EngineMetrics['operations'];
+  readonly #followers = new Set<(index: number) => void>();
+  readonly #changes: StoreChanges;
+  /** The store as transactions read and write it. */
+  transactionShard: StoreShard;
+  /** Runs transactions on this store alone. */
+  readonly transactions: TransactionRunner;
+  readonly sagaMeter: EngineMetrics['sagas'];
+  readonly leases: SnapshotLeases;
+  #failure: ThemisError | null = null;
+
+  constructor(deps: StoreDeps) {
+    this.#deps = deps;
+    this.#committer = deps.committer;
+    this.#count = deps.metrics.operations;
+    this.sagaMeter = deps.metrics.sagas;
+    this.leases = deps.leases;
+    this.#changes = new StoreChanges(this, deps);
+    this.transactionShard = new StoreShard(this, deps);
+    const shards: TransactionShards = {
+      shardOf: () => 0,
+      shardOfRange: () => 0,
+      open: () => this.transactionShard,
+      write: (_, shard, operations, check) => shard.writeChecked(operations, check),
+    };
+    const { conflicted } = deps.metrics.transactions.percolator;
+    this.transactions = new TransactionRunner({ ...deps.backend, shards, conflicted });
+    deps.log.listener = {
+      committed: (index, position) => {
+        deps.state.commit(position, index);
+        this.#committer.committed(index);
+        deps.checkpoint.committed();
+        for (const listener of this.#followers) listener(index);
+      },
+      failed: (error) => this.#fail(error),
+    };
+    deps.state.listener = {
+      applied: (index, position) => {
+        deps.reader.applied(index);
+        deps.pending.release(index);
+        deps.log.release(position);
+        this.#committer.roomFreed();
+      },
+      unreferenced: (blobs) => deps.blobs.unreferenced(blobs),
+      failed: (error) => this.#fail(error),
+    };
+  }
+
+  put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    this.#count.put.inc();
+    try {
+      return this.#deps.writer.put(key, value);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  delete(key: Uint8Array): Promise<void> {
+    this.#count.delete.inc();
+    try {
+      return this.#deps.writer.delete(key);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  write(operations: readonly WriteOperation[]): Promise<void> {
+    this.#count.batch.inc();
+    try {
+      return this.#deps.writer.write(operations);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  /**
+   * Writes an atomic batch that is made for the index that it gets. The call is refused, or the
+   * promise rejects, with what `operationsAt` throws. No value of it goes to devices.
+   */
+  writeAt(operationsAt: OperationsAt): Promise<void> {
+    this.#count.batch.inc();
+    try {
+      return this.#committer.writeAt(operationsAt);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  /** Changes of this store, in log order. */
+  async changes(_range: KeyRange): Promise<ChangeFeed> {
+    return this.#changes;
+  }
+
+  /** The newest version in the log, or that of a snapshot. */
+  versionIn(_range: KeyRange, snapshot = this.committedIndex): number | null {
+    return snapshot;
+  }
+
+  /** What is committed now: the version that reads see when they name none. */
+  get committedIndex(): number {
+    return this.#deps.log.committedIndex;
+  }
+
+  /** See ReplicatedLog.ballot. */
+  get ballot(): number {
+    return this.#deps.log.ballot;
+  }
+
+  /** Calls back whenever more is committed, until the returned function is called. */
+  follow(listener: (index: number) => void): () => void {
+    this.#followers.add(listener);
+    return () => {
+      this.#followers.delete(listener);
+    };
+  }
+
+  /**
+   * Deletes up to `limit` keys of a range as it is at the call, in rounds of bounded batches; each
+   * round is atomic, the whole is not. What is written later stays.
+   */
+  clear(range: KeyRange, limit: number, version?: number): Promise<void> {
+    this.#count.clear.inc();
+    return this.#deps.writer.held(() => this.#clear(range, limit, version));
+  }
+
+  /** Writes a command without operations: its index parts earlier writes from later ones. */
+  async mark(): Promise<number> {
+    let markedAt = 0;
+    await this.#committer.writeAt((index) => {
+      markedAt = index;
+      return [];
+    });
+    return markedAt;
+  }
+
+  /** Deletes keys that were not written behind the version `upTo`; resolves with how many. */
+  clearUpTo(what: KeyRange | readonly Uint8Array[], upTo: number): Promise<number> {
+    if (isList(what)) return deleteOlder(this.#deps, what, upTo);
+    const cursor = this.#cursor(what, this.#deps.log.committedIndex);
+    return clearEntries(this.#deps, cursor, upTo, Number.POSITIVE_INFINITY);
+  }
+
+  getSync(key: Uint8Array, version = this.#deps.log.committedIndex): Buffer | undefined {
+    this.#count.get.inc();
+    const value = this.#deps.reader.getSync(key, version);
+    return value instanceof BlobReference ? this.#deps.blobs.readSync(value) : value;
+  }
+
+  async get(
+    key: Uint8Array,
+    version = this.#deps.log.committedIndex,
+    hasExpired?: HasExpired,
+  ): Promise<Buffer | undefined> {
+    this.#count.get.inc();
+    const value = await this.#deps.reader.get(key, version, hasExpired);
+    return value instanceof BlobReference ? this.#wholeOf(key, version, value) : value;
+  }
+
+  /** Writes a value that comes in chunks. */
+  putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+    this.#count.put.inc();
+    return this.#deps.writer.putStream(key, source, expiresMs);
+  }
+
+  /**
+   * The value, or a part of it, in chunks: what it is at the first read, whatever is written
+   * meanwhile, or at a snapshot's version. Throws THEMIS_KEY_NOT_FOUND.
+   */
+  async *getStream(
+    key: Uint8Array,
+    range: ByteRange,
+    snapshotVersion?: number,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    this.#count.get.inc();
+    const { reader, blobs, log } = this.#deps;
+    const version = snapshotVersion ?? log.committedIndex;
+    const release = this.#hold(version);
+    try {
+      const value = await reader.get(key, version);
+      if (value === undefined) throw notFound(key);
+      if (value instanceof BlobReference) yield* blobs.readStream(value, range);
+      else yield value.subarray(range.start, range.end);
+    } catch (error) {
+      throw this.#counted(error);
+    } finally {
+      release();
+    }
+  }
+
+  /** What a key holds, without reading it; undefined for no value. */
+  async stat(key: Uint8Array): Promise<ValueStat | undefined> {
+    this.#count.get.inc();
+    const value = await this.#deps.reader.get(key, this.#deps.log.committedIndex);
+    if (value === undefined) return undefined;
+    if (value instanceof BlobReference) return this.#deps.blobs.stat(value);
+    return { bytes: value.length, large: null };
+  }
+
+  /** Disk usage. */
+  get space(): StoreSpace {
+    return this.#deps.space;
+  }
+
+  /** The devices of large values. */
+  get blobs(): BlobSource {
+    return this.#deps.blobs;
+  }
+
+  /** True when the key has a value; a value on devices is not read for that. */
+  async has(key: Uint8Array, version = this.#deps.log.committedIndex): Promise<boolean> {
+    this.#count.get.inc();
+    return (await this.#deps.reader.get(key, version)) !== undefined;
+  }
+
+  /** Large values are read a few at a time: a call of any length is not refused for itself. */
+  async getMany(
+    keys: readonly Uint8Array[],
+    version = this.#deps.log.committedIndex,
+    hasExpired?: HasExpired,
+  ): Promise<(Buffer | undefined)[]> {
+    this.#count.get_many.inc();
+    const values = await this.#deps.reader.getMany(keys, version, hasExpired);
+    if (values.every(isInline)) return values;
+    const whole = values.map((value) => (isInline(value) ? value : undefined));
+    await inLanes(keys.length, limits.getManyBlobsAtOnce, async (at) => {
+      const value = values[at];
+      const key = must(keys[at], 'a value for each key');
+      if (value instanceof BlobReference) whole[at] = await this.#wholeOf(key, version, value);
+    });
+    return whole;
+  }
+
+  async hasMany(
+    keys: readonly Uint8Array[],
+    version = this.#deps.log.committedIndex,
+  ): Promise<boolean[]> {
+    this.#count.get_many.inc();
+    const values = await this.#deps.reader.getMany(keys, version);
+    return values.map((value) => value !== undefined);
+  }
+
+  /** The bytes of a value that lies on devices and that a cursor has shown. */
+  async whole(reference: BlobReference): Promise<Buffer> {
+    try {
+      return await this.#deps.blobs.read(reference);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  /**
+   * A cursor over what is committed now (or at a snapshot's version). It waits until the state has
+   * applied that much; meanwhile the version is held alive, so that nothing of it is overwritten.
+   */
+  iterate(
+    range: KeyRange,
+    version = this.#deps.log.committedIndex,
+    hasExpired?: HasExpired,
+  ): StoreCursor {
+    this.#count.scan.inc();
+    if (!this.#deps.blobs.inUse) return this.#cursor(range, version, hasExpired);
+    // A value on devices is read when it is handed out; until then nobody may forget it.
+    const release = this.#hold(version);
+    try {
+      return new HoldingCursor(this.#cursor(range, version, hasExpired), release);
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+
+  /** Keeps the present version readable until it is released; returns it. */
+  acquireSnapshot(version = this.#deps.log.committedIndex): number {
+    this.#count.snapshot.inc();
+    this.#hold(version);
+    return version;
+  }
+
+  releaseSnapshot(version: number): void {
+    this.#deps.liveSnapshots.release(version);
+  }
+
+  async takeSnapshot(): Promise<void> {
+    await this.#deps.checkpoint.take().catch((error: unknown) => {
+      throw this.#counted(error);
+    });
+  }
+
+  status(): StoreStatus {
+    return this.#deps.observation.status();
+  }
+
+  metrics(): Promise<string> {
+    return this.#deps.observation.metricsText();
+  }
+
+  health(): Health {
+    const findings: string[] = [];
+    if (this.#failure !== null) findings.push(this.#failure.message);
+    const { interruption } = this.#deps.state;
+    if (interruption !== null) findings.push(interruption.message);
+    const checkpoint = this.#deps.checkpoint.failure;
+    if (checkpoint !== null) findings.push(`The last snapshot failed: ${checkpoint.message}`);
+    const { lastRebuild, recovery } = this.status();
+    if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why}`);
+    findings.push(...recovery.damages);
+    const { devices, reports: shards } = this.#deps.blobs;
+    findings.push(...blobFindings(this.#deps.blobs));
+    const isFailed = this.#failure !== null || shards.some(({ status }) => status === 'FAILED');
+    const isWell = findings.length === 0 ? 'healthy' : 'degraded';
+    return { verdict: isFailed ? 'failed' : isWell, findings, devices, shards };
+  }
+
+  /** Answers what was proposed, and lets go of the folder. What is not applied is in the log. */
+  async close(): Promise<void> {
+    const { writer, blobs, checkpoint, expiries, state, endLog, shutDown } = this.#deps;
+    expiries.stop();
+    this.transactions.close();
+    await state.stopWaiting();
+    // Waiters for a commit retry at another replica.
+    for (const listener of this.#followers) listener(this.committedIndex);
+    await writer.close();
+    await blobs.close();
+    this.#committer.close();
+    await checkpoint.close();
+    try {
+      await endLog();
+      await this.#committer.answered();
+    } finally {
+      await shutDown();
+    }
+  }
+
+  async #clear(range: KeyRange, limit: number, version?: number): Promise<void> {
+    const { writer } = this.#deps;
+    // Large values without a place in the log yet are deleted behind their writes.
+    const late =
+      limit === Number.POSITIVE_INFINITY
+        ? writer.waitingKeys().filter((key) => isInRange(nameOf(key), range))
+        : [];
+    const deleted = Promise.all(late.map((key) => writer.delete(key)));
+    deleted.catch(() => undefined); // Awaited below.
+    const markedAt = await this.mark();
+    const cursor = this.#cursor(range, version ?? this.committedIndex);
+    await clearEntries(this.#deps, cursor, markedAt, limit);
+    await deleted;
+  }
+
+  /**
+   * A value on devices, as of the call or a moment later: when it was replaced and forgotten before
+   * its bytes were read, the value that is there now is the answer.
+   */
+  async #wholeOf(
+    key: Uint8Array,
+    version: number,
+    reference: BlobReference,
+  ): Promise<Buffer | undefined> {
+    const { blobs, reader, liveSnapshots, log } = this.#deps;
+    let value: StoredValue | undefined = reference;
+    while (value instanceof BlobReference) {
+      try {
+        return await blobs.read(value);
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw this.#counted(error);
+        const now = liveSnapshots.holds(version) ? version : log.committedIndex;
+        const { blob } = value;
+        value = await reader.get(key, now);
+        if (value instanceof BlobReference && value.blob === blob) throw this.#counted(error);
+      }
+    }
+    return value;
+  }
+
+  /** Keeps a version readable; the returned function lets it go, once. */
+  #hold(version: number): () => void {
+    try {
+      this.#deps.liveSnapshots.acquire(version);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    let isHeld = true;
+    return () => {
+      if (isHeld) this.#deps.liveSnapshots.release(version);
+      isHeld = false;
+    };
+  }
+
+  #cursor(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
+    const { state, reader, liveSnapshots, metrics } = this.#deps;
+    try {
+      if (state.appliedIndex >= version) return reader.iterate(range, version, hasExpired);
+      liveSnapshots.acquire(version);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    const iterate = () => reader.iterate(range, version, hasExpired);
+    const opened = state.whenApplied(version).then(iterate);
+    const released = opened.finally(() => liveSnapshots.release(version));
+    return new WaitingCursor(released, metrics.countFailure);
+  }
+
+  /** Counts what an operation fails with; returns it. */
+  #counted(error: unknown): unknown {
+    this.#deps.metrics.countFailure(error);
+    return error;
+  }
+
+  #fail(error: unknown): void {
+    this.#failure ??= this.#committer.fail(error);
+  }
+}
+
+function isInline(value: StoredValue | undefined): value is Buffer | undefined {
+  return !(value instanceof BlobReference);
+}
+
+function isList(what: object): what is readonly Uint8Array[] {
+  return Array.isArray(what);
+}

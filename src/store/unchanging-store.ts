@@ -1,0 +1,55 @@
+/** A store that refuses every change, over one that would make it. */
+
+import type { PublicStore } from '../shard/index.js';
+import { readOnlyError } from './backend/read-only-log.js';
+
+/** `location` is what the store is called, whatever folder it has. */
+export function unchangingStore(
+  store: PublicStore,
+  { location, close }: Pick<PublicStore, 'close'> & { readonly location: string },
+): PublicStore {
+  const refuse = async (): Promise<never> => {
+    throw readOnlyError();
+  };
+  const { transactions } = store;
+  return {
+    put: refuse,
+    delete: refuse,
+    write: refuse,
+    clear: refuse,
+    putStream: refuse,
+    takeSnapshot: refuse,
+    transactions: {
+      run: ({ run, commit }, budget) => {
+        const commitReads: typeof commit = (attempt) =>
+          attempt.operations.length === 0 ? commit(attempt) : refuse();
+        return transactions.run({ run, commit: commitReads }, budget);
+      },
+      close: () => transactions.close(),
+    },
+    getSync: (...read) => store.getSync(...read),
+    get: (...read) => store.get(...read),
+    getStream: (...read) => store.getStream(...read),
+    getMany: (...read) => store.getMany(...read),
+    has: (...read) => store.has(...read),
+    hasMany: (...read) => store.hasMany(...read),
+    whole: (reference) => store.whole(reference),
+    stat: (key) => store.stat(key),
+    iterate: (...read) => store.iterate(...read),
+    acquireSnapshot: () => store.acquireSnapshot(),
+    releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
+    changes: (range) => store.changes(range),
+    versionIn: (...read) => store.versionIn(...read),
+    ...(store.watchedShards !== undefined && {
+      watchedShards: store.watchedShards.bind(store),
+    }),
+    blobs: store.blobs,
+    space: store.space,
+    leases: store.leases,
+    sagaMeter: store.sagaMeter,
+    metrics: () => store.metrics(),
+    health: () => store.health(),
+    status: async () => ({ ...(await store.status()), location }),
+    close,
+  };
+}

@@ -1,0 +1,109 @@
+/** Journals of several groups, folded from the records of one log. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  blockOf,
+  type JournalRecord,
+  logStart,
+  recordBytes,
+  writeRecord,
+} from '../../../src/consensus/index.js';
+import { portableKernel as kernel } from '../../../src/kernel/index.js';
+import { firstMembership } from '../../../src/store/backend/first-group.js';
+import { JournalRecovery, reviveGroup } from '../../../src/store/backend/journal-recovery.js';
+import type { Damage } from '../../../src/wal/index.js';
+import { LogRecord } from '../../../src/wal/log-record.js';
+import { baseOf } from '../../consensus/journal-fixture.js';
+import { command } from '../../engine/replica-world.js';
+
+const membership = firstMembership([{ node: 1, incarnation: 1 }]);
+
+const base = baseOf(membership, { replaces: true });
+
+/** One record object and one memory for all, as in a scan. */
+function feed(recovery: JournalRecovery) {
+  const memory = new Uint8Array(4096);
+  const record = new LogRecord(memory);
+  return (stream: number, index: number, content: JournalRecord | null): void => {
+    record.stream = stream;
+    record.index = index;
+    record.payloadLength = content === null ? 20 : recordBytes(content);
+    if (content === null) memory.fill(0x55);
+    else writeRecord(content, memory, 0, kernel);
+    recovery.add(record);
+    memory.fill(0);
+  };
+}
+
+test('each group knows what its own records say, across a border that clones', () => {
+  const recovery = new JournalRecovery({ groups: [], keptBytesMax: 1 << 20 }, kernel);
+  const add = feed(recovery);
+  const first = blockOf(logStart, 65_537, [command('one'), command('two')], kernel);
+  const second = blockOf(first.last, 65_537, [command('three')], kernel);
+  add(0, 1, base);
+  add(4, 1, base);
+  add(4, 2, { type: 'accept', block: first, commitIndex: 0, endKnown: true });
+  add(0, 2, { type: 'promise', promised: 131_073 });
+  add(4, 3, { type: 'accept', block: second, commitIndex: 2, endKnown: true });
+  const found = recovery.finish([], 0);
+  assert.equal(
+    found.map(({ group, lost }) => [group, lost]),
+    [
+      [0, null],
+      [4, null],
+    ],
+  );
+  const [zero, four] = structuredClone(found).map(({ recovered }) =>
+    recovered === null ? null : reviveGroup(recovered),
+  );
+  assert.is(zero?.promised, 131_073);
+  assert.is(four?.commitIndex, 2);
+  const texts = four?.blocks.flatMap((block) => [...block.entries()].map((e) => e.payload));
+  assert.equal(
+    texts?.map((payload) => Buffer.from(payload).toString()),
+    ['one', 'two', 'three'],
+  );
+});
+
+test('a group that never ran is null, one that cannot be understood says why', () => {
+  const groups = [{ group: 7, appliedIndex: 0, snapshot: null }];
+  const recovery = new JournalRecovery({ groups, keptBytesMax: 1 << 20 }, kernel);
+  const add = feed(recovery);
+  add(2, 1, null);
+  add(2, 2, base);
+  const [two, seven] = recovery.finish([], 0);
+  assert.is(two?.recovered, null);
+  assert.match(two?.lost ?? '', /record of a journal/i);
+  assert.equal(seven, { group: 7, recovered: null, lost: null });
+});
+
+const damage: Damage = {
+  kind: 'corrupt',
+  file: 'x',
+  offset: 0,
+  bytes: 1,
+  what: 'test',
+  known: [],
+  lost: [],
+  blind: true,
+};
+
+test('a group of which damage may have hidden everything is lost, and not new', () => {
+  const groups = [{ group: 7, appliedIndex: 0, snapshot: null }];
+  const recovery = new JournalRecovery({ groups, keptBytesMax: 1 << 20 }, kernel);
+  const [seven] = recovery.finish([damage], 0);
+  assert.is(seven?.recovered, null);
+  assert.match(seven?.lost ?? '', /its base is lost/);
+});
+
+test('damage that may have hidden a group makes it promise the ceiling', () => {
+  const recovery = new JournalRecovery({ groups: [], keptBytesMax: 1 << 20 }, kernel);
+  const add = feed(recovery);
+  add(1, 1, base);
+  const lost = [{ stream: 1, firstIndex: 2, lastIndex: null }];
+  const [one] = recovery.finish([{ ...damage, lost }], 9 * 2 ** 16 + 1);
+  assert.is(one?.recovered?.promised, 9 * 2 ** 16 + 1);
+  assert.is(one?.recovered?.tailKnown, false);
+});
+
+test.run();
