@@ -1,7 +1,7 @@
 /** ShardingService over the store of a cluster: one call, one answer, from whichever node is asked. */
 import { bufferOf } from '../base/index.js';
-import type { RoutedStore } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
+import type { RoutedStore } from '../router/index.js';
 import { peerText, type ShardingHandlers } from '../rpc/index.js';
 import { LeasedCursor } from '../shard/index.js';
 import { userRange } from '../state/index.js';

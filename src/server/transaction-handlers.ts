@@ -1,8 +1,9 @@
 /** TransactionService over the store of a cluster. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type RoutedStore, writeUnder } from '../engine/index.js';
+import { writeUnder } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
+import type { RoutedStore } from '../router/index.js';
 import type { TransactionHandlers } from '../rpc/index.js';
 import { type Attempt, usualBudget } from '../transaction/index.js';
 import { checkedKey, invalid, writesOf } from './requested-writes.js';

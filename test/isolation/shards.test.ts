@@ -1,7 +1,7 @@
 /** Transactions over several shards in one process: what snapshot isolation allows, and no more. */
 import { test } from 'uvu';
-import type { RoutedStore } from '../../src/engine/index.js';
 import { holdProcess, seededRandom } from '../../src/io/index.js';
+import type { RoutedStore } from '../../src/router/index.js';
 import type { Attempt, ProtocolName } from '../../src/transaction/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../engine/cluster-world.js';
 import { mustBeClean } from './check.js';

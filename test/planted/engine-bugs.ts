@@ -24,7 +24,7 @@ export const engineBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a write that the next leader does not have is taken for written',
-    'src/engine/router/session-writer.js',
+    'src/router/session-writer.js',
     `if (write.sequence !== 0 && write.sequence <= newest)`,
     `if (write.sequence !== 0 && write.sequence <= newest + 1)`,
   ),

@@ -6,7 +6,7 @@ const test = 'test/client/moments.test.js';
 export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'shards do not pause for a snapshot',
-    file: 'src/engine/router/moment.js',
+    file: 'src/router/moment.js',
     find: `leaders.length === 1 || !leaders.some(({ current }) => current?.isRemote)`,
     replace: `true`,
     test,
@@ -22,7 +22,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot lacks what a transaction has not written in each shard',
-    file: 'src/engine/router/moment.js',
+    file: 'src/router/moment.js',
     find: `all.some(({ hasTransactions }) => hasTransactions)`,
     replace: `all.length === 0`,
     test,

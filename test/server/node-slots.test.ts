@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { metadataStoreOn } from '../../src/engine/cluster/metadata-port.js';
-import type { NodeEngine, ShardLeader } from '../../src/engine/index.js';
+import type { NodeEngine } from '../../src/engine/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import {
   beginMove,
@@ -11,6 +11,7 @@ import {
   foundingTopology,
   newShard,
 } from '../../src/metadata/index.js';
+import type { ShardLeader } from '../../src/router/index.js';
 import { MembershipRecord } from '../../src/server/membership-record.js';
 import { NodeSlots } from '../../src/server/node-slots.js';
 import { newMachine, openOn } from '../crash/memory-machine.js';

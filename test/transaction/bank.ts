@@ -3,7 +3,7 @@
  * of them up. However it is read, the sum is what it was at the beginning.
  */
 import { assert, isThemisError } from '../../src/base/index.js';
-import type { RoutedStore } from '../../src/engine/index.js';
+import type { RoutedStore } from '../../src/router/index.js';
 import { type Attempt, type ProtocolName, recordKeys } from '../../src/transaction/index.js';
 
 const budget = { timeoutMs: 20_000, attemptsMax: 10_000 };

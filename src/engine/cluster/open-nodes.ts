@@ -12,8 +12,8 @@ import {
   defineConsensusMetrics,
   type MemberName,
 } from '../../consensus/index.js';
+import { routedCommits } from '../../router/index.js';
 import { isDamage } from '../replica/replica-host.js';
-import { routedCommits } from '../router/routed-commits.js';
 import type { Cluster } from './cluster.js';
 import { type FoundCluster, nodeFolder, portsOf, writeCluster } from './cluster-folder.js';
 import type { ClusterNode } from './cluster-node.js';

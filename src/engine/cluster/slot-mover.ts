@@ -19,11 +19,10 @@ import {
   shardNumber,
   slotOf,
 } from '../../metadata/index.js';
+import { SessionWriter, type ShardLeader } from '../../router/index.js';
 import type { SlotMoves, SlotPage, WriteOperation } from '../../shard/index.js';
 import { BlobReference, type StoreEntry, staysWithShard } from '../../state/index.js';
 import { nameOf, readCommand } from '../../transaction/index.js';
-import { SessionWriter } from '../router/session-writer.js';
-import type { ShardLeader } from '../router/shard-leader.js';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';
-import type { RoutedStore } from '../../../src/engine/router/routed-store.js';
 import { holdProcess, seededRandom } from '../../../src/io/index.js';
+import type { RoutedStore } from '../../../src/router/routed-store.js';
 import { StreamSource } from '../../../src/shard/stream-source.js';
 import { serveCluster } from '../../client/served-cluster.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';

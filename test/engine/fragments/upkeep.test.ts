@@ -7,8 +7,8 @@ import { limits } from '../../../src/config/index.js';
 import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
 import { FragmentUpkeep } from '../../../src/engine/fragments/fragment-upkeep.js';
 import type { LocalFragments } from '../../../src/engine/fragments/local-fragments.js';
-import { unnamedAt } from '../../../src/engine/router/routed-values.js';
 import { type Clock, holdProcess, nodeClock, nodeTimers } from '../../../src/io/index.js';
+import { unnamedAt } from '../../../src/router/routed-values.js';
 import { MetricsArena } from '../../../src/telemetry/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

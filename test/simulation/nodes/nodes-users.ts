@@ -1,6 +1,7 @@
 /** Who uses the stores of client processes, and what they must have seen in the end. */
-import type { RoutedStore } from '../../../src/engine/index.js';
+
 import type { Random } from '../../../src/io/index.js';
+import type { RoutedStore } from '../../../src/router/index.js';
 import type { HistoryRecorder } from '../../linearizability/history-recorder.js';
 import type { KeyValueInput, KeyValueOutput } from '../../linearizability/key-value-model.js';
 import { EngineClient } from '../engine/engine-client.js';

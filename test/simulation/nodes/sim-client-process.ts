@@ -1,7 +1,6 @@
 /** A process of users: a client of the cluster with a router of its own, which may vanish. */
 import { codeOf } from '../../../src/base/index.js';
 import { openClientStore } from '../../../src/client/open-client-store.js';
-import type { RoutedStore } from '../../../src/engine/index.js';
 import {
   backgroundFilesOver,
   MemoryFileSystem,
@@ -11,6 +10,7 @@ import {
   systemNames,
 } from '../../../src/io/index.js';
 import type { Kernel } from '../../../src/kernel/index.js';
+import type { RoutedStore } from '../../../src/router/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import type { SimLand } from './sim-land.js';

@@ -1,0 +1,172 @@
+/**
+ * The slot map by which a router goes. A shard that has given slots away refuses calls by the
+ * former map. The router then waits for the next one, and takes it in one step:
+ *
+ *   1  shards that are gone say which writes are in their logs; later ones wait here
+ *   2  from one turn on all calls go by the new map, first those writes, in their order
+ */
+import { isThemisError, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { pause, RunDeadline, type Timers } from '../io/index.js';
+import type { SlotMap } from '../metadata/index.js';
+import type { WriteOperation } from '../shard/index.js';
+import type { LeftWrite, SessionWriter } from './session-writer.js';
+
+/** The slot map as it is known here. */
+export interface SlotSource {
+  readonly slots: SlotMap;
+  /** Resolves when the map of now is known. */
+  refresh(): Promise<void>;
+}
+
+export interface FollowedSlotsDeps {
+  readonly source: SlotSource;
+  readonly timers: Timers;
+  /** Resolves when the router knows who leads the shard: some calls do not wait for that. */
+  readonly found: (shard: number) => Promise<void>;
+  /** Undefined for a shard that was never written to. */
+  readonly writerOf: (shard: number) => SessionWriter | undefined;
+  /** Writes by the map of now. */
+  readonly write: (operations: readonly WriteOperation[]) => Promise<void>;
+}
+
+/** Between two looks at the map, in milliseconds. */
+const lookMs = 5;
+
+export class FollowedSlots {
+  readonly #deps: FollowedSlotsDeps;
+  #current: SlotMap | null = null;
+  #following: Promise<void> | null = null;
+  #isClosed = false;
+
+  constructor(deps: FollowedSlotsDeps) {
+    this.#deps = deps;
+  }
+
+  get current(): SlotMap {
+    this.#current ??= this.#deps.source.slots;
+    return this.#current;
+  }
+
+  /**
+   * Calls again, by the next map, what was asked of a shard that has given slots away. What was
+   * begun by `map` cannot go on: throws THEMIS_UNAVAILABLE.
+   */
+  async call<T>(work: () => Promise<T>, map: SlotMap | null = null): Promise<T> {
+    for (;;) {
+      const slots = map ?? this.current;
+      try {
+        return await work();
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
+        await this.follow(slots);
+        if (map !== null) throw slotsMove(error);
+      }
+    }
+  }
+
+  /** The same where nobody can wait. */
+  callNow<T>(work: () => T): T {
+    const slots = this.current;
+    try {
+      return work();
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
+      this.follow(slots).catch(() => undefined); // The next call says it.
+      throw slotsMove(error);
+    }
+  }
+
+  /** Resolves when the router goes by a later map. Rejects with THEMIS_UNAVAILABLE. */
+  follow(former: SlotMap): Promise<void> {
+    if (this.current !== former) return Promise.resolve();
+    this.#following ??= this.#follow(former).finally(() => {
+      this.#following = null;
+    });
+    return this.#following;
+  }
+
+  /** The same for who was refused by a shard. */
+  async moved(shard: number): Promise<void> {
+    if (this.current.shards.includes(shard)) return this.follow(this.current);
+    const writer = this.#deps.writerOf(shard);
+    if (writer?.isOver !== true) return;
+    await writer.settled();
+    this.#writeAgain(writer.leave());
+  }
+
+  /** Callers that wait for a later map get THEMIS_CLOSED. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await this.#following?.catch(() => undefined); // Its callers get it.
+  }
+
+  async #follow(former: SlotMap): Promise<void> {
+    const writersOf = (shards: readonly number[]): SessionWriter[] => {
+      return shards.flatMap((shard) => this.#deps.writerOf(shard) ?? []);
+    };
+    try {
+      const next = await this.#whenNewer(former);
+      await Promise.all(next.shards.map((shard) => this.#deps.found(shard)));
+      const gone = writersOf(former.shards.filter((shard) => !next.shards.includes(shard)));
+      await Promise.all(gone.map((writer) => writer.settled()));
+      this.#current = next;
+      this.#writeAgain(gone.flatMap((writer) => writer.leave()));
+    } catch (error) {
+      for (const writer of writersOf(former.shards)) {
+        if (writer.isOver) for (const { reject } of writer.leave()) reject(error);
+      }
+      throw error;
+    }
+  }
+
+  async #whenNewer(former: SlotMap): Promise<SlotMap> {
+    const { source, timers } = this.#deps;
+    const deadline = new RunDeadline(timers, limits.leaderWaitMs);
+    try {
+      for (;;) {
+        if (this.#isClosed) throw closedMeanwhile();
+        await source.refresh();
+        const { slots } = source;
+        if (slots.version > former.version) return slots;
+        if (deadline.isPassed) throw stillMoving();
+        await pause(timers, lookMs);
+      }
+    } finally {
+      deadline.cancel();
+    }
+  }
+
+  /** In one turn, so that later calls come behind. */
+  #writeAgain(left: readonly LeftWrite[]): void {
+    const written: Promise<unknown>[] = [];
+    for (const { operations, resolve, reject } of left) {
+      // One without operations is answered behind those before it.
+      const done = operations.length === 0 ? Promise.all(written) : this.#write(operations);
+      done.then(() => resolve(), reject);
+      written.push(done.catch(() => undefined)); // Its caller gets the error.
+    }
+  }
+
+  async #write(operations: readonly WriteOperation[]): Promise<void> {
+    await this.#deps.write(operations);
+  }
+}
+
+function slotsMove(cause: unknown): ThemisError {
+  const message =
+    'Slots have moved to another shard; repeat the call, at a new snapshot if it had one.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
+}
+
+function closedMeanwhile(): ThemisError {
+  const message = 'The database was closed while slots moved to another shard; nothing was done.';
+  return new ThemisError('THEMIS_CLOSED', message);
+}
+
+function stillMoving(): ThemisError {
+  const message =
+    `Slots have been moving to another shard for more than ${limits.leaderWaitMs} ms without an ` +
+    'end; a majority of its nodes is needed. Nothing was done; retry, or bring nodes back.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
+}

@@ -1,0 +1,79 @@
+/** The version of a shard that a snapshot holds. Only the node that held it can read it. */
+import { isThemisError, ThemisError } from '../base/index.js';
+import { type ReadPoint, type ShardService, WaitingCursor } from '../shard/index.js';
+import type { KeyRange, StoreCursor } from '../state/index.js';
+
+export interface HeldShard {
+  readonly group: number;
+  /** The version, or when it is known. */
+  readonly held: number | Promise<number>;
+  getSync(key: Uint8Array): Buffer | undefined;
+  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  iterate(range: KeyRange): StoreCursor;
+  release(): void;
+}
+
+export class HeldVersion implements HeldShard {
+  readonly #service: ShardService;
+  #held: number | Promise<number>;
+
+  /** Holds the newest version at a node that leads. */
+  constructor(service: ShardService) {
+    this.#service = service;
+    const held = service.hold();
+    this.#held = held;
+    if (typeof held === 'number') return;
+    this.#held = held.catch((error: unknown) => {
+      throw versionLost(service, error);
+    });
+    this.#held.then(
+      (version) => {
+        this.#held = version;
+      },
+      () => undefined, // Readers get it.
+    );
+  }
+
+  get group(): number {
+    return this.#service.group;
+  }
+
+  get held(): number | Promise<number> {
+    return this.#held;
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#service.getSync(key, typeof this.#held === 'number' ? this.#held : null);
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    return this.#service.getMany(keys, pointAt(await this.#held));
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    if (typeof this.#held === 'number') return this.#service.iterate(range, pointAt(this.#held));
+    const opened = this.#held.then((version) => this.#service.iterate(range, pointAt(version)));
+    return new WaitingCursor(opened);
+  }
+
+  release(): void {
+    if (typeof this.#held === 'number') this.#service.release(this.#held);
+    else {
+      this.#held.then(
+        (version) => this.#service.release(version),
+        () => undefined, // Nothing is held.
+      );
+    }
+  }
+}
+
+/** A later version would have writes that were called behind this one. */
+export function versionLost({ group }: ShardService, error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_NOT_LEADER')) return error;
+  const message = `Shard ${group} got another leader when its version was taken. Take a new one.`;
+  return new ThemisError('THEMIS_UNAVAILABLE', message, error);
+}
+
+export function pointAt(version: number): ReadPoint {
+  return { kind: 'held', version };
+}

@@ -1,0 +1,37 @@
+/**
+ * Operations of writes without an answer, as the bytes of commands in shared pieces of memory. They
+ * are read back only when a write is repeated; objects of their own would cost each write more.
+ */
+
+import type { WriteOperation } from '../shard/index.js';
+import { readCommand, writeCommand } from '../transaction/index.js';
+
+/** A piece is freed with the last write in it. */
+const pieceBytes = 64 * 1024;
+
+export interface KeptCommand {
+  readonly piece: Uint8Array;
+  readonly offset: number;
+}
+
+export class KeptOperations {
+  #piece = new Uint8Array(0);
+  #used = 0;
+
+  /** Copies operations whose command has so many bytes. */
+  keep(operations: readonly WriteOperation[], bytes: number): KeptCommand {
+    if (this.#used + bytes > this.#piece.length) {
+      this.#piece = new Uint8Array(Math.max(bytes, pieceBytes));
+      this.#used = 0;
+    }
+    const [piece, offset] = [this.#piece, this.#used];
+    writeCommand(piece, offset, operations);
+    this.#used += bytes;
+    return { piece, offset };
+  }
+}
+
+/** Keys and values are views. */
+export function operationsOf({ piece, offset }: KeptCommand): WriteOperation[] {
+  return readCommand(piece, offset);
+}

@@ -1,0 +1,72 @@
+/** Writes that count as those of a version, although the log of the shard has them behind it. */
+import { compareBytes, ThemisError } from '../base/index.js';
+import {
+  BlobReference,
+  filtered,
+  type KeyRange,
+  type StoreCursor,
+  type StoreEntry,
+} from '../state/index.js';
+import { type CommandOperation, isInRange, MergedCursor, nameOf } from '../transaction/index.js';
+
+export class LaterWrites {
+  /** Null for a deletion. */
+  readonly #entries = new Map<string, StoreEntry | null>();
+
+  constructor(operations: readonly CommandOperation[]) {
+    for (const operation of operations) {
+      const { type, key, expiresMs } = operation;
+      if (type === 'del') {
+        this.#entries.set(nameOf(key), null);
+        continue;
+      }
+      const bytes = Buffer.from(operation.value);
+      const value = type === 'blob' ? new BlobReference(bytes) : bytes;
+      const entry: StoreEntry = expiresMs === undefined ? [key, value] : [key, value, expiresMs];
+      this.#entries.set(nameOf(key), entry);
+    }
+  }
+
+  /** What keys have, of which the version has `values`. Throws THEMIS_VALUE_TOO_LARGE. */
+  over(
+    keys: readonly Uint8Array[],
+    values: readonly (Buffer | undefined)[],
+  ): (Buffer | undefined)[] {
+    return keys.map((key, at) => {
+      const entry = this.#entries.get(nameOf(key));
+      if (entry === undefined) return values[at];
+      const [, value] = entry ?? [];
+      if (!(value instanceof BlobReference)) return value;
+      throw new ThemisError('THEMIS_VALUE_TOO_LARGE', 'The value is read in chunks.');
+    });
+  }
+
+  /** A cursor over both. */
+  overCursor(cursor: StoreCursor, range: KeyRange): StoreCursor {
+    const isReverse = range.reverse === true;
+    const own = [...this.#entries]
+      .flatMap(([name, entry]) => (entry !== null && isInRange(name, range) ? [entry] : []))
+      .sort(([a], [b]) => (isReverse ? compareBytes(b, a) : compareBytes(a, b)));
+    const rest = filtered(cursor, ([key]) => !this.#entries.has(nameOf(key)));
+    return new MergedCursor([rest, listCursor(own, isReverse)], isReverse);
+  }
+}
+
+function listCursor(entries: readonly StoreEntry[], isReverse: boolean): StoreCursor {
+  let at = 0;
+  return {
+    nextv: async (count) => {
+      const page = entries.slice(at, at + count);
+      at += page.length;
+      return page;
+    },
+    seek: (target) => {
+      const from = entries.findIndex(([key]) => {
+        const order = compareBytes(key, target);
+        return isReverse ? order <= 0 : order >= 0;
+      });
+      at = from < 0 ? entries.length : from;
+    },
+    close: async () => undefined,
+  };
+}

@@ -1,0 +1,182 @@
+/**
+ * One moment of several shards behind connections. A version is an index in the shard's own log, so
+ * two of them cannot be compared. Instead, all shards pause at the same time:
+ *
+ *   1  each holds its newest version. It goes on committing, and acknowledges nothing behind that
+ *   2  when all have answered, they go on. One that did not pause until then refuses
+ *   3  what a transaction has committed, and not written in each of its shards, is laid over
+ *
+ * So what a version lacks was not acknowledged before all shards had theirs, and nothing that was
+ * called behind it is in any. In the same way no version has what a transaction wrote unless home's
+ * has the commit; then all others have its record at least.
+ *
+ * Reads are sent with 2, so a moment costs one round trip, and another one with 3.
+ */
+
+import { type PausedShard, type ShardService, WaitingCursor } from '../shard/index.js';
+import {
+  type KeyRange,
+  pagesOf,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+} from '../state/index.js';
+import { committedWrites, recordKeys } from '../transaction/index.js';
+import { type HeldShard, HeldVersion, pointAt, versionLost } from './held-shard.js';
+import { LaterWrites } from './later-writes.js';
+import type { ShardLeader } from './shard-leader.js';
+
+/** Records of transactions that are read at once. */
+const recordsAtOnce = 1_000;
+
+/**
+ * Holds the newest versions of shards at the nodes that lead them, all of one moment. Throws
+ * THEMIS_UNAVAILABLE while one of them has no leader.
+ */
+export function holdMoment(leaders: readonly ShardLeader[]): HeldShard[] {
+  const held: HeldShard[] = [];
+  const moment = new Moment();
+  // Those of one process are held in one turn of its loop.
+  const isOneTurn = leaders.length === 1 || !leaders.some(({ current }) => current?.isRemote);
+  try {
+    for (const leader of leaders) {
+      held.push(
+        leader.callNow((service) => {
+          return isOneTurn ? new HeldVersion(service) : moment.add(service);
+        }),
+      );
+    }
+  } catch (error) {
+    for (const shard of held) shard.release();
+    throw error;
+  }
+  moment.begin();
+  return held;
+}
+
+/** The same as soon as all have leaders. Throws THEMIS_UNAVAILABLE when that takes too long. */
+export async function holdMomentSoon(leaders: readonly ShardLeader[]): Promise<HeldShard[]> {
+  if (leaders.some(({ current }) => current === null)) {
+    await Promise.all(leaders.map((leader) => leader.whenFound()));
+  }
+  return holdMoment(leaders);
+}
+
+class Moment {
+  readonly #shards: MomentShard[] = [];
+  #later: Promise<ReadonlyMap<number, LaterWrites>> = Promise.resolve(new Map());
+  #confirmed: Promise<unknown> = Promise.resolve();
+
+  /** Writes that a shard has beside its version; known when all shards have theirs. */
+  async laterIn(shard: number): Promise<LaterWrites | undefined> {
+    return (await this.#later).get(shard);
+  }
+
+  /** Resolves with what `read` gave when it is certain that the versions are of one moment. */
+  async confirmed<T>(read: Promise<T>): Promise<T> {
+    const [result] = await Promise.all([read, this.#confirmed]);
+    return result;
+  }
+
+  add(service: ShardService): HeldShard {
+    const shard = new MomentShard(this, service);
+    this.#shards.push(shard);
+    return shard;
+  }
+
+  /** All shards were added. */
+  begin(): void {
+    const paused = Promise.all(this.#shards.map((shard) => shard.paused));
+    const resume = () => Promise.all(this.#shards.map((shard) => shard.resume()));
+    this.#confirmed = paused.then(resume, (error: unknown) => {
+      // The others need not wait; readers get the reason.
+      resume().catch(() => undefined);
+      throw error;
+    });
+    this.#confirmed.catch(() => undefined); // Readers get it.
+    this.#later = paused.then((all) => {
+      return all.some(({ hasTransactions }) => hasTransactions) ? this.#laterWrites() : new Map();
+    });
+    this.#later.catch(() => undefined); // Readers get it.
+  }
+
+  async #laterWrites(): Promise<ReadonlyMap<number, LaterWrites>> {
+    const records = this.#shards.map(async (shard) => {
+      return [shard.group, await shard.transactionRecords()] as const;
+    });
+    const writes = committedWrites(new Map(await Promise.all(records)));
+    return new Map(Array.from(writes, ([shard, own]) => [shard, new LaterWrites(own)]));
+  }
+}
+
+class MomentShard implements HeldShard {
+  readonly paused: Promise<PausedShard>;
+  readonly #moment: Moment;
+  readonly #service: ShardService;
+
+  constructor(moment: Moment, service: ShardService) {
+    this.#moment = moment;
+    this.#service = service;
+    this.paused = service.pause().catch((error: unknown) => {
+      throw versionLost(service, error);
+    });
+    this.paused.catch(() => undefined); // Readers get it.
+  }
+
+  get group(): number {
+    return this.#service.group;
+  }
+
+  get held(): Promise<number> {
+    return this.#moment.confirmed(this.paused.then(({ version }) => version));
+  }
+
+  async resume(): Promise<void> {
+    const { resume } = await this.paused;
+    await resume().catch((error: unknown) => {
+      throw versionLost(this.#service, error);
+    });
+  }
+
+  getSync(key: Uint8Array): Buffer | undefined {
+    return this.#service.getSync(key, null);
+  }
+
+  async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+    const later = await this.#moment.laterIn(this.group);
+    const at = pointAt((await this.paused).version);
+    const values = await this.#moment.confirmed(this.#service.getMany(keys, at));
+    return later?.over(keys, values) ?? values;
+  }
+
+  iterate(range: KeyRange): StoreCursor {
+    const opened = this.#moment.laterIn(this.group).then(async (later) => {
+      const cursor = await this.#cursor(range);
+      return later?.overCursor(cursor, range) ?? cursor;
+    });
+    return new WaitingCursor(opened);
+  }
+
+  async transactionRecords(): Promise<StoreEntry[]> {
+    const { hasTransactions } = await this.paused;
+    if (!hasTransactions) return [];
+    const records: StoreEntry[] = [];
+    for await (const entries of pagesOf(await this.#cursor(recordKeys), recordsAtOnce)) {
+      for (const entry of entries) records.push(entry);
+    }
+    return records;
+  }
+
+  release(): void {
+    this.paused.then(
+      (paused) => paused.close(),
+      () => undefined, // Nothing is held.
+    );
+  }
+
+  async #cursor(range: KeyRange): Promise<StoreCursor> {
+    const { version } = await this.paused;
+    const cursor = this.#service.iterate(range, pointAt(version));
+    return readBy(cursor, (count) => this.#moment.confirmed(cursor.nextv(count)));
+  }
+}

@@ -1,0 +1,67 @@
+/** The part of a shard in transactions over several, at whichever node leads it. */
+import { isThemisError, ThemisError } from '../base/index.js';
+import {
+  type ShardCommits,
+  type UnfinishedTransactions,
+  unfinishedOver,
+} from '../transaction/index.js';
+import type { ShardLeader } from './shard-leader.js';
+
+export function unfinishedAt(leaders: () => readonly ShardLeader[]): UnfinishedTransactions {
+  return unfinishedOver(() => {
+    return new Map(leaders().map((leader) => [leader.group, routedCommits(leader)]));
+  });
+}
+
+export function routedCommits(leader: Pick<ShardLeader, 'call' | 'isLost'>): ShardCommits {
+  /**
+   * Resolves to what a call failed with, or null. Another one would be refused where the first was
+   * done; and one that comes late would lock keys for a transaction that others have given up.
+   */
+  const once = (
+    work: (commits: ShardCommits) => Promise<void>,
+  ): Promise<{ readonly error: unknown } | null> => {
+    return leader.call(async (service) => {
+      try {
+        await work(service.commits);
+        return null;
+      } catch (error) {
+        // The next call goes to another node.
+        leader.isLost(service, error);
+        return { error };
+      }
+    });
+  };
+  return {
+    read: (keys) => leader.call(({ commits }) => commits.read(keys)),
+    checkReads: (reads) => leader.call(({ commits }) => commits.checkReads(reads)),
+    prepare: async (transaction, request) => {
+      const failure = await once((commits) => commits.prepare(transaction, request));
+      if (failure !== null) throw notPrepared(failure.error);
+    },
+    decide: async (transaction, others) => {
+      const failure = await once((commits) => commits.decide(transaction, others));
+      if (failure !== null) throw failure.error;
+    },
+    stage: async (transaction, home, others) => {
+      const failure = await once((commits) => commits.stage(transaction, home, others));
+      if (failure !== null) throw failure.error;
+    },
+    forget: (transaction) => leader.call(({ commits }) => commits.forget(transaction)),
+    areCommitted: (transactions) => {
+      return leader.call(({ commits }) => commits.areCommitted(transactions));
+    },
+    areStaged: (transactions) => leader.call(({ commits }) => commits.areStaged(transactions)),
+    ask: (transaction, message) => leader.call(({ commits }) => commits.ask(transaction, message)),
+    finishAll: (ends) => leader.call(({ commits }) => commits.finishAll(ends)),
+    parts: (wanted) => leader.call(({ commits }) => commits.parts(wanted)),
+    resolve: (transaction) => leader.call(({ commits }) => commits.resolve(transaction)),
+  };
+}
+
+/** The transaction is given up, and runs again at the next leader. */
+function notPrepared(error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) return error;
+  const message = 'The connection to a shard was lost before the commit; nothing was written.';
+  return new ThemisError('THEMIS_NOT_LEADER', message, error);
+}

@@ -1,0 +1,106 @@
+/** Repairs and scrubs of a cluster's large values, step by step at the leaders of its shards. */
+import { isThemisError, must } from '../base/index.js';
+import { type RepairJob, RepairJobs } from '../blob/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
+import {
+  type RepairPlace,
+  type RepairRequest,
+  type RepairStep,
+  type RepairStepReport,
+  repairStart,
+} from '../shard/index.js';
+import type { ShardLeader } from './shard-leader.js';
+
+export interface RoutedRepairDeps {
+  readonly clock: Clock;
+  /** Of all shards. */
+  readonly leaders: () => readonly ShardLeader[];
+  readonly leaderOf: (key: Uint8Array) => ShardLeader;
+}
+
+type Tell = (step: RepairStepReport) => void;
+
+export class RoutedRepair {
+  readonly #deps: RoutedRepairDeps;
+  readonly #jobs: RepairJobs;
+
+  constructor(deps: RoutedRepairDeps) {
+    this.#deps = deps;
+    this.#jobs = new RepairJobs(deps.clock);
+  }
+
+  /** Resolves when the job has ended, however. Throws THEMIS_OVERLOADED. */
+  async run(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+    const documentId = request.kind === 'key' ? Buffer.from(request.key).toString('utf8') : '';
+    const isFullScan = request.kind === 'scrub';
+    const id = this.#jobs.submit({ shardId: '', documentId, isFullScan }, onChange);
+    const sum = { documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0, bytes: 0 };
+    let why: string | null = null;
+    const tell: Tell = (step) => {
+      sum.documentsScanned += step.values;
+      sum.documentsRepaired += step.repaired;
+      sum.documentsFailed += step.failed;
+      if (request.kind !== 'survey') sum.bytes += step.bytes;
+      why = step.why ?? why;
+      this.#jobs.update(id, sum);
+    };
+    try {
+      if (request.kind === 'key') await this.#repairKey(request.key, tell);
+      else await this.#repairAll(id, request.kind, tell);
+      this.#jobs.end(id, null, why);
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      this.#jobs.end(id, error);
+    }
+    return must(this.#jobs.get(id), 'it has just ended');
+  }
+
+  async #repairAll(id: string, step: RepairStep, tell: Tell): Promise<void> {
+    let [documentsTotal, bytes] = [0, 0];
+    await this.#goThrough('count', (counted) => {
+      documentsTotal += counted.values;
+      bytes += counted.bytes;
+    });
+    this.#jobs.update(id, { documentsTotal, bytesTotal: step === 'scrub' ? bytes : 0 });
+    await this.#goThrough(step, tell);
+  }
+
+  async #repairKey(key: Uint8Array, tell: Tell): Promise<void> {
+    const leader = this.#deps.leaderOf(key);
+    const stat = await leader.call((service) => service.stat(key));
+    const value = stat?.large?.blob;
+    if (value === undefined) return;
+    let at: RepairPlace | null = { ...repairStart, after: value - 1 };
+    while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, tell);
+  }
+
+  /** Some shards at a time. */
+  async #goThrough(step: RepairStep, tell: Tell): Promise<void> {
+    const waiting = [...this.#deps.leaders()];
+    let hasFailed = false;
+    const work = async (): Promise<void> => {
+      for (let leader = waiting.shift(); leader !== undefined; leader = waiting.shift()) {
+        let at: RepairPlace | null = repairStart;
+        while (at !== null && !hasFailed) at = await stepAt(leader, step, at, tell);
+      }
+    };
+    const works = Array.from({ length: limits.shardsRepairedAtOnce }, work);
+    try {
+      await Promise.all(works);
+    } finally {
+      hasFailed = true;
+    }
+  }
+}
+
+async function stepAt(
+  leader: ShardLeader,
+  step: RepairStep,
+  at: RepairPlace,
+  tell: Tell,
+): Promise<RepairPlace | null> {
+  const report = await leader.call((service) => service.repairValues(step, at));
+  tell(report);
+  return report.next;
+}

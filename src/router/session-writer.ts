@@ -1,0 +1,338 @@
+/**
+ * The writes of one session to the leader of a shard. They keep their bytes and numbers until they
+ * are answered. When a leader is lost, the session is attached to the next one: what is in the log
+ * there was written, and the rest is sent again in order, with the same numbers.
+ *
+ * A shard that has given slots away takes no write any more that names its former number. Its log
+ * says in the same way what was written; the rest stays here until `leave`.
+ */
+import { errorCodes, isThemisError, ThemisError, Waiters } from '../base/index.js';
+import { limits } from '../config/index.js';
+import {
+  checkedBytes,
+  type SessionPlace,
+  type ShardService,
+  type WriteOperation,
+} from '../shard/index.js';
+import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
+import type { ShardLeader } from './shard-leader.js';
+
+interface OpenWrite {
+  readonly command: KeptCommand;
+  /** Memory that it takes. */
+  readonly bytes: number;
+  readonly resolve: () => void;
+  readonly reject: (error: unknown) => void;
+  /** In the session; 0 before it is sent. */
+  sequence: number;
+  /** Who may have it in the log. */
+  sentTo: Attachment | null;
+  isAnswered: boolean;
+  /** It names large values. */
+  readonly hasValues: boolean;
+}
+
+/** The session at the leader that takes its writes. */
+interface Attachment {
+  readonly service: ShardService;
+  readonly client: number;
+}
+
+/** A write that is not in the log of its shard, and never will be. */
+export interface LeftWrite extends Pick<OpenWrite, 'resolve' | 'reject'> {
+  readonly operations: readonly WriteOperation[];
+}
+
+export interface SessionWriterOptions {
+  /** The shard has given slots away: somebody has to call `leave`. */
+  readonly moved: () => void;
+  /** Memory of writes without an answer. */
+  readonly bytesMax?: number;
+  /** Writes of one session. */
+  readonly sequenceMax?: number;
+}
+
+/** Answered writes that are forgotten at once, at least. */
+const forgottenMin = 256;
+
+export class SessionWriter {
+  readonly #leader: ShardLeader;
+  readonly #moved: SessionWriterOptions['moved'];
+  readonly #bytesMax: number;
+  readonly #sequenceMax: number;
+  readonly #kept = new KeptOperations();
+  /** In the order of their calls, answered ones among them; those before `#from` all are. */
+  readonly #writes: OpenWrite[] = [];
+  #from = 0;
+  /** Writes without an answer, and their memory. */
+  #open = 0;
+  #bytes = 0;
+  /** Those that were sent. */
+  #sent = 0;
+  #client: number | null = null;
+  #attached: Attachment | null = null;
+  #isAttaching = false;
+  /** Of the newest write that has a number. */
+  #sequence = 0;
+  /** Of the newest write that was sent and not refused. */
+  #after = 0;
+  readonly #onAnswered = new Waiters();
+  #closed: ThemisError | null = null;
+  /** The shard takes no writes any more. */
+  #isOver = false;
+  /** Called when it is known which of them it has. */
+  readonly #onSettled = new Waiters();
+
+  constructor(leader: ShardLeader, options: SessionWriterOptions) {
+    this.#leader = leader;
+    this.#moved = options.moved;
+    this.#bytesMax = options.bytesMax ?? limits.writersWaitingBytesMax;
+    this.#sequenceMax = options.sequenceMax ?? limits.sessionWritesMax;
+  }
+
+  /** Writes an atomic batch once. Its bytes may change when the call has returned. */
+  write(operations: readonly WriteOperation[]): Promise<void> {
+    if (this.#closed !== null) throw this.#closed;
+    const commandBytes = checkedBytes(operations, limits.commandBytesMax);
+    const bytes = commandBytes + limits.writerWaitingBytes;
+    if (this.#open > 0 && this.#bytes + bytes > this.#bytesMax) throw this.#overloaded();
+    const command = this.#kept.keep(operations, commandBytes);
+    const hasValues = operations.some(({ type }) => type === 'blob');
+    return new Promise((resolve, reject) => {
+      const open = { sequence: 0, sentTo: null, isAnswered: false };
+      const write: OpenWrite = { command, bytes, hasValues, resolve, reject, ...open };
+      this.#writes.push(write);
+      this.#open++;
+      this.#bytes += bytes;
+      this.#leader.asked();
+      if (this.#isOver) return;
+      if (this.#attached === null) void this.#attach();
+      else this.#send(this.#attached, write, operations);
+    });
+  }
+
+  /** Resolves when every write that was called before is committed; null when that is so. */
+  written(): Promise<void> | null {
+    return this.#open === 0 ? null : this.write([]);
+  }
+
+  /** Its writes wait for `leave`. */
+  get isOver(): boolean {
+    return this.#isOver;
+  }
+
+  /** Takes no write to the shard any more; resolves when it is known which are in its log. */
+  settled(): Promise<void> {
+    const settled = this.#onSettled.wait();
+    this.#endShard();
+    return settled;
+  }
+
+  /** Hands over, in the order of their calls, the writes that the shard does not have. */
+  leave(): LeftWrite[] {
+    this.#isOver = false;
+    return this.#unanswered().map((write) => {
+      this.#end(write);
+      const { command, resolve, reject } = write;
+      return { operations: operationsOf(command), resolve, reject };
+    });
+  }
+
+  /** A version behind all writes that were called before. */
+  async mark(): Promise<number> {
+    if (this.#attached === null) await this.write([]);
+    return this.#leader.call((service) => service.mark());
+  }
+
+  /** Resolves when every write has an answer, or the leader is lost. */
+  async answered(): Promise<void> {
+    const isTaken = this.#attached !== null || this.#leader.current !== null;
+    if (this.#open > 0 && isTaken) await this.#onAnswered.wait();
+  }
+
+  close(): void {
+    this.#closed = new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+    this.#attached = null;
+    this.#giveUp(this.#unanswered(), this.#closed);
+  }
+
+  #unanswered(): OpenWrite[] {
+    return this.#writes.filter(({ isAnswered }) => !isAnswered);
+  }
+
+  #send(attached: Attachment, write: OpenWrite, operations: readonly WriteOperation[]): void {
+    if (write.sequence === 0) {
+      // The session has no number left: another one is opened when all of this one are answered.
+      if (this.#sequence === this.#sequenceMax) return;
+      write.sequence = ++this.#sequence;
+      this.#sent++;
+    }
+    const { sequence } = write;
+    const after = this.#after;
+    this.#after = sequence;
+    write.sentTo = attached;
+    attached.service.write({ client: attached.client, sequence, after, operations }).then(
+      () => this.#written(write),
+      (error: unknown) => this.#failed(attached, write, error),
+    );
+  }
+
+  #written(write: OpenWrite): void {
+    if (this.#end(write)) write.resolve();
+  }
+
+  #failed(attached: Attachment, write: OpenWrite, error: unknown): void {
+    const isRefused = !isThemisError(error) || errorCodes[error.code].outcome !== 'unknown';
+    if (isRefused && write.sentTo === attached) write.sentTo = null;
+    // Another leader has it by now, or it was answered.
+    if (this.#attached !== attached) return;
+    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) {
+      this.#endShard();
+      this.#moved();
+    } else if (mayBeRepeated(error)) this.#detach();
+    else if (this.#end(write)) write.reject(error);
+  }
+
+  /** Asks the log of the shard what it has. */
+  #endShard(): void {
+    this.#isOver = true;
+    this.#detach();
+  }
+
+  /** False for one that was answered before. */
+  #end(write: OpenWrite): boolean {
+    if (write.isAnswered) return false;
+    write.isAnswered = true;
+    this.#open--;
+    this.#bytes -= write.bytes;
+    this.#forget();
+    this.#leader.answered();
+    if (write.sequence !== 0) this.#sent--;
+    if (this.#open === 0) this.#onAnswered.wake();
+    if (this.#sent === 0 && this.#sequence === this.#sequenceMax) this.#renew();
+    return true;
+  }
+
+  /** Answers come in order, mostly. */
+  #forget(): void {
+    while (this.#writes[this.#from]?.isAnswered === true) this.#from++;
+    if (this.#from < forgottenMin || this.#from * 2 < this.#writes.length) return;
+    this.#writes.splice(0, this.#from);
+    this.#from = 0;
+  }
+
+  /** Everything of the session is answered: the next writes belong to a new one. */
+  #renew(): void {
+    this.#client = null;
+    this.#sequence = 0;
+    this.#detach();
+  }
+
+  #detach(): void {
+    this.#attached = null;
+    this.#onAnswered.wake();
+    void this.#attach();
+  }
+
+  async #attach(): Promise<void> {
+    if (this.#isAttaching) return;
+    this.#isAttaching = true;
+    while (this.#mustAttach) await this.#attachNext();
+    this.#isAttaching = false;
+    if (this.#isOver) this.#onSettled.wake();
+  }
+
+  get #mustAttach(): boolean {
+    if (this.#attached !== null || this.#closed !== null) return false;
+    return this.#isOver ? this.#sent > 0 : this.#open > 0;
+  }
+
+  async #attachNext(): Promise<void> {
+    const waiting = this.#unanswered();
+    const client = this.#client;
+    try {
+      await this.#leader.call(async (service) => {
+        const place = await service.attachSession(client);
+        await this.#keepValues(service, place);
+        this.#resume(service, place);
+      });
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_SESSION_GAP')) return;
+      if (!isThemisError(error, 'THEMIS_SESSION_EXPIRED')) {
+        this.#giveUp(waiting, error);
+        return;
+      }
+      this.#expire(error);
+    }
+  }
+
+  /** The leader takes only writes whose large values it keeps. */
+  async #keepValues({ values }: ShardService, { newest }: SessionPlace): Promise<void> {
+    for (const write of this.#unanswered()) {
+      const isWritten = write.sequence !== 0 && write.sequence <= newest;
+      if (!write.hasValues || isWritten) continue;
+      const named = operationsOf(write.command).flatMap((one) => {
+        return one.type === 'blob' ? [one.value] : [];
+      });
+      const areKept = await values.keep(named);
+      if (areKept.every(Boolean) || !this.#end(write)) continue;
+      const message = 'Fragments of a large value were lost before its write. Write it again.';
+      write.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
+    }
+  }
+
+  /** Whatever no leader has taken goes on in a new session. */
+  #expire(error: unknown): void {
+    this.#client = null;
+    this.#sequence = 0;
+    for (const write of this.#unanswered()) {
+      if (write.sentTo !== null && this.#end(write)) write.reject(error);
+      else write.sequence = 0;
+    }
+    this.#sent = 0;
+  }
+
+  #resume(service: ShardService, { client, newest }: SessionPlace): void {
+    if (this.#closed !== null) return;
+    const attached = { service, client };
+    this.#client = client;
+    this.#attached = attached;
+    this.#after = newest;
+    for (const write of this.#unanswered()) {
+      if (this.#attached !== attached) return;
+      if (write.sequence !== 0 && write.sequence <= newest) this.#written(write);
+      else if (!this.#isOver) this.#send(attached, write, operationsOf(write.command));
+    }
+  }
+
+  #giveUp(writes: readonly OpenWrite[], error: unknown): void {
+    for (const write of writes) {
+      if (!this.#end(write)) continue;
+      write.reject(write.sentTo === null ? error : outcomeUnknown(error));
+    }
+  }
+
+  #overloaded(): ThemisError {
+    const message =
+      `${this.#open} writes of ${this.#bytes} bytes have no answer yet; await some of them ` +
+      'before you write more.';
+    return new ThemisError('THEMIS_OVERLOADED', message);
+  }
+}
+
+/** Another leader, or the same one when the session is attached anew, may take the write. */
+function mayBeRepeated(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  const { code } = error;
+  const isElsewhere = code === 'THEMIS_NOT_LEADER' || code === 'THEMIS_UNAVAILABLE';
+  return isElsewhere || code === 'THEMIS_SESSION_GAP' || errorCodes[code].outcome === 'unknown';
+}
+
+function outcomeUnknown(cause: unknown): ThemisError {
+  return new ThemisError(
+    'THEMIS_OUTCOME_UNKNOWN',
+    'The leader of the shard was lost before it answered, and no other one could say what became ' +
+      'of the write; it may or may not survive. Read it before you write it again.',
+    cause,
+  );
+}

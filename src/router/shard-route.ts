@@ -1,0 +1,33 @@
+/** The way of a router to one shard: calls to its leader, writes in their order, commits. */
+import { limits } from '../config/index.js';
+import type { Timers } from '../io/index.js';
+import type { ShardService } from '../shard/index.js';
+import { SessionWriter } from './session-writer.js';
+import { ShardLeader } from './shard-leader.js';
+import { TransactionWrites } from './transaction-writes.js';
+
+export interface Route {
+  readonly leader: ShardLeader;
+  readonly writer: SessionWriter;
+  readonly commits: TransactionWrites;
+}
+
+export interface RouteDeps {
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  /** A shard at each node that can be called. */
+  readonly services: (shard: number) => readonly ShardService[];
+  /** See ShardLeaderDeps. */
+  readonly leaderMissing?: () => void;
+}
+
+/** `moved` is called when the shard refuses a write because it gave the slot away. */
+export function routeOf(shard: number, deps: RouteDeps, moved: () => void): Route {
+  const { services, timers, hold, leaderMissing } = deps;
+  const { leaderWaitMs } = limits;
+  const ofShard = { group: shard, services: () => services(shard) };
+  const leader = new ShardLeader({ ...ofShard, timers, hold, leaderWaitMs, leaderMissing });
+  const writer = new SessionWriter(leader, { moved });
+  return { leader, writer, commits: new TransactionWrites(leader) };
+}

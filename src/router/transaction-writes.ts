@@ -1,0 +1,108 @@
+/**
+ * Commits of transactions at the leader of a shard. A commit holds only for the log that its reads
+ * were checked against, so it is never sent again. When its leader is lost, the next one tells by
+ * the number of the commit whether it was written.
+ */
+import { errorCodes, isThemisError, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { WriteCheck } from '../transaction/index.js';
+import type { ShardLeader } from './shard-leader.js';
+
+/** Commits that were proposed under one ballot: a session each, so that its numbers end with it. */
+interface CommitSession {
+  readonly ballot: number;
+  readonly opened: Promise<number>;
+  /** What `opened` resolved to; null before. */
+  client: number | null;
+  /** Number of the newest commit that was proposed. */
+  newest: number;
+  /** Number of the newest one that was written, once the ballot is over. */
+  written: Promise<number> | null;
+  /** Transactions that got a name of the session. */
+  names: number;
+}
+
+export class TransactionWrites {
+  readonly #leader: ShardLeader;
+  #session: CommitSession | null = null;
+
+  constructor(leader: ShardLeader) {
+    this.#leader = leader;
+  }
+
+  /** A name that no other transaction has: sessions have numbers of their own for ever. */
+  newName(ballot: number): Promise<string> | string {
+    const session = this.#sessionOf(ballot);
+    const nameOf = (client: number) => `${this.#leader.group}-${client}-${++session.names}`;
+    return session.client === null ? session.opened.then(nameOf) : nameOf(session.client);
+  }
+
+  /**
+   * Calls `propose` at the leader of this ballot, with a number for the write. Rejects with
+   * THEMIS_NOT_LEADER when nothing was written because the leader is another one.
+   */
+  async write(
+    ballot: number,
+    check: WriteCheck,
+    propose: (check: WriteCheck) => Promise<void>,
+  ): Promise<void> {
+    const session = this.#sessionOf(ballot);
+    const client = session.client ?? (await session.opened);
+    let sequence = 0;
+    const number = () => {
+      sequence = ++session.newest;
+      return { client, sequence };
+    };
+    try {
+      await propose({ ...check, number, session: client });
+    } catch (error) {
+      const isOpen = isThemisError(error) && errorCodes[error.code].outcome === 'unknown';
+      if (sequence === 0 || !isOpen) throw error;
+      if (!(await this.#isWritten(session, client, sequence, error))) throw notWritten(error);
+    }
+  }
+
+  async #isWritten(
+    session: CommitSession,
+    client: number,
+    sequence: number,
+    error: unknown,
+  ): Promise<boolean> {
+    session.written ??= this.#leader
+      .call((service) => service.attachSession(client))
+      .then(({ newest }) => newest);
+    try {
+      return (await session.written) >= sequence;
+    } catch {
+      throw error;
+    }
+  }
+
+  /** Whoever waits for one that could not be opened is told; the next commit opens another one. */
+  #sessionOf(ballot: number): CommitSession {
+    const known = this.#session;
+    if (known?.ballot === ballot && known.newest < limits.sessionWritesMax) return known;
+    const opened = this.#leader.call((service) => service.attachSession(null));
+    const session: CommitSession = {
+      ballot,
+      opened: opened.then(({ client }) => {
+        session.client = client;
+        return client;
+      }),
+      client: null,
+      newest: 0,
+      written: null,
+      names: 0,
+    };
+    this.#session = session;
+    session.opened.catch(() => {
+      if (this.#session === session) this.#session = null;
+    });
+    return session;
+  }
+}
+
+function notWritten(cause: unknown): ThemisError {
+  const message = 'The leader was lost before the transaction was committed; nothing was written.';
+  return new ThemisError('THEMIS_NOT_LEADER', message, cause);
+}

@@ -1,0 +1,35 @@
+/** Commits over several shards whose connection is lost before a call is answered. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, ThemisError } from '../../src/base/index.js';
+import { routedCommits } from '../../src/router/routed-commits.js';
+import type { ShardService } from '../../src/shard/shard-service.js';
+
+/** Loses the connection to the first node that it calls. */
+class LosingLeader {
+  calls = 0;
+
+  async call<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
+    const prepare = async (): Promise<void> => {
+      if (++this.calls === 1) throw new ThemisError('THEMIS_UNAVAILABLE', 'No connection.');
+    };
+    const service = { commits: { prepare } } as never;
+    return work(service).catch(() => work(service));
+  }
+
+  isLost(): boolean {
+    return true;
+  }
+}
+
+for (const home of [null, 1]) {
+  test(`keys are locked once, where home is ${home ?? 'this shard'}`, async () => {
+    const leader = new LosingLeader();
+    const request = { home, reads: { keys: [], ranges: [] }, operations: [] };
+    const lost = routedCommits(leader).prepare('t', request);
+    assert.is(await lost.catch(codeOf), 'THEMIS_NOT_LEADER');
+    assert.is(leader.calls, 1);
+  });
+}
+
+test.run();
