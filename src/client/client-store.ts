@@ -1,12 +1,12 @@
 /** The store of a cluster whose nodes are all behind connections. */
 import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { RelayedPort, RemoteNode, RemoteShard } from '../engine/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { groupOf, readSlots } from '../metadata/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
 import type { SagaMeter } from '../saga/index.js';
+import { RelayedPort, RemoteNode, RemoteShard } from '../session/index.js';
 import type { Health, StoreStatus } from '../shard/index.js';
 import { healthOf, type NodeAnswer, statusOf } from './cluster-report.js';
 import type { ClusterView } from './cluster-view.js';

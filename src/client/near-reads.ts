@@ -7,10 +7,10 @@
 import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { Balancer } from '../discovery/index.js';
-import type { RemoteShard } from '../engine/index.js';
 import type { Clock, Random } from '../io/index.js';
 import { Deadline, type PeerCalls } from '../resilience/index.js';
 import type { ShardLeader } from '../router/index.js';
+import type { RemoteShard } from '../session/index.js';
 import type { ClusterDescription } from './cluster-view.js';
 
 export interface NearReadsOptions {

@@ -4,6 +4,7 @@ import { codeOf, MiB, ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
+import { serveStore } from '../session/index.js';
 import type { OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
   type ClusterBackends,
@@ -23,7 +24,6 @@ import {
 } from './cluster/cluster-folder.js';
 import { openClusterOn } from './cluster/open-cluster.js';
 import { openScratchCluster } from './read-only/scratch-cluster.js';
-import { serveStore } from './remote/serve-store.js';
 
 /** Cache of one state of a cluster at least. */
 const cacheBytesMin = 1 * MiB;

@@ -17,6 +17,7 @@ import {
   wholePath,
 } from '../io/index.js';
 import type { Json, SagaDefinition, Sagas } from '../saga/index.js';
+import { outlastCallers, whenOpened } from '../session/index.js';
 import {
   type DeviceStatus,
   expiryOf,
@@ -56,14 +57,12 @@ import {
   type StreamOptions,
 } from './level-options.js';
 import { openAnyStore } from './open-any-store.js';
-import { outlastCallers } from './remote/command-callers.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';
 import { sagasOf } from './saga-records.js';
 import { ThemisSnapshot } from './snapshot.js';
 import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
 import { bytesOf, type Transaction } from './transaction.js';
-import { whenOpened } from './unfinished-of.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './watch/open-watch.js';
 import type { Watch } from './watch/watch.js';
 

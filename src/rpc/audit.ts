@@ -1,6 +1,7 @@
 /** Writes administrative calls to the audit log, refused ones included. */
-import type { SessionGuard } from '../engine/index.js';
+
 import { type AuditLog, isAdministrative } from '../security/index.js';
+import type { SessionGuard } from '../session/index.js';
 import { statusOf } from './error-status.js';
 import type { Interceptor } from './server/call-runner.js';
 import type { ServerCall } from './server/server-call.js';

@@ -1,8 +1,8 @@
 /** The other nodes of the cluster that keep fragments of large values. */
 import { ThemisError } from '../base/index.js';
-import { RemoteFragments, RemoteNode } from '../engine/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { NodeRecord } from '../metadata/index.js';
+import { RemoteFragments, RemoteNode } from '../session/index.js';
 import { heldByServer } from './node-links.js';
 
 export interface FragmentPeersDeps {

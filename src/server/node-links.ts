@@ -1,5 +1,5 @@
 /** What a node stands on: how it is reached and reaches others, and time. */
-import type { NodeMachine, SessionGuard } from '../engine/index.js';
+import type { NodeMachine } from '../engine/index.js';
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type {
@@ -8,6 +8,7 @@ import type {
   NodePlaces,
   ShardingHandlers,
 } from '../rpc/index.js';
+import type { SessionGuard } from '../session/index.js';
 
 export type NodeHandlers = MetadataHandlers &
   Pick<ShardingHandlers, 'status'> & {

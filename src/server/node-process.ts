@@ -2,13 +2,7 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { MemberName } from '../consensus/index.js';
-import {
-  NodeEngine,
-  type NodeFolder,
-  noGuard,
-  type ReplicaSummary,
-  ServedNode,
-} from '../engine/index.js';
+import { NodeEngine, type NodeFolder, type ReplicaSummary } from '../engine/index.js';
 import { memoryFramePorts, type Network, packageVersion, type TimerHandle } from '../io/index.js';
 import type {
   FoundingPlan,
@@ -17,6 +11,7 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../metadata/index.js';
+import { noGuard, ServedNode } from '../session/index.js';
 import { DirectoryLeader } from './directory-leader.js';
 import { membersOf } from './directory-upkeep.js';
 import { PlaceFinder } from './find-place.js';

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must, ThemisError } from '../../src/base/index.js';
-import { RelayedPort, RemoteNode, RemoteShard } from '../../src/engine/index.js';
 import { holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
+import { RelayedPort, RemoteNode, RemoteShard } from '../../src/session/index.js';
 import { StreamSource } from '../../src/shard/stream-source.js';
 import { bytes, clusterOptions, newDisk } from '../engine/cluster-world.js';
 import { serveCluster } from './served-cluster.js';

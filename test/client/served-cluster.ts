@@ -5,7 +5,6 @@ import { ClientStore } from '../../src/client/client-store.js';
 import { type ClusterDescription, ClusterView } from '../../src/client/cluster-view.js';
 import type { ValidatedOptions } from '../../src/config/index.js';
 import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
-import { noGuard, ServedNode } from '../../src/engine/index.js';
 import {
   type FramePort,
   holdProcess,
@@ -15,6 +14,7 @@ import {
 } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { silentSagaMeter } from '../../src/saga/index.js';
+import { noGuard, ServedNode } from '../../src/session/index.js';
 import type { NodeReport } from '../../src/shard/index.js';
 import { type ClusterDisk, openOnDisk } from '../engine/cluster-world.js';
 import { lastingLeases } from '../engine/lasting-leases.js';

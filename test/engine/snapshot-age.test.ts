@@ -7,9 +7,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../src/base/index.js';
 import { RemoteThemis } from '../../src/engine/index.js';
-import { callerOver } from '../../src/engine/remote/caller-over.js';
-import { RemoteStore } from '../../src/engine/remote/remote-store.js';
-import { serveStore } from '../../src/engine/remote/serve-store.js';
 import { Themis } from '../../src/engine/themis.js';
 import {
   holdProcess,
@@ -19,6 +16,9 @@ import {
   nodeClock,
   nodeTimers,
 } from '../../src/io/index.js';
+import { callerOver } from '../../src/session/caller-over.js';
+import { RemoteStore } from '../../src/session/remote-store.js';
+import { serveStore } from '../../src/session/serve-store.js';
 import { SnapshotLeases } from '../../src/shard/snapshot-leases.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { newMachine, onDevices, openOn } from '../crash/memory-machine.js';

@@ -6,7 +6,6 @@ import { fileURLToPath } from 'node:url';
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { methods } from '../../src/engine/remote/calls.js';
 import {
   type Identity,
   identityOf,
@@ -14,6 +13,7 @@ import {
   mayCall,
   roles,
 } from '../../src/security/index.js';
+import { methods } from '../../src/session/calls.js';
 import { certificateWith, issueFor, node } from './certificates.js';
 
 const name = fc.stringMatching(/^[a-z0-9][a-z0-9._-]{0,30}[a-z0-9]$/);

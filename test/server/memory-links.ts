@@ -1,6 +1,5 @@
 /** Nodes of one process that call each other directly; what they say is copied on the way. */
 import { must, ThemisError } from '../../src/base/index.js';
-import { noGuard } from '../../src/engine/index.js';
 import {
   type FramePort,
   holdProcess,
@@ -11,6 +10,7 @@ import {
   type Transport,
 } from '../../src/io/index.js';
 import type { NodeLinks } from '../../src/server/node-links.js';
+import { noGuard } from '../../src/session/index.js';
 
 type Services = Parameters<NodeLinks['listen']>[1];
 

@@ -3,8 +3,8 @@ import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must } from '../../src/base/index.js';
-import { RemoteNode } from '../../src/engine/index.js';
 import { holdProcess, nodeTimers } from '../../src/io/index.js';
+import { RemoteNode } from '../../src/session/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
 import { NodeWorld } from './node-world.js';
 

@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must, ThemisError } from '../../src/base/index.js';
-import { methods } from '../../src/engine/remote/calls.js';
-import { commitHandlers, remoteCommits } from '../../src/engine/remote/remote-commits.js';
 import { Answerer, Caller } from '../../src/frames/index.js';
 import { ManualClock, memoryFramePorts, memoryTimers, nodeTimers } from '../../src/io/index.js';
+import { methods } from '../../src/session/calls.js';
+import { commitHandlers, remoteCommits } from '../../src/session/remote-commits.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import {
   type CommandOperation,

@@ -11,10 +11,9 @@ import {
   pause,
   socketFramePort,
 } from '../../io/index.js';
+import { ask, callerOver, RemoteStore } from '../../session/index.js';
 import { lockFileIn } from '../../store/index.js';
 import type { Themis } from '../themis.js';
-import { callerOver } from './caller-over.js';
-import { ask, RemoteStore } from './remote-store.js';
 import { RemoteThemis } from './remote-themis.js';
 
 const timers = nodeTimers();

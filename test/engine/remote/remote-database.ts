@@ -1,11 +1,11 @@
 /** Databases whose store is behind a connection, in this process. */
 
-import { callerOver } from '../../../src/engine/remote/caller-over.js';
-import { ask, RemoteStore } from '../../../src/engine/remote/remote-store.js';
 import { RemoteThemis } from '../../../src/engine/remote/remote-themis.js';
-import { serveStore } from '../../../src/engine/remote/serve-store.js';
 import type { Themis, ThemisOptions } from '../../../src/index.js';
 import { type FramePort, holdProcess, nodeTimers } from '../../../src/io/index.js';
+import { callerOver } from '../../../src/session/caller-over.js';
+import { ask, RemoteStore } from '../../../src/session/remote-store.js';
+import { serveStore } from '../../../src/session/serve-store.js';
 import type { OpenStore } from '../../../src/shard/public-store.js';
 
 export type Connect = () => Promise<readonly [FramePort, FramePort]>;

@@ -1,0 +1,15 @@
+/** The calling end of a session. */
+
+import { Caller } from '../frames/index.js';
+import { EventLoopHold, type EventLoopHoldDeps, type FramePort } from '../io/index.js';
+
+/** Calls over a connection; the process lives until they are answered. */
+export function callerOver(
+  port: FramePort,
+  loop: Pick<EventLoopHoldDeps, 'timers' | 'hold'>,
+): Caller {
+  const isAsked = (): boolean => caller.openCalls > 0;
+  const hold = new EventLoopHold({ ...loop, isAsked });
+  const caller = new Caller(port, { timers: loop.timers, keep: () => hold.keep() });
+  return caller;
+}

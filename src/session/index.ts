@@ -1,0 +1,16 @@
+/**
+ * session: shards and whole stores over a connection, both ends.
+ * Invariants: calls begin in their order; a write without an answer has an unknown outcome.
+ */
+
+export { callerOver } from './caller-over.js';
+export { declareCommand, outlastCallers } from './command-callers.js';
+export { RelayedPort } from './relayed-port.js';
+export { RemoteFragments } from './remote-fragments.js';
+export { RemoteNode } from './remote-node.js';
+export { RemoteShard } from './remote-shard.js';
+export { ask, RemoteStore } from './remote-store.js';
+export { serveStore } from './serve-store.js';
+export { ServedNode } from './served-node.js';
+export { noGuard, type SessionGuard } from './session-guard.js';
+export { whenOpened } from './unfinished-of.js';

@@ -1,0 +1,110 @@
+/** A connection to a node that leads through another one. */
+import { isThemisError, messageOf, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Caller } from '../frames/index.js';
+import { type FramePort, noListener } from '../io/index.js';
+import { closeResource, methods } from './calls.js';
+
+const nothing = (): void => undefined;
+
+export class RelayedPort implements FramePort {
+  readonly #caller: Caller;
+  readonly #node: number;
+  readonly #number: number;
+  /** Bytes that the other end has not taken. */
+  #bytes = 0;
+  #isFull = false;
+  #isEnded = false;
+  #resumed: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null;
+  listener = noListener;
+
+  /** `caller`: of the node between. Throws why its connection has ended. */
+  constructor(caller: Caller, node: number) {
+    this.#caller = caller;
+    this.#node = node;
+    this.#number = caller.newResource();
+    const body = caller.begin(methods.openRelay);
+    body.varint(this.#number);
+    body.varint(node);
+    const opened = caller.read(nothing);
+    this.#receive(opened).catch((error: unknown) => this.#end(error));
+  }
+
+  send(frame: Uint8Array): boolean {
+    if (this.#isEnded) return false;
+    this.#bytes += frame.length;
+    try {
+      const body = this.#caller.begin(methods.sendRelayed);
+      body.varint(this.#number);
+      body.rest(frame);
+      this.#caller.read(nothing).then(
+        () => this.#taken(frame.length),
+        (error: unknown) => this.#end(error),
+      );
+    } catch (error) {
+      // The one who sends does not expect its end within the call.
+      Promise.resolve().then(() => this.#end(error));
+    }
+    this.#isFull ||= this.#bytes >= limits.frameBytesMax;
+    return !this.#isFull;
+  }
+
+  pause(): void {
+    if (this.#resumed !== null) return;
+    let resolve = nothing;
+    const promise = new Promise<void>((done) => {
+      resolve = done;
+    });
+    this.#resumed = { promise, resolve };
+  }
+
+  resume(): void {
+    this.#resumed?.resolve();
+    this.#resumed = null;
+  }
+
+  end(): void {
+    this.#end(null);
+  }
+
+  /** Frames are asked for ahead, and come in the order in which they were asked for. */
+  async #receive(opened: Promise<void>): Promise<void> {
+    await opened;
+    const asked: Promise<Buffer>[] = [];
+    while (!this.#isEnded) {
+      while (asked.length < limits.streamWindowChunks) asked.push(this.#ask());
+      const frame = await asked.shift();
+      await this.#resumed?.promise;
+      if (frame !== undefined && !this.#isEnded) this.listener.received(frame);
+    }
+  }
+
+  #ask(): Promise<Buffer> {
+    this.#caller.begin(methods.nextRelayed).varint(this.#number);
+    const frame = this.#caller.read((answer) => Buffer.from(answer?.rest() ?? []));
+    frame.catch(nothing); // The receiver gets it in its turn.
+    return frame;
+  }
+
+  #taken(bytes: number): void {
+    this.#bytes -= bytes;
+    if (!this.#isFull || this.#bytes >= limits.frameBytesMax) return;
+    this.#isFull = false;
+    this.listener.drained();
+  }
+
+  #end(error: unknown): void {
+    if (this.#isEnded) return;
+    this.#isEnded = true;
+    this.resume();
+    closeResource(this.#caller, this.#number);
+    this.listener.ended(error === null ? null : this.#failureOf(error));
+  }
+
+  /** Another way may lead there, unless the caller has no right to the call. */
+  #failureOf(error: unknown): ThemisError {
+    if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
+    const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
+    return new ThemisError('THEMIS_UNAVAILABLE', message, error);
+  }
+}

@@ -1,0 +1,68 @@
+/** A cursor at the other end of a connection; the next page is asked for before it is needed. */
+import type { Caller } from '../frames/index.js';
+import type { StoreCursor, StoreEntry } from '../state/index.js';
+import { closeResource, entries, methods } from './calls.js';
+
+/** Reads of so many entries or more are taken for those of a scan. */
+const scanEntriesMin = 100;
+
+export class RemoteCursor implements StoreCursor {
+  readonly #caller: Caller;
+  readonly #number: number;
+  readonly #opened: Promise<void>;
+  readonly #readsAhead: boolean;
+  readonly #unpin: () => void;
+  #target: Uint8Array | null = null;
+  /** Entries that came and were not handed out. */
+  #entries: StoreEntry[] = [];
+  /** The page that was asked for ahead. */
+  #ahead: Promise<StoreEntry[]> | null = null;
+
+  /** `opened` is the call that opens it under this number. */
+  constructor(caller: Caller, number: number, opened: Promise<void>, readsAhead = true) {
+    this.#readsAhead = readsAhead;
+    this.#caller = caller;
+    this.#number = number;
+    this.#opened = opened;
+    this.#unpin = caller.pin();
+    opened.catch(() => undefined); // Readers see it in nextv.
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    if (this.#entries.length === 0) {
+      const page = this.#ahead ?? this.#ask(count);
+      this.#ahead = null;
+      [, this.#entries] = await Promise.all([this.#opened, page]);
+      if (this.#readsAhead && count >= scanEntriesMin && this.#entries.length > 0) {
+        this.#ahead = this.#ask(count);
+        this.#ahead.catch(() => undefined); // Whoever reads on sees it.
+      }
+    }
+    if (this.#entries.length <= count) {
+      const entries = this.#entries;
+      this.#entries = [];
+      return entries;
+    }
+    return this.#entries.splice(0, count);
+  }
+
+  seek(target: Uint8Array): void {
+    this.#target = Uint8Array.from(target);
+    this.#entries = [];
+    this.#ahead = null;
+  }
+
+  async close(): Promise<void> {
+    this.#unpin();
+    closeResource(this.#caller, this.#number);
+  }
+
+  async #ask(count: number): Promise<StoreEntry[]> {
+    const body = this.#caller.begin(methods.nextEntries);
+    body.varint(this.#number);
+    body.varint(count);
+    if (this.#target !== null) body.blob(this.#target);
+    this.#target = null;
+    return this.#caller.read((answer) => (answer === null ? [] : entries.read(answer)));
+  }
+}

@@ -1,0 +1,91 @@
+/** Fragments of large values at a node behind a connection. */
+import { isThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { ExpectedFragment, FragmentName } from '../device/index.js';
+import { type Caller, remoteCalls } from '../frames/index.js';
+import { type Clock, pause, type Timers } from '../io/index.js';
+import type { FragmentNode, SealedBytes, SealedRoom } from '../shard/index.js';
+import { methods } from './calls.js';
+import { type FragmentCalls, fragmentCalls, fragmentName } from './fragment-calls.js';
+import type { RemoteNode } from './remote-node.js';
+
+export interface RemoteFragmentsOptions {
+  readonly remote: RemoteNode;
+  /** See FragmentNode. */
+  readonly isLeaving: boolean;
+  /** Whether the node was heard just now; on a busy machine it may not be for a moment. */
+  readonly isHeard: () => boolean;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export class RemoteFragments implements FragmentNode {
+  readonly #options: RemoteFragmentsOptions;
+  readonly #calls: FragmentCalls = remoteCalls(fragmentCalls, (work) => this.#call(work));
+  readonly find = this.#calls.find;
+  readonly verify = this.#calls.verify;
+  readonly hasSnapshot = this.#calls.hasSnapshot;
+  readonly drop = this.#calls.drop;
+  readonly remove = this.#calls.remove;
+  #heardMs = Number.NEGATIVE_INFINITY;
+
+  constructor(options: RemoteFragmentsOptions) {
+    this.#options = options;
+  }
+
+  get node(): number {
+    return this.#options.remote.number;
+  }
+
+  get isLeaving(): boolean {
+    return this.#options.isLeaving;
+  }
+
+  get isReachable(): boolean {
+    const { clock, isHeard } = this.#options;
+    const nowMs = clock.monotonicMs();
+    if (isHeard()) this.#heardMs = nowMs;
+    return nowMs - this.#heardMs <= limits.fragmentNodeAwayMs;
+  }
+
+  append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
+    return this.#call((caller) => {
+      const body = caller.begin(methods.appendFragment);
+      fragmentName.write(body, name);
+      body.rest(memory.bytes.subarray(offset, offset + bytes));
+      return caller.read(() => undefined);
+    });
+  }
+
+  read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
+    return this.#call((caller) => {
+      const body = caller.begin(methods.readFragment);
+      fragmentName.write(body, expected);
+      body.varint(expected.digest);
+      body.varint(bytes);
+      return caller.read((answer) => {
+        const sealed = answer?.rest();
+        if (sealed?.length !== bytes) return false;
+        slab.bytes.set(sealed, offset);
+        return true;
+      });
+    });
+  }
+
+  /** A lost connection is made again, if the node is there; each call may be made twice. */
+  async #call<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
+    const { remote, clock, timers } = this.#options;
+    const beganMs = clock.monotonicMs();
+    for (;;) {
+      try {
+        return await work(remote.caller());
+      } catch (error) {
+        const isLost =
+          isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_CLOSED');
+        const isLate = clock.monotonicMs() - beganMs > limits.fragmentNodeAwayMs;
+        if (!isLost || isLate) throw error;
+      }
+      await pause(timers, limits.rpcReconnectMs);
+    }
+  }
+}

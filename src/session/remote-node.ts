@@ -1,0 +1,80 @@
+/**
+ * A node behind a connection, which is made when it is needed, and again when it was lost. It is
+ * closed when nobody needs it: an open one would keep the process alive.
+ */
+import { limits } from '../config/index.js';
+import type { Caller } from '../frames/index.js';
+import type { FramePort, TimerHandle, Timers } from '../io/index.js';
+import type { NodeReport } from '../shard/index.js';
+import { callerOver } from './caller-over.js';
+import { methods } from './calls.js';
+
+export interface RemoteNodeOptions {
+  readonly number: number;
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  readonly connect: () => FramePort;
+  /** The connection ended by itself. */
+  readonly lost: () => void;
+}
+
+export class RemoteNode {
+  readonly #options: RemoteNodeOptions;
+  #caller: Caller | null = null;
+  #looks: TimerHandle | null = null;
+  #wasIdle = false;
+
+  constructor(options: RemoteNodeOptions) {
+    this.#options = options;
+  }
+
+  get number(): number {
+    return this.#options.number;
+  }
+
+  /** The connection of now. */
+  caller(): Caller {
+    this.#wasIdle = false;
+    if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
+    const caller = callerOver(this.#options.connect(), this.#options);
+    this.#caller = caller;
+    caller.onEnd(() => {
+      if (this.#caller !== caller) return;
+      this.#forget();
+      this.#options.lost();
+    });
+    this.#looks = this.#options.timers.every(limits.clientIdleMs, () => this.#look());
+    return caller;
+  }
+
+  async report(): Promise<NodeReport> {
+    const caller = this.caller();
+    caller.begin(methods.report);
+    return caller.read((answer) => answer?.json() as NodeReport);
+  }
+
+  async takeSnapshot(): Promise<void> {
+    const caller = this.caller();
+    caller.begin(methods.takeSnapshot);
+    await caller.read(() => undefined);
+  }
+
+  close(): void {
+    const caller = this.#caller;
+    this.#forget();
+    caller?.close();
+  }
+
+  #forget(): void {
+    this.#caller = null;
+    this.#looks?.cancel();
+    this.#looks = null;
+  }
+
+  #look(): void {
+    const isIdle = this.#caller?.openCalls === 0 && this.#caller.pins === 0;
+    if (isIdle && this.#wasIdle) this.close();
+    this.#wasIdle = isIdle;
+  }
+}

@@ -1,0 +1,129 @@
+/** Answers the calls of another process with the store that this one has open. */
+import { ThemisError, Waiters } from '../base/index.js';
+import type { RepairJob } from '../blob/index.js';
+import { Answerer, type Handlers, jsonBody, type Resource } from '../frames/index.js';
+import { type FramePort, nodeTimers, packageVersion } from '../io/index.js';
+import type { PublicStore } from '../shard/index.js';
+import { methods, readOperations, readRange, readRepair } from './calls.js';
+import { forgetCaller, greetCaller, restCaller } from './command-callers.js';
+import { ServedCalls } from './served-calls.js';
+import { versionAt, wholeStoreAsShard } from './served-shard.js';
+import { valueHandlers } from './served-values.js';
+import type { QuestionName, StoreQuestions } from './store-questions.js';
+import { unfinishedOf } from './unfinished-of.js';
+
+const timers = nodeTimers();
+
+/** Serves a connection until its caller ends it, or is silent for too long. */
+export function serveStore(store: PublicStore, port: FramePort): void {
+  const shard = wholeStoreAsShard(store);
+  const client = 'another process';
+  const calls = new ServedCalls({ shardOf: () => shard, leases: () => store.leases, client });
+  const handlers: Handlers = {
+    ...calls.handlers,
+    ...valueHandlers(store, calls),
+    ...storeHandlers(store, calls, port),
+  };
+  new Answerer(port, {
+    timers,
+    serve: (method, body) => (handlers[method] ?? refuse(method))(body),
+    ended: () => {
+      calls.close();
+      forgetCaller(port);
+    },
+  });
+}
+
+function refuse(method: number): never {
+  const advice = 'use the themis command of that version, or restart it with this one';
+  const text = `the process that has the store runs Themis ${packageVersion()}, which has no call ${method}`;
+  throw new ThemisError('THEMIS_MESSAGE_INVALID', `${text}; ${advice}`);
+}
+
+function storeHandlers(store: PublicStore, calls: ServedCalls, port: FramePort): Handlers {
+  const { resources } = calls;
+  return {
+    [methods.hold]: (body) => calls.hold(body, true),
+    [methods.put]: (body) => store.put(body.blob(), body.rest()),
+    [methods.delete]: (body) => store.delete(body.rest()),
+    [methods.write]: (body) => store.write(readOperations(body)),
+    [methods.clear]: (body) => {
+      const limit = body.varint();
+      const most = limit === 0 ? Number.POSITIVE_INFINITY : limit - 1;
+      return calls.readAt(body, (at) => store.clear(readRange(body), most, versionAt(at)));
+    },
+    [methods.has]: async (body) => {
+      const has = await calls.readAt(body, (at) => store.has(body.rest(), versionAt(at)));
+      return has ? Uint8Array.of(1) : undefined;
+    },
+    [methods.repair]: async (body) => {
+      const number = body.varint();
+      const request = readRepair(body);
+      const progress = resources.add(number, new Progress());
+      return jsonBody(await store.blobs.repair(request, (job) => progress.set(job)));
+    },
+    [methods.nextProgress]: async (body) => {
+      const job = await resources.get(body.varint(), Progress).next();
+      return job === null ? undefined : jsonBody(job);
+    },
+    [methods.ask]: async (body) => {
+      const { name, argument } = body.json() as { name: QuestionName; argument: never };
+      if (!Object.hasOwn(questions, name)) refuse(methods.ask);
+      return jsonBody(await questions[name](store, argument, port));
+    },
+  };
+}
+
+const questions: {
+  readonly [Name in QuestionName]: (
+    store: PublicStore,
+    argument: StoreQuestions[Name]['argument'],
+    port: FramePort,
+  ) => Promise<StoreQuestions[Name]['answer']>;
+} = {
+  greet: async (_store, _, port) => {
+    return { version: packageVersion(), process: process.pid, ...greetCaller(port) };
+  },
+  rest: (_, { ms }, port) => restCaller(port, ms),
+  status: async (store) => store.status(),
+  health: async (store) => store.health(),
+  metrics: (store) => store.metrics(),
+  takeSnapshot: async (store) => {
+    await store.takeSnapshot();
+    return null;
+  },
+  blobs: async ({ blobs: { inUse, devices } }) => ({ inUse, devices }),
+  addDevice: ({ blobs }, { path, isSpare }) => blobs.addDevice(path, isSpare),
+  replaceDevice: ({ blobs }, { device, path }) => blobs.replaceDevice(device, path),
+  removeDevice: async ({ blobs }, { device }) => {
+    await blobs.removeDevice(device);
+    return null;
+  },
+  unfinished: (store) => unfinishedOf(store).list(),
+  resolveTransaction: (store, { id }) => unfinishedOf(store).resolve(id),
+};
+
+/** How far a repair is. It goes on when its caller is gone. */
+class Progress implements Resource {
+  #latest: RepairJob | null = null;
+  #isClosed = false;
+  readonly #changes = new Waiters();
+
+  set(job: RepairJob): void {
+    this.#latest = job;
+    this.#changes.wake();
+  }
+
+  /** What was not told yet; null when the caller has enough. */
+  async next(): Promise<RepairJob | null> {
+    while (this.#latest === null && !this.#isClosed) await this.#changes.wait();
+    const job = this.#latest;
+    this.#latest = null;
+    return job;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#changes.wake();
+  }
+}

@@ -1,0 +1,55 @@
+/** A cursor that a caller reads page by page. */
+import { Turns } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { BodyWriter, type Resource } from '../frames/index.js';
+import type { LeasedCursor } from '../shard/index.js';
+import type { StoreEntry } from '../state/index.js';
+import { entry } from './calls.js';
+
+/** Entries that are read at once. */
+const entriesMax = 1_000;
+
+export class ServedCursor implements Resource {
+  readonly #cursor: LeasedCursor;
+  /** Entries that were read and did not fit the last page. */
+  #ahead: StoreEntry[] = [];
+  #aheadAt = 0;
+  /** Pages are read one after the other, whatever the caller does. */
+  readonly #pages = new Turns();
+
+  constructor(cursor: LeasedCursor) {
+    this.#cursor = cursor;
+  }
+
+  /** Up to `count` entries, from `target` on if there is one; nothing at the end. */
+  next(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
+    return this.#pages.take(() => this.#cursor.use(() => this.#page(count, target)));
+  }
+
+  close(): void {
+    this.#cursor.close().catch(() => undefined); // Its caller is gone, or does not care.
+  }
+
+  async #page(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
+    if (target !== null) {
+      this.#cursor.seek(target);
+      this.#ahead = [];
+      this.#aheadAt = 0;
+    }
+    const page = new BodyWriter(8 * 1024);
+    for (let left = count; left > 0 && page.at < limits.messagePartBytes; left--) {
+      const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left));
+      if (next === undefined) break;
+      entry.write(page, next);
+      this.#aheadAt++;
+    }
+    return page.at === 0 ? undefined : page.view();
+  }
+
+  /** Replaces the entries, which are all sent. The cursor may return a few where there are more. */
+  async #read(count: number): Promise<StoreEntry | undefined> {
+    this.#ahead = await this.#cursor.nextv(Math.min(count, entriesMax));
+    this.#aheadAt = 0;
+    return this.#ahead[0];
+  }
+}

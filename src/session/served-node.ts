@@ -1,0 +1,226 @@
+/** Answers the calls of routers to the shards of this node. */
+import { isThemisError, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { Answerer, type Handlers, jsonBody } from '../frames/index.js';
+import { type FramePort, packageVersion, type Timers } from '../io/index.js';
+import type {
+  NodeReport,
+  ServedFragments,
+  ShardService,
+  SnapshotLeases,
+  ValueService,
+} from '../shard/index.js';
+import { TransactionRunner, type TransactionShards } from '../transaction/index.js';
+import { methods, readNames, readOperations } from './calls.js';
+import { fragmentHandlers } from './fragment-calls.js';
+import { commitHandlers } from './remote-commits.js';
+import { ServedCalls } from './served-calls.js';
+import { clusterValueHandlers } from './served-cluster-values.js';
+import { pauseHandlers } from './served-pause.js';
+import { relayHandlers } from './served-relay.js';
+import type { ServedShard } from './served-shard.js';
+import { chunkHandlers } from './served-values.js';
+import { CallCheck, type SessionGuard } from './session-guard.js';
+import { shardHandlers } from './shard-calls.js';
+import { answerSpace } from './space-calls.js';
+
+export interface ServedNodeOptions {
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  /** The shard with this number; undefined when the node has none. */
+  readonly serviceOf: (group: number) => ShardService | undefined;
+  /** Throws THEMIS_UNAVAILABLE while the node does not take part. */
+  readonly engine: () => ServedEngine;
+  readonly report: () => NodeReport;
+  /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for one that is none. */
+  readonly openPeer: (node: number) => FramePort;
+}
+
+export interface ServedEngine {
+  readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
+  /** Of what callers have open here. */
+  readonly leases: SnapshotLeases;
+  /** Of all states here. */
+  takeSnapshot(): Promise<void>;
+}
+
+interface Served {
+  readonly service: ShardService;
+  readonly shard: ServedShard;
+  readonly transactions: TransactionRunner;
+}
+
+export class ServedNode {
+  readonly #options: ServedNodeOptions;
+  readonly #shards = new Map<number, Served>();
+  readonly #open = new Set<Answerer>();
+
+  constructor(options: ServedNodeOptions) {
+    this.#options = options;
+  }
+
+  /** Connections that are served. */
+  get connections(): number {
+    return this.#open.size;
+  }
+
+  /** Serves a connection until its caller ends it, or is silent for too long. */
+  serve(port: FramePort, guard: SessionGuard): void {
+    const check = new CallCheck(guard);
+    const servedAt = (group: number): Served => {
+      check.useShard(group);
+      return this.#served(group);
+    };
+    const { engine, openPeer } = this.#options;
+    const shardOf = (group: number): ServedShard => servedAt(group).shard;
+    const calls = new ServedCalls({
+      shardOf,
+      leases: () => engine().leases,
+      client: guard.caller,
+    });
+    const handlers: Handlers = {
+      ...calls.handlers,
+      ...this.#handlersOf(servedAt, guard),
+      ...pauseHandlers((group) => servedAt(group).service, calls),
+      ...chunkHandlers(calls),
+      ...clusterValueHandlers(() => engine().largeValues.values, calls),
+      ...fragmentHandlers(() => engine().largeValues.fragments),
+      ...relayHandlers(openPeer, guard, calls),
+    };
+    const answerer = new Answerer(port, {
+      timers: this.#options.timers,
+      serve: (method, body) => {
+        const handler = handlers[method] ?? refuse(method);
+        check.begin(method);
+        return handler(body);
+      },
+      ended: () => {
+        this.#open.delete(answerer);
+        calls.close();
+      },
+    });
+    this.#open.add(answerer);
+  }
+
+  /** Resolves when every call has its answer, or after `answersWaitMs`: some wait for news. */
+  answered(): Promise<void> {
+    const { timers } = this.#options;
+    return new Promise((resolve) => {
+      let looks = 0;
+      const timer = timers.every(limits.answersLookMs, () => {
+        const isOpen = [...this.#open].some(({ openCalls }) => openCalls > 0);
+        if (isOpen && ++looks * limits.answersLookMs < limits.answersWaitMs) return;
+        timer.cancel();
+        resolve();
+      });
+    });
+  }
+
+  /** Tells all callers to go on at other nodes. */
+  close(): void {
+    const message = 'The node is stopping; another one answers.';
+    const error = new ThemisError('THEMIS_UNAVAILABLE', message);
+    for (const { transactions } of this.#shards.values()) transactions.close();
+    for (const answerer of [...this.#open]) answerer.close(error);
+  }
+
+  #handlersOf(servedAt: (group: number) => Served, guard: SessionGuard): Handlers {
+    return {
+      ...commitHandlers((group) => servedAt(group).service.commits),
+      ...shardHandlers((group) => servedAt(group).service),
+      [methods.report]: async () => jsonBody(this.#options.report()),
+      [methods.takeSnapshot]: async () => {
+        try {
+          await this.#options.engine().takeSnapshot();
+          guard.ended('takeSnapshot', null);
+        } catch (error) {
+          guard.ended('takeSnapshot', error);
+          throw error;
+        }
+      },
+      [methods.writeInSession]: (body) => {
+        const { service } = servedAt(body.varint());
+        const [client, sequence, after] = [body.varint(), body.varint(), body.varint()];
+        return service.write({ client, sequence, after, operations: readOperations(body) });
+      },
+      [methods.writeValuesInSession]: (body) => {
+        const { service } = servedAt(body.varint());
+        const [client, sequence, after] = [body.varint(), body.varint(), body.varint()];
+        const operations = readNames(body, readOperations(body));
+        return service.write({ client, sequence, after, operations });
+      },
+      [methods.space]: (body) => {
+        const { space } = servedAt(body.varint()).service;
+        return answerSpace(space, body, () => guard.authorize('compact'));
+      },
+    };
+  }
+
+  #served(group: number): Served {
+    const service = this.#options.serviceOf(group);
+    if (service === undefined) {
+      const message = `This node has no replica of group ${group}.`;
+      throw new ThemisError('THEMIS_NOT_LEADER', message);
+    }
+    const known = this.#shards.get(group);
+    if (known?.service === service) return known;
+    const { timers, hold } = this.#options;
+    const transactions = new TransactionRunner({ timers, hold, shards: onlyShard(service) });
+    const served = { service, shard: servedShard(service, transactions), transactions };
+    this.#shards.set(group, served);
+    return served;
+  }
+}
+
+/** Transactions of a router name keys of one shard only: it has looked. */
+function onlyShard(service: ShardService): TransactionShards {
+  return {
+    shardOf: () => 0,
+    shardOfRange: () => 0,
+    open: async () => {
+      try {
+        return service.transactionShard();
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
+        // Another attempt here would meet the same: the caller goes to the next leader.
+        throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error, error.hints);
+      }
+    },
+    write: (_, leader, operations, check) => leader.writeChecked(operations, check),
+  };
+}
+
+const newest = { kind: 'newest' } as const;
+const settled = { kind: 'settled' } as const;
+
+function servedShard(service: ShardService, transactions: TransactionRunner): ServedShard {
+  return {
+    get: async (key, at) => (await service.getMany([key], at))[0],
+    getMany: (keys, at) => service.getMany(keys, at),
+    iterate: (range, at) => service.iterate(range, at.kind === 'newest' ? settled : at),
+    hold: async () => {
+      const version = await service.hold();
+      try {
+        // It leads still, so the version has all that was acknowledged before.
+        await service.getMany([], newest);
+      } catch (error) {
+        service.release(version);
+        throw error;
+      }
+      return version;
+    },
+    release: (version) => service.release(version),
+    stat: (key) => service.stat(key),
+    get space() {
+      return service.space;
+    },
+    changes: (range) => service.changes(range),
+    transactions,
+  };
+}
+
+function refuse(method: number): never {
+  const text = `This node runs Themis ${packageVersion()}, which has no call ${method}`;
+  throw new ThemisError('THEMIS_CALL_UNKNOWN', `${text}; upgrade it, or use an older client.`);
+}

@@ -1,0 +1,35 @@
+/** Pauses of shards for a caller that takes a version of several: see router/moment.ts. */
+import { bodyOf, type Handlers, type Resource } from '../frames/index.js';
+import type { PausedShard, ShardService } from '../shard/index.js';
+import { methods } from './calls.js';
+import type { ServedCalls } from './served-calls.js';
+
+class ServedPause implements Resource {
+  readonly paused: PausedShard;
+  readonly close: () => void;
+
+  constructor(paused: PausedShard, close: () => void) {
+    this.paused = paused;
+    this.close = close;
+  }
+}
+
+export function pauseHandlers(
+  serviceOf: (group: number) => ShardService,
+  calls: ServedCalls,
+): Handlers {
+  return {
+    [methods.pause]: async (body) => {
+      const service = serviceOf(body.varint());
+      const number = body.varint();
+      const paused = await service.pause();
+      const close = calls.lend(paused.version, () => paused.close());
+      calls.keep(number, new ServedPause(paused, close));
+      return bodyOf((answer) => {
+        answer.varint(paused.version);
+        answer.u8(paused.hasTransactions ? 1 : 0);
+      });
+    },
+    [methods.resume]: (body) => calls.resources.get(body.varint(), ServedPause).paused.resume(),
+  };
+}

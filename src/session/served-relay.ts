@@ -1,0 +1,99 @@
+/**
+ * Passes the frames of a client on to another node, which the client cannot reach. That node takes
+ * the calls for ours, so the rights of the client are checked here.
+ */
+import { ThemisError, Waiters } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { type Handlers, RelayedCalls, type Resource } from '../frames/index.js';
+import type { FramePort } from '../io/index.js';
+import { methods } from './calls.js';
+import type { ServedCalls } from './served-calls.js';
+import { CallCheck, type SessionGuard } from './session-guard.js';
+
+export function relayHandlers(
+  openPeer: (node: number) => FramePort,
+  guard: SessionGuard,
+  { resources }: ServedCalls,
+): Handlers {
+  return {
+    [methods.openRelay]: async (body) => {
+      const number = body.varint();
+      resources.add(number, new Relay(openPeer(body.varint()), guard));
+    },
+    [methods.sendRelayed]: (body) => {
+      const relay = resources.get(body.varint(), Relay);
+      return relay.send(Buffer.from(body.rest()));
+    },
+    [methods.nextRelayed]: (body) => resources.get(body.varint(), Relay).next(),
+  };
+}
+
+class Relay implements Resource {
+  readonly #port: FramePort;
+  readonly #calls: RelayedCalls;
+  readonly #frames: Uint8Array[] = [];
+  #bytes = 0;
+  #isPaused = false;
+  #hasRoom = true;
+  #ended: ThemisError | null = null;
+  readonly #changes = new Waiters();
+
+  constructor(port: FramePort, guard: SessionGuard) {
+    const check = new CallCheck(guard);
+    this.#port = port;
+    this.#calls = new RelayedCalls((body) => check.relay(body));
+    port.listener = {
+      received: (frame) => this.#received(Uint8Array.from(frame)),
+      drained: () => {
+        this.#hasRoom = true;
+        this.#changes.wake();
+      },
+      ended: (error) => this.#end(error),
+    };
+  }
+
+  /** Resolves when there is room for another frame. */
+  async send(frame: Buffer): Promise<void> {
+    this.#calls.check(frame);
+    this.#hasRoom = this.#port.send(frame);
+    while (!this.#hasRoom && this.#ended === null) await this.#changes.wait();
+  }
+
+  /** The next frame of the other node. Throws why there is none. */
+  async next(): Promise<Uint8Array> {
+    for (;;) {
+      const frame = this.#frames.shift();
+      if (frame === undefined) {
+        if (this.#ended !== null) throw this.#ended;
+        await this.#changes.wait();
+        continue;
+      }
+      this.#bytes -= frame.length;
+      if (this.#isPaused && this.#bytes < limits.frameBytesMax) {
+        this.#isPaused = false;
+        this.#port.resume();
+      }
+      return frame;
+    }
+  }
+
+  close(): void {
+    this.#port.end();
+    this.#end(null);
+  }
+
+  #received(frame: Uint8Array): void {
+    this.#frames.push(frame);
+    this.#bytes += frame.length;
+    this.#changes.wake();
+    if (this.#isPaused || this.#bytes < limits.frameBytesMax) return;
+    this.#isPaused = true;
+    this.#port.pause();
+  }
+
+  #end(error: Error | null): void {
+    const message = error?.message ?? 'the connection was closed';
+    this.#ended ??= new ThemisError('THEMIS_UNAVAILABLE', message);
+    this.#changes.wake();
+  }
+}

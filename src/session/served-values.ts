@@ -1,0 +1,52 @@
+/** Calls that read and write the values of a whole store in chunks. */
+import type { Handlers } from '../frames/index.js';
+import { leasedChunks, type PublicStore, StreamSource } from '../shard/index.js';
+import { BlobReference } from '../state/index.js';
+import { methods } from './calls.js';
+import type { ServedCalls } from './served-calls.js';
+import { versionAt } from './served-shard.js';
+import { ArrivingValue, ServedValue } from './served-streams.js';
+
+export function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
+  const { resources } = calls;
+  return {
+    [methods.openValue]: (body) => {
+      const number = body.varint();
+      return calls.readAt(body, async (at, held) => {
+        const [start, end] = [body.varint(), body.varint()];
+        const key = Buffer.from(body.rest());
+        const range = { start, ...(end > 0 && { end: end - 1 }) };
+        const chunks = store.getStream(key, range, versionAt(at));
+        const holder = calls.holder('stream', held);
+        resources.add(number, new ServedValue(leasedChunks(calls.leases, holder, chunks)));
+      });
+    },
+    [methods.openBlob]: async (body) => {
+      const number = body.varint();
+      const reference = new BlobReference(Buffer.from(body.rest()));
+      resources.add(number, new ServedValue(store.blobs.readStream(reference, {})));
+    },
+    [methods.writeValue]: (body) => {
+      const number = body.varint();
+      const expiresMs = body.varint();
+      const key = Buffer.from(body.rest());
+      const source = new StreamSource(resources.add(number, new ArrivingValue()));
+      return store
+        .putStream(key, source, expiresMs === 0 ? undefined : expiresMs)
+        .finally(() => resources.close(number));
+    },
+    ...chunkHandlers(calls),
+  };
+}
+
+/** Chunks of values that are open under a number. */
+export function chunkHandlers({ resources }: ServedCalls): Handlers {
+  return {
+    [methods.nextChunk]: (body) => resources.get(body.varint(), ServedValue).next(),
+    [methods.addChunk]: async (body) => {
+      // Of a value that has failed, more may be on its way.
+      const value = resources.find(body.varint(), ArrivingValue);
+      await value?.add(body.rest());
+    },
+  };
+}

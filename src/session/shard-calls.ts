@@ -1,0 +1,91 @@
+/** Calls to one shard, but those of transactions and reads: both ends. */
+import { ThemisError } from '../base/index.js';
+import {
+  type Answered,
+  allOf,
+  bytes,
+  type CallTable,
+  type Codec,
+  fields,
+  type Handlers,
+  json,
+  listOf,
+  orNull,
+  remoteCalls,
+  servedCalls,
+  varint,
+  varintOrNull,
+} from '../frames/index.js';
+import { type RepairStep, repairSteps, type ShardService, type SlotMoves } from '../shard/index.js';
+import type { KeyRange } from '../state/index.js';
+import { changePage, entries, methods, readRange, writeRange } from './calls.js';
+
+export type ShardCalls = Pick<
+  ShardService,
+  'attachSession' | 'mark' | 'confirm' | 'clear' | 'unnamedValues' | 'repairValues'
+>;
+
+const keys = listOf(bytes);
+
+const cleared: Codec<KeyRange | readonly Uint8Array[]> = {
+  write: (body, what) => {
+    const isList = Array.isArray(what);
+    body.u8(isList ? 1 : 0);
+    if (isList) keys.write(body, what);
+    else writeRange(body, what as KeyRange);
+  },
+  read: (body) => (body.u8() === 0 ? readRange(body) : keys.read(body)),
+};
+
+const repairStep: Codec<RepairStep> = {
+  write: (body, step) => body.u8(repairSteps.indexOf(step)),
+  read: (body) => {
+    const step = repairSteps[body.u8()];
+    if (step !== undefined) return step;
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'No step of a repair is called so.');
+  },
+};
+
+const sessionPlace = fields({ client: varint, newest: varint });
+const repairPlace = fields({ after: varint, value: varint, stripes: varint });
+
+const shardCalls: CallTable<ShardCalls> = {
+  attachSession: { method: methods.attachSession, takes: [varintOrNull], gives: sessionPlace },
+  mark: { method: methods.mark, takes: [], gives: varint },
+  confirm: { method: methods.confirm, takes: [], gives: varint },
+  clear: { method: methods.clearUpTo, takes: [varint, cleared], gives: varint, isWrite: true },
+  unnamedValues: {
+    method: methods.unnamedValues,
+    takes: [allOf(varint)],
+    gives: allOf(varint),
+  },
+  repairValues: { method: methods.repairValues, takes: [repairStep, repairPlace], gives: json() },
+};
+
+const slotPage = fields({ upTo: orNull(bytes), entries });
+
+const moveCalls: CallTable<SlotMoves> = {
+  end: { method: methods.endGeneration, takes: [varint, allOf(varint)], gives: varint },
+  entries: {
+    method: methods.slotEntries,
+    takes: [orNull(bytes), allOf(varint)],
+    gives: slotPage,
+  },
+  changes: { method: methods.slotChanges, takes: [varintOrNull], gives: changePage },
+  clear: { method: methods.clearSlots, takes: [orNull(bytes)], gives: orNull(bytes) },
+};
+
+export function remoteShardCalls(answered: Answered, group: number): ShardCalls {
+  return remoteCalls(shardCalls, answered, (body) => body.varint(group));
+}
+
+export function remoteMoves(answered: Answered, group: number): SlotMoves {
+  return remoteCalls(moveCalls, answered, (body) => body.varint(group));
+}
+
+export function shardHandlers(serviceAt: (group: number) => ShardService): Handlers {
+  return {
+    ...servedCalls(shardCalls, (body) => serviceAt(body.varint())),
+    ...servedCalls(moveCalls, (body) => serviceAt(body.varint()).moves),
+  };
+}

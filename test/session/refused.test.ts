@@ -1,0 +1,62 @@
+/** Calls of one kind follow each other without waiting: the first failure is what callers need. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type FramePort, holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
+import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../src/session/index.js';
+import type { ShardService } from '../../src/shard/index.js';
+import { RemoteTransactions } from '../../src/shard/remote-transactions.js';
+import { codeOfFailure } from '../fixtures/failures.js';
+
+/** A shard at a node that does not have it. */
+function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => void } {
+  const timers = nodeTimers();
+  const shared = { timers, hold: holdProcess };
+  const unused = (): never => {
+    throw new Error('only shards are called');
+  };
+  const served = new ServedNode({
+    ...shared,
+    serviceOf: (): ShardService | undefined => undefined,
+    engine: unused,
+    report: unused,
+    openPeer: unused,
+  });
+  const connect = (): FramePort => {
+    const [near, far] = memoryFramePorts({ defer: setImmediate });
+    served.serve(far, noGuard);
+    return near;
+  };
+  const node = new RemoteNode({ ...shared, number: 1, connect, lost: () => undefined });
+  return { shard: new RemoteShard(node, 1), close: () => node.close() };
+}
+
+test('a scan at a node without the shard says so, and another one can be asked', async () => {
+  const { shard, close } = shardNowhere();
+  const expected = await codeOfFailure(shard.getMany([], { kind: 'newest' }));
+  const cursor = shard.iterate({}, { kind: 'newest' });
+  assert.is(await codeOfFailure(cursor.nextv(10)), expected);
+  await cursor.close();
+  close();
+});
+
+test('a transaction there does, too', async () => {
+  const { shard, close } = shardNowhere();
+  const expected = await codeOfFailure(shard.getMany([], { kind: 'newest' }));
+  const transactions = new RemoteTransactions({
+    shardOf: () => 1,
+    shardOfRange: () => 1,
+    open: async () => ({ transactions: shard.transactions, isLost: () => false }),
+  });
+  const key = Buffer.from('a');
+  const work = {
+    run: async () => undefined,
+    commit: (attempt: { commit(operations: readonly object[]): Promise<void> }) => {
+      return attempt.commit([{ type: 'put', key, value: key }]);
+    },
+  };
+  const budget = { timeoutMs: 10_000, attemptsMax: 1 };
+  assert.is(await codeOfFailure(transactions.run(work, budget)), expected);
+  close();
+});
+
+test.run();
