@@ -13,13 +13,8 @@
  */
 export type { BackupOptions, BackupProgress, BackupReport } from './backup/back-up.js';
 export { type RestoreOptions, restore } from './backup/restore.js';
-export { holdsCluster, nodeFolder, shardFolder } from './cluster/cluster-folder.js';
 export { clusterHealth } from './cluster/cluster-health.js';
 export { findCluster } from './cluster/found-cluster.js';
-export { whyLost } from './cluster/lost-nodes.js';
-export { NodeEngine, type ReplicaSummary } from './cluster/node-engine.js';
-export { NodeFolder } from './cluster/node-folder.js';
-export { type NodeMachine, nodeMachine } from './cluster/node-machine.js';
 export { SlotMover } from './cluster/slot-mover.js';
 export { type WriteConditions, writeUnder } from './conditional-writes.js';
 export type { Decoded, Encodings } from './encodings.js';
@@ -29,7 +24,6 @@ export { open, opened } from './open.js';
 export { attach, type Unattached } from './remote/attach.js';
 export { RemoteThemis } from './remote/remote-themis.js';
 export type { RepairOptions } from './repair-options.js';
-export { isDamage } from './replica/replica-host.js';
 export type { ThemisSnapshot } from './snapshot.js';
 export type { SublevelMethods } from './sublevel.js';
 export { Themis } from './themis.js';

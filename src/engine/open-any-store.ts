@@ -4,6 +4,13 @@ import { codeOf, MiB, ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
+import {
+  type ClusterManifest,
+  clusterName,
+  holdsCluster,
+  memberName,
+  readCluster,
+} from '../node/index.js';
 import { serveStore } from '../session/index.js';
 import type { OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
@@ -15,13 +22,6 @@ import {
   requireWritable,
   useWhileLocked,
 } from '../store/index.js';
-import {
-  type ClusterManifest,
-  clusterName,
-  holdsCluster,
-  memberName,
-  readCluster,
-} from './cluster/cluster-folder.js';
 import { openClusterOn } from './cluster/open-cluster.js';
 import { openScratchCluster } from './read-only/scratch-cluster.js';
 

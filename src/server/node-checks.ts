@@ -1,6 +1,7 @@
 /** Conditions of a node's health, from what it knows. Pure. */
-import type { ReplicaSummary } from '../engine/index.js';
+
 import type { NodeRecord } from '../metadata/index.js';
+import type { ReplicaSummary } from '../node/index.js';
 import type { NodeCheck, NodePhase } from './node.js';
 
 export interface CheckedNode {

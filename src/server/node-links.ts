@@ -1,6 +1,7 @@
 /** What a node stands on: how it is reached and reaches others, and time. */
-import type { NodeMachine } from '../engine/index.js';
+
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
+import type { NodeMachine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type {
   MetadataCalls,

@@ -2,7 +2,6 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { MemberName } from '../consensus/index.js';
-import { NodeEngine, type NodeFolder, type ReplicaSummary } from '../engine/index.js';
 import { memoryFramePorts, type Network, packageVersion, type TimerHandle } from '../io/index.js';
 import type {
   FoundingPlan,
@@ -11,6 +10,7 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../metadata/index.js';
+import { NodeEngine, type NodeFolder, type ReplicaSummary } from '../node/index.js';
 import { noGuard, ServedNode } from '../session/index.js';
 import { DirectoryLeader } from './directory-leader.js';
 import { membersOf } from './directory-upkeep.js';

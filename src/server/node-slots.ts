@@ -3,8 +3,9 @@
  * directory has them; the node that leads the metadata shard moves slots to them.
  */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
-import { type NodeEngine, SlotMover } from '../engine/index.js';
+import { SlotMover } from '../engine/index.js';
 import { systemFailure } from '../io/index.js';
+import type { NodeEngine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { MembershipRecord } from './membership-record.js';
 

@@ -3,10 +3,10 @@
  * at a time. Its own replicas are called directly, those of other nodes over sessions.
  */
 import { must } from '../base/index.js';
-import type { NodeEngine } from '../engine/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
+import type { NodeEngine } from '../node/index.js';
 import { RoutedStore } from '../router/index.js';
 import { RemoteNode, RemoteShard } from '../session/index.js';
 import type { ShardService } from '../shard/index.js';

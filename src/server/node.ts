@@ -1,8 +1,8 @@
 /** The process of a node as its owner sees it: the command line, an embedder, tests. */
 import type { ThemisOptions } from '../config/index.js';
-import type { ReplicaSummary } from '../engine/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type { NodeRecord, ShardRecord } from '../metadata/index.js';
+import type { ReplicaSummary } from '../node/index.js';
 
 /** Options of the engine that a node takes; a cluster decides the others. */
 export type NodeEngineOptions = Pick<

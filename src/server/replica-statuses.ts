@@ -1,6 +1,6 @@
 /** What a node answers about its replicas when anybody asks for its status. */
 import type { ShardHealthReport } from '../blob/index.js';
-import type { NodeEngine, ReplicaSummary } from '../engine/index.js';
+import type { NodeEngine, ReplicaSummary } from '../node/index.js';
 import type { ShardingHandlers } from '../rpc/index.js';
 import type { NodeReport } from '../shard/index.js';
 import type { NodeStatus } from './node.js';

@@ -9,7 +9,7 @@
  */
 import { resolve } from 'node:path';
 import { ThemisError } from '../base/index.js';
-import { NodeFolder } from '../engine/index.js';
+import { NodeFolder } from '../node/index.js';
 import type { NodeOptions, RunningNode } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 import { validateNodeOptions } from './node-options.js';

@@ -2,8 +2,8 @@
 import { join, resolve } from 'node:path';
 import { limits } from '../config/index.js';
 import { etcdAddressOf } from '../discovery/index.js';
-import { nodeMachine } from '../engine/index.js';
 import { nodeClock, nodeJsonCalls, nodeTimers, systemRandom } from '../io/index.js';
+import { nodeMachine } from '../node/index.js';
 import { announceNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import type { NodeOptions, RunningNode } from './node.js';

@@ -12,9 +12,6 @@ import {
   type Membership,
   type RecoveredGroup,
 } from '../../src/consensus/index.js';
-import type { GroupListener } from '../../src/engine/replica/group-listener.js';
-import { ReplicaNode } from '../../src/engine/replica/replica-node.js';
-import type { ReplicaNodeOptions } from '../../src/engine/replica/replica-node-options.js';
 import {
   type FileSystem,
   ManualClock,
@@ -25,6 +22,9 @@ import {
   type Transport,
 } from '../../src/io/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
+import type { GroupListener } from '../../src/node/replica/group-listener.js';
+import { ReplicaNode } from '../../src/node/replica/replica-node.js';
+import type { ReplicaNodeOptions } from '../../src/node/replica/replica-node-options.js';
 import { firstGroup, firstMembership } from '../../src/store/backend/first-group.js';
 import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
 import { startLog } from '../../src/store/backend/log-service.js';

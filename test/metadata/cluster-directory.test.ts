@@ -1,8 +1,8 @@
 /** The directory of a cluster: updates rest on what is there, all or nothing. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { metadataStoreOn } from '../../src/engine/cluster/metadata-port.js';
 import { ClusterDirectory, type NodeRecord, SlotMap } from '../../src/metadata/index.js';
+import { metadataStoreOn } from '../../src/node/metadata-port.js';
 import { newMachine, openOn } from '../crash/memory-machine.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 

@@ -453,41 +453,41 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a write that is in the log is written again',
-    file: 'src/engine/replica/write-sessions.js',
+    file: 'src/node/replica/write-sessions.js',
     find: `if (sequence <= attached.sequence)
             return attached.written;
         if (after !== attached.sequence)`,
     replace: `if (after > attached.sequence)`,
-    test: 'test/engine/replica/write-sessions.test.js',
+    test: 'test/node/replica/write-sessions.test.js',
     expects: 'a number that is in the log is answered with it',
   },
   {
     name: 'a write is applied twice after a change of leaders',
-    file: 'src/engine/replica/write-sessions.js',
+    file: 'src/node/replica/write-sessions.js',
     find: `const session = this.#table.get(client);
         if`,
     replace: `const known = this.#table.get(client);
         const session = known && { sequence: 0 };
         if`,
-    test: 'test/engine/replica/replica-service.test.js',
+    test: 'test/node/replica/replica-service.test.js',
     expects: 'a session goes on at the next leader, which knows what was written',
   },
   {
     name: 'a replica serves a state that a quorum does not have',
-    file: 'src/engine/replica/replica-host.js',
+    file: 'src/node/replica/replica-host.js',
     find: `this.#trouble.diverged(index);
         this.#troubled();`,
     replace: '',
-    test: 'test/engine/replica/replica-snapshots.test.js',
+    test: 'test/node/replica/replica-snapshots.test.js',
     expects: 'a record that LevelDB lost is back',
   },
   {
     name: 'reads do not ask whether the leader leads still',
-    file: 'src/engine/replica/replica-service.js',
+    file: 'src/node/replica/replica-service.js',
     find: `await replica.confirm();
             return work(`,
     replace: 'return work(',
-    test: 'test/engine/replica/replica-service.test.js',
+    test: 'test/node/replica/replica-service.test.js',
     expects: 'a read asks the leader whether it leads still',
   },
 ];

@@ -187,13 +187,13 @@ const driver: readonly SimulatedBug[] = [
     `{ access: 'read-write', sync: mode }`,
     `{ access: 'read-write' }`,
   ]),
-  bug('time is what the wall clock says', 'engine/replica/replica-node.js', [
+  bug('time is what the wall clock says', 'node/replica/replica-node.js', [
     `this.#node.step(event, this.#options.clock.monotonicMs(), effects);`,
     `this.#node.step(event, this.#options.clock.wallMs(), effects);`,
   ]),
   bug(
     'the driver asks for entries that a snapshot has taken over',
-    'engine/replica/replica-node.js',
+    'node/replica/replica-node.js',
     [`hosted.told = Math.max(hosted.told, event.index);`, ``],
   ),
 ];

@@ -12,7 +12,7 @@ function bug(name: string, file: string, find: string, replace: string): Simulat
 export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'yesterday’s files are taken for those of today',
-    'src/engine/cluster/lost-nodes.js',
+    'src/node/lost-nodes.js',
     `if (!isOlderStart({ incarnation, boot }, expected))`,
     `if (isOlderStart({ incarnation, boot }, expected) || true)`,
   ),
@@ -36,32 +36,32 @@ export const engineBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a new leader serves before its state has all that is committed',
-    'src/engine/replica/shard-replica.js',
+    'src/node/replica/shard-replica.js',
     `await state.client.whenApplied(committedIndex);`,
     ``,
   ),
   bug(
     'a deposed leader keeps in its ring what was not committed',
-    'src/engine/replica/shard-log.js',
+    'src/node/replica/shard-log.js',
     `this.#ring.rewind(this.#committedPosition);`,
     ``,
   ),
   bug(
     'a snapshot is said to be in use before it is',
-    'src/engine/replica/snapshot-receiver.js',
+    'src/node/replica/snapshot-receiver.js',
     `const receiving = this.#takenIn(message);`,
     `const receiving = this.#takenIn(message);
         this.#options.answer(from.node, ballot, index, totalBytes, true);`,
   ),
   bug(
     'a state is left as it is when a snapshot is installed',
-    'src/engine/replica/replica-host.js',
+    'src/node/replica/replica-host.js',
     `this.#prepared = await prepareReplicaState(backend, setting, logStart);`,
     ``,
   ),
   bug(
     'a follower applies a command as if it were empty',
-    'src/engine/replica/shard-log.js',
+    'src/node/replica/shard-log.js',
     `const isCommand = kind === entryKinds.command;`,
     `const isCommand = kind === entryKinds.command && (this.#ballot !== 0 || index % 40 > 0);`,
   ),

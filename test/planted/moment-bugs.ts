@@ -14,7 +14,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a shard acknowledges writes while it pauses',
-    file: 'src/engine/replica/shard-log.js',
+    file: 'src/node/replica/shard-log.js',
     find: `pause === undefined ? end : Math.min(end, pause.index)`,
     replace: `end`,
     test,

@@ -2,7 +2,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { metadataStoreOn } from '../../src/engine/cluster/metadata-port.js';
 import { nodeClock } from '../../src/io/index.js';
 import {
   ClusterDirectory,
@@ -10,6 +9,7 @@ import {
   type Introduction,
   type NodeMembership,
 } from '../../src/metadata/index.js';
+import { metadataStoreOn } from '../../src/node/metadata-port.js';
 import { DirectoryLeader } from '../../src/server/directory-leader.js';
 import { MembershipRecord } from '../../src/server/membership-record.js';
 import { newMachine, openOn } from '../crash/memory-machine.js';

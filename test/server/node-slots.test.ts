@@ -2,8 +2,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
-import { metadataStoreOn } from '../../src/engine/cluster/metadata-port.js';
-import type { NodeEngine } from '../../src/engine/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import {
   beginMove,
@@ -11,6 +9,8 @@ import {
   foundingTopology,
   newShard,
 } from '../../src/metadata/index.js';
+import type { NodeEngine } from '../../src/node/index.js';
+import { metadataStoreOn } from '../../src/node/metadata-port.js';
 import type { ShardLeader } from '../../src/router/index.js';
 import { MembershipRecord } from '../../src/server/membership-record.js';
 import { NodeSlots } from '../../src/server/node-slots.js';

@@ -2,8 +2,8 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isThemisError, must } from '../../src/base/index.js';
-import { nodeMachine } from '../../src/engine/index.js';
 import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../src/io/index.js';
+import { nodeMachine } from '../../src/node/index.js';
 import type { ClusterChange } from '../../src/rpc/index.js';
 import type { NodeOptions, RunningNode } from '../../src/server/index.js';
 import { startNodeOn } from '../../src/server/start-node-on.js';

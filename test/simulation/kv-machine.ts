@@ -16,10 +16,10 @@ import {
   type SnapshotPart,
   type SnapshotProgress,
 } from '../../src/consensus/index.js';
-import type { GroupListener } from '../../src/engine/replica/group-listener.js';
-import type { ReplicaNode } from '../../src/engine/replica/replica-node.js';
 import { type FileSystem, readWhole, type Timers, writeWhole } from '../../src/io/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
+import type { GroupListener } from '../../src/node/replica/group-listener.js';
+import type { ReplicaNode } from '../../src/node/replica/replica-node.js';
 
 export type Command =
   | { readonly f: 'put'; readonly key: string; readonly value: string }

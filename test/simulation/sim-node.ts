@@ -13,8 +13,6 @@ import {
   type MemberName,
   type Membership,
 } from '../../src/consensus/index.js';
-import { type FitnessBounds, fitnessBounds } from '../../src/engine/replica/fitness.js';
-import { ReplicaNode } from '../../src/engine/replica/replica-node.js';
 import {
   FaultyFileSystem,
   type FileSystem,
@@ -22,6 +20,8 @@ import {
   seededRandom,
 } from '../../src/io/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
+import { type FitnessBounds, fitnessBounds } from '../../src/node/replica/fitness.js';
+import { ReplicaNode } from '../../src/node/replica/replica-node.js';
 import { firstGroup } from '../../src/store/backend/first-group.js';
 import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
 import { type StartedLog, startLog } from '../../src/store/backend/log-service.js';

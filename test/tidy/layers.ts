@@ -44,6 +44,7 @@ export const layers: readonly (readonly Layer[])[] = [
       what: 'one log and its state; backend/ has its threads, folder and metrics',
     },
   ],
+  [{ folder: 'node', what: 'one node: its folder, its log, its replicas and large values' }],
   [{ folder: 'engine', what: 'composes the above into the public store' }],
   [
     { folder: 'rpc', what: 'the gRPC edge' },

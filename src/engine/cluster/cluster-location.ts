@@ -1,17 +1,17 @@
 /** The folder that a cluster is opened in: what is there, what may be created, and its manifest. */
 import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
-import type { Backend } from '../../store/index.js';
-import { identityBytes } from '../../wal/index.js';
 import {
   type FoundCluster,
   holdsCluster,
+  isFolderThere,
   isNodeName,
   portsOf,
   writeCluster,
-} from './cluster-folder.js';
+} from '../../node/index.js';
+import type { Backend } from '../../store/index.js';
+import { identityBytes } from '../../wal/index.js';
 import { findCluster } from './found-cluster.js';
-import { isFolderThere } from './lost-nodes.js';
 
 /** Checks that a cluster is there, or may be created; makes the folder if it is missing. */
 export function prepareLocation(

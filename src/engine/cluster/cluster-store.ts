@@ -1,11 +1,11 @@
 /** The store of a cluster whose nodes are all in this process. */
 import type { ValidatedOptions } from '../../config/index.js';
 import type { SlotMap } from '../../metadata/index.js';
+import type { ShardReplica } from '../../node/index.js';
 import { RoutedStore } from '../../router/index.js';
 import type { SagaMeter } from '../../saga/index.js';
 import type { Health, RecoveryReport, SnapshotLeases, StoreStatus } from '../../shard/index.js';
 import type { Backend, Metrics } from '../../store/index.js';
-import type { ShardReplica } from '../replica/shard-replica.js';
 import type { Cluster } from './cluster.js';
 import { clusterHealth } from './cluster-health.js';
 

@@ -7,14 +7,16 @@ import { must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { MemberName } from '../../consensus/index.js';
 import type { Clock } from '../../io/index.js';
+import {
+  type ClusterManifest,
+  type ClusterNode,
+  MembershipKeeper,
+  type ReplicaHost,
+  type ShardReplica,
+} from '../../node/index.js';
 import { ShardLeader } from '../../router/index.js';
 import type { FragmentNode, GroupStatus, ReplicaStatus, ShardService } from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
-import type { ReplicaHost } from '../replica/replica-host.js';
-import type { ShardReplica } from '../replica/shard-replica.js';
-import type { ClusterManifest } from './cluster-folder.js';
-import type { ClusterNode } from './cluster-node.js';
-import { MembershipKeeper } from './membership-keeper.js';
 
 export class Cluster {
   readonly nodes: (ClusterNode | null)[];

@@ -10,7 +10,7 @@ import {
   type MemberFile,
   readCluster,
   readMembers,
-} from './cluster-folder.js';
+} from '../../node/index.js';
 import { newestBoots } from './node-boots.js';
 
 /**

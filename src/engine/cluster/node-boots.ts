@@ -16,7 +16,7 @@
  */
 import { bufferOf } from '../../base/index.js';
 import { isOlderStart, type NodeBoot } from '../../metadata/index.js';
-import type { ClusterManifest, MemberFile } from './cluster-folder.js';
+import type { ClusterManifest, MemberFile } from '../../node/index.js';
 
 /** The newest start of each node that any member of the cluster knows of, itself included. */
 export function newestBoots(

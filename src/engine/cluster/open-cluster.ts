@@ -13,6 +13,7 @@
 import { ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { systemFailure } from '../../io/index.js';
+import { sampleNodes } from '../../node/index.js';
 import { createLeases, type RecoveryReport } from '../../shard/index.js';
 import { type ClusterBackends, damageText, defineMetrics, Metrics } from '../../store/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
@@ -22,7 +23,6 @@ import { ClusterStore } from './cluster-store.js';
 import { openDirectory } from './open-directory.js';
 import { openNodes } from './open-nodes.js';
 import type { Opening } from './opening.js';
-import { sampleNodes } from './sample-nodes.js';
 import { startNodes } from './start-nodes.js';
 
 export async function openClusterOn(

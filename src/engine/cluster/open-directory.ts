@@ -1,9 +1,8 @@
 /** Brings the directory of a cluster up to date: its nodes, shards and slots. */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { ClusterDirectory, SlotMap } from '../../metadata/index.js';
+import { type ClusterManifest, metadataStoreOn } from '../../node/index.js';
 import type { Cluster } from './cluster.js';
-import type { ClusterManifest } from './cluster-folder.js';
-import { metadataStoreOn } from './metadata-port.js';
 
 const triesMax = 10;
 

@@ -12,14 +12,26 @@ import {
   defineConsensusMetrics,
   type MemberName,
 } from '../../consensus/index.js';
+import {
+  type ClusterNode,
+  endsOf,
+  type FoundCluster,
+  forcedGroups,
+  haveAll,
+  isAway,
+  isDamage,
+  type LostNode,
+  majorityLost,
+  nodeFolder,
+  openClusterNode,
+  portsOf,
+  setAside,
+  type VerdictOptions,
+  whyLost,
+  writeCluster,
+} from '../../node/index.js';
 import { routedCommits } from '../../router/index.js';
-import { isDamage } from '../replica/replica-host.js';
 import type { Cluster } from './cluster.js';
-import { type FoundCluster, nodeFolder, portsOf, writeCluster } from './cluster-folder.js';
-import type { ClusterNode } from './cluster-node.js';
-import { forcedGroups, haveAll, type VerdictOptions } from './group-verdict.js';
-import { endsOf, isAway, type LostNode, majorityLost, setAside, whyLost } from './lost-nodes.js';
-import { openClusterNode } from './open-cluster-node.js';
 import { awayNote, type Joined, type Opening } from './opening.js';
 
 export async function openNodes(

@@ -4,10 +4,9 @@ import type { Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import type { Network } from '../../io/index.js';
 import type { NodeBoot } from '../../metadata/index.js';
+import type { ClusterManifest, forcedGroups } from '../../node/index.js';
 import type { Backend, EngineMetrics } from '../../store/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
-import type { ClusterManifest } from './cluster-folder.js';
-import type { forcedGroups } from './group-verdict.js';
 
 export interface Opening {
   readonly options: ValidatedOptions;

@@ -4,11 +4,16 @@
  */
 import { messageOf } from '../../base/index.js';
 import type { Membership } from '../../consensus/index.js';
+import {
+  type ClusterNode,
+  isAway,
+  nodeFolder,
+  portsOf,
+  writeCluster,
+  writeMember,
+} from '../../node/index.js';
 import { firstMembership } from '../../store/index.js';
 import type { Cluster } from './cluster.js';
-import { nodeFolder, portsOf, writeCluster, writeMember } from './cluster-folder.js';
-import type { ClusterNode } from './cluster-node.js';
-import { isAway } from './lost-nodes.js';
 import { awayNote, type Joined, type Opening } from './opening.js';
 
 export async function startNodes(

@@ -12,6 +12,7 @@ import {
   removeFolder,
   shadowFolder,
 } from '../../io/index.js';
+import { clusterName, isNodeName } from '../../node/index.js';
 import type { PublicStore } from '../../shard/index.js';
 import {
   acquireReadLock,
@@ -20,7 +21,6 @@ import {
   readingOnly,
   unchangingStore,
 } from '../../store/index.js';
-import { clusterName, isNodeName } from '../cluster/cluster-folder.js';
 import { prepareLocation } from '../cluster/cluster-location.js';
 import { openClusterOn } from '../cluster/open-cluster.js';
 

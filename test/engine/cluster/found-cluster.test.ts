@@ -2,15 +2,15 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/base/index.js';
+import { findCluster } from '../../../src/engine/cluster/found-cluster.js';
+import { MemoryFileSystem } from '../../../src/io/index.js';
+import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import {
   type ClusterManifest,
   nodeFolder,
   writeCluster,
   writeMember,
-} from '../../../src/engine/cluster/cluster-folder.js';
-import { findCluster } from '../../../src/engine/cluster/found-cluster.js';
-import { MemoryFileSystem } from '../../../src/io/index.js';
-import { portableKernel as kernel } from '../../../src/kernel/index.js';
+} from '../../../src/node/cluster-folder.js';
 
 const clusterId = new Uint8Array(16).fill(9);
 const shape = { isTakenOver: false, clusterId, nodes: 3, groups: 2 };

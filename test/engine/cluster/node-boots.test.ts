@@ -1,9 +1,9 @@
 /** Who is known to have started later than its files say, by what the members remember. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterManifest, MemberFile } from '../../../src/engine/cluster/cluster-folder.js';
 import { newestBoots } from '../../../src/engine/cluster/node-boots.js';
 import { isOlderStart, type NodeBoot } from '../../../src/metadata/index.js';
+import type { ClusterManifest, MemberFile } from '../../../src/node/cluster-folder.js';
 
 const clusterId = new Uint8Array(16).fill(9);
 const manifest: ClusterManifest = {

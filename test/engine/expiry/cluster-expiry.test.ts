@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
-import { nodeFolder, shardFolder } from '../../../src/engine/cluster/cluster-folder.js';
 import { holdProcess, nodeClock } from '../../../src/io/index.js';
+import { nodeFolder, shardFolder } from '../../../src/node/cluster-folder.js';
 import { stateDirectory } from '../../../src/store/backend/state/state-service.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

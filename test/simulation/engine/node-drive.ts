@@ -1,7 +1,7 @@
 /** The drive of one node, as its files and as LevelDB see it. It fails, fills up and is mended. */
 import { ThemisError } from '../../../src/base/index.js';
-import { shardFolder } from '../../../src/engine/cluster/cluster-folder.js';
 import type { RandomStream } from '../../../src/io/index.js';
+import { shardFolder } from '../../../src/node/cluster-folder.js';
 import { stateDirectory } from '../../../src/store/backend/state/state-service.js';
 import type { EngineDisk } from './engine-disk.js';
 

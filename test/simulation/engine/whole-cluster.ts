@@ -1,14 +1,10 @@
 /** What must be true of a cluster once all is healed and it was opened anew. */
 import { isThemisError } from '../../../src/base/index.js';
-import {
-  type ClusterPorts,
-  nodeFolder,
-  shardFolder,
-} from '../../../src/engine/cluster/cluster-folder.js';
 import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
-import { metadataStoreOn } from '../../../src/engine/cluster/metadata-port.js';
-import type { ReplicaHost } from '../../../src/engine/replica/replica-host.js';
 import { ClusterDirectory } from '../../../src/metadata/index.js';
+import { type ClusterPorts, nodeFolder, shardFolder } from '../../../src/node/cluster-folder.js';
+import { metadataStoreOn } from '../../../src/node/metadata-port.js';
+import type { ReplicaHost } from '../../../src/node/replica/replica-host.js';
 import { listSnapshots } from '../../../src/wal/index.js';
 import { checkTwins, scanned } from './engine-client.js';
 import { location } from './engine-disk.js';

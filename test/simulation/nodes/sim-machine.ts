@@ -1,12 +1,12 @@
 /** A machine with a node on it: its disk outlives the processes that run on it. */
 import { validateOptions } from '../../../src/config/index.js';
-import type { NodeMachine } from '../../../src/engine/index.js';
 import {
   backgroundFilesOver,
   type FaultRule,
   type Random,
   seededRandom,
 } from '../../../src/io/index.js';
+import type { NodeMachine } from '../../../src/node/index.js';
 import { GrpcLinks } from '../../../src/server/grpc-links.js';
 import type { RunningNode } from '../../../src/server/index.js';
 import { startNodeOn } from '../../../src/server/start-node-on.js';

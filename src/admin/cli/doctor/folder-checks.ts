@@ -15,15 +15,10 @@
  */
 import { codeOf, messageOf, must } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
-import {
-  findCluster,
-  holdsCluster,
-  nodeFolder,
-  shardFolder,
-  whyLost,
-} from '../../../engine/index.js';
+import { findCluster } from '../../../engine/index.js';
 import { alignedBytes, type FileSystem, unchangedFiles } from '../../../io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../kernel/index.js';
+import { holdsCluster, nodeFolder, shardFolder, whyLost } from '../../../node/index.js';
 import { auditLevelDb } from '../../../state/index.js';
 import {
   acquireFolderLock,

@@ -1,0 +1,282 @@
+/**
+ * One node of a cluster in this process: its folder, its one log, and a host for each group.
+ * Opened in two steps, because a node that comes back without its folder has to learn from the
+ * others who its groups consist of.
+ */
+import { isThemisError, must, ThemisError, type Undo } from '../base/index.js';
+import { limits, type ValidatedOptions } from '../config/index.js';
+import {
+  ConsensusMeter,
+  type ConsensusMetrics,
+  type ConsensusTiming,
+  logStart,
+  type MemberName,
+  type Membership,
+  type RecoveredGroup,
+} from '../consensus/index.js';
+import { type Network, systemFailure, type Transport } from '../io/index.js';
+import { generationOf, generationsMax, groupOf, type NodeBoot } from '../metadata/index.js';
+import type { FragmentNode, ShardService } from '../shard/index.js';
+import { type Backend, type EngineMetrics, firstGroup, type LogReport } from '../store/index.js';
+import type { MetricsArena } from '../telemetry/index.js';
+import type { TransactionPeer } from '../transaction/index.js';
+import type { Log } from '../wal/index.js';
+import { portsOf } from './cluster-folder.js';
+import { isBehind, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
+import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
+import type { ReplicaHost } from './replica/replica-host.js';
+import { ReplicaNode } from './replica/replica-node.js';
+import { ReplicaService } from './replica/replica-service.js';
+import type { ForcedGroup } from './unsafe-recover.js';
+import type { LargeValues } from './values/cluster-values.js';
+import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
+import type { ShardRedundancy } from './values/shard-redundancy.js';
+
+export interface ClusterNodeOptions {
+  readonly backend: Backend;
+  readonly options: ValidatedOptions;
+  readonly self: MemberName;
+  readonly directory: string;
+  /** Groups that have a journal here, or its folder has lost one: none before it took part. */
+  readonly completeGroups: number;
+  readonly clusterId: Uint8Array;
+  readonly groups: number;
+  /** The newest start of this node before this one. */
+  readonly lastBoot: NodeBoot;
+  readonly network: Network;
+  /** Fragments of large values at the other nodes of the cluster. */
+  readonly others: () => readonly FragmentNode[];
+  /** Election timeouts for this network. Default: consensusTiming. */
+  readonly timing?: ConsensusTiming;
+  readonly metrics: EngineMetrics;
+  /** Where `metrics` are; what the thread of the log counts is included. */
+  readonly arena: MetricsArena;
+  readonly consensus: ConsensusMetrics;
+  /** The shards of the cluster, for transactions over several. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** Members, the role or the service of a group changed at this node. */
+  readonly changed: (host: ReplicaHost) => void;
+  /** The node takes part no more, by a failure. */
+  readonly failed: (node: ClusterNode, error: ThemisError) => void;
+}
+
+/** What opening a node's folder found and made. */
+export interface OpenedNode {
+  readonly options: ClusterNodeOptions;
+  readonly log: Log;
+  readonly undo: Undo;
+  readonly report: LogReport;
+  readonly largeValues: LargeValues;
+  readonly hosts: readonly ReplicaHost[];
+  /** Makes the place of a further group. */
+  readonly openHost: (group: number, logStart: number) => Promise<ReplicaHost>;
+  readonly recovered: ReadonlyMap<number, RecoveredGroup>;
+  /** Where the logs ended when the node was closed, or null. */
+  readonly ends: readonly LogEnd[] | null;
+}
+
+export class ClusterNode {
+  readonly self: MemberName;
+  readonly largeValues: LargeValues;
+  readonly report: LogReport;
+  readonly #hosts: ReplicaHost[];
+  /** By the number of the shard. */
+  readonly #services = new Map<number, ShardService>();
+  readonly #openHost: OpenedNode['openHost'];
+  readonly #options: ClusterNodeOptions;
+  readonly #log: Log;
+  readonly #undo: Undo;
+  readonly #recovered: ReadonlyMap<number, RecoveredGroup>;
+  readonly #ends: readonly LogEnd[] | null;
+  #replicaNode: ReplicaNode | null = null;
+  #transport: Transport | null = null;
+  #failure: ThemisError | null = null;
+
+  constructor(parts: OpenedNode) {
+    this.self = parts.options.self;
+    this.#options = parts.options;
+    this.#log = parts.log;
+    this.#undo = parts.undo;
+    this.#recovered = parts.recovered;
+    this.#ends = parts.ends;
+    this.report = parts.report;
+    this.largeValues = parts.largeValues;
+    this.#hosts = [...parts.hosts];
+    this.#openHost = parts.openHost;
+  }
+
+  /** Every group, by number. */
+  get hosts(): readonly ReplicaHost[] {
+    return this.#hosts;
+  }
+
+  /** A shard as routers call it; undefined for one that is not here. */
+  serviceOf(shard: number): ShardService | undefined {
+    const [host, generation] = [this.#hosts[groupOf(shard)], generationOf(shard)];
+    if (host === undefined || generation > generationsMax) return undefined;
+    const service = this.#services.get(shard);
+    if (service !== undefined) return service;
+    const made = new ReplicaService(host, this.self.node, generation);
+    this.#services.set(shard, made);
+    return made;
+  }
+
+  /** Takes part in the next group, which begins with these members; resolves when it is durable. */
+  async addGroup(membership: Membership): Promise<void> {
+    const group = this.#hosts.length;
+    // An earlier process may have ended before it wrote down that there is such a group.
+    const recovered = this.#recovered.get(group) ?? firstGroup(membership);
+    const host = await this.#openHost(group, recovered.baseIndex);
+    try {
+      await host.start(must(this.#replicaNode, 'a node that runs has replicas'), recovered);
+    } catch (error) {
+      await host.close();
+      throw error;
+    }
+    this.#hosts.push(host);
+    await host.node.whenJournalled(group);
+  }
+
+  /** Committed entries that the states here lack. */
+  get applyLag(): number {
+    return this.hosts.reduce((sum, { group, appliedIndex }) => {
+      const committed = this.#replicaNode?.replica(group)?.commitIndex ?? 0;
+      return sum + Math.max(0, committed - appliedIndex);
+    }, 0);
+  }
+
+  /** Of the shards that are led here and have large values. */
+  get redundancies(): ShardRedundancy[] {
+    return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.redundancy ?? []);
+  }
+
+  /** What this node's journal says of a group; null when it never took part. */
+  recovered(group: number): RecoveredGroup | null {
+    return this.#recovered.get(group) ?? null;
+  }
+
+  /** This node never accepted an entry of the group that is behind this one. */
+  logEnd(group: number): LogEnd {
+    const replica = this.#replicaNode?.replica(group);
+    const recovered = this.#recovered.get(group);
+    let last: LogEnd = logStart;
+    if (replica !== undefined) last = replica.nameAt(replica.nextIndex - 1) ?? unknownEnd;
+    else if (recovered !== undefined) last = lastOf(recovered);
+    if (replica?.isEndKnown ?? recovered?.tailKnown ?? true) return last;
+    const hidden = this.#ends?.[group] ?? unknownEnd;
+    return isBehind(hidden, last) ? hidden : last;
+  }
+
+  /** False when damage may hide entries at the end of a log. */
+  get areEndsKnown(): boolean {
+    return [...this.#recovered.values()].every(({ tailKnown }) => tailKnown);
+  }
+
+  /** Writes down where the logs end: for an open that finds them damaged. */
+  writeLogEnds(): void {
+    const { backend, directory, clusterId } = this.#options;
+    const start = { clusterId, ...this.self, boot: this.report.boot };
+    const ends = this.hosts.map(({ group }) => this.logEnd(group));
+    writeLogEnds(portsOf(backend), directory, start, ends);
+  }
+
+  /** Looks after the fragments here from now on. `unnamed` asks the leaders of all shards. */
+  keepFragments(unnamed: FragmentUpkeepDeps['unnamed']): void {
+    const { backend, options, metrics } = this.#options;
+    const { clock, timers } = backend;
+    const { fragments } = this.largeValues;
+    const { scrubBytesPerSecond } = options;
+    const deps = { fragments, unnamed, clock, timers, scrubBytesPerSecond };
+    const upkeep = new FragmentUpkeep({ ...deps, metrics: metrics.repair });
+    upkeep.start();
+    this.#undo.add(() => upkeep.stop());
+  }
+
+  get replicaNode(): ReplicaNode | null {
+    return this.#replicaNode;
+  }
+
+  get isRunning(): boolean {
+    return this.#replicaNode?.isRunning === true;
+  }
+
+  /** Why it does not run, or null. */
+  get failure(): ThemisError | null {
+    return this.#failure;
+  }
+
+  /**
+   * Takes part. `membershipOf` says who a group consists of that this node does not know;
+   * `forced`, what the last ones that are left go on from (unsafe-recover.ts).
+   */
+  async start(
+    membershipOf: (group: number) => Membership,
+    forced: ReadonlyMap<number, ForcedGroup> = new Map(),
+  ): Promise<void> {
+    const { backend, clusterId, network, options, consensus, timing } = this.#options;
+    const { clock, timers, random } = backend;
+    const transport = network.connect(this.self.node);
+    this.#transport = transport;
+    this.#replicaNode = new ReplicaNode({
+      self: this.self,
+      clusterId,
+      boot: this.report.boot,
+      ballotCeiling: this.report.ballotCeiling,
+      log: this.#log,
+      kernel: backend.kernel.kernel,
+      clock,
+      timers,
+      random,
+      transport,
+      timing,
+      keptBytesMax: keptBytesMaxOf(options),
+      blockBytesMax: blockBytesMaxOf(this.report),
+      logSegmentsMax: Math.ceil(limits.groupsSnapshotLogBytes / this.report.segmentBytes),
+      observer: new ConsensusMeter(consensus),
+      endOfTurn: (task) => backend.endOfTurn(task),
+      failed: (error) => {
+        this.#failure = error;
+        this.#options.failed(this, error);
+      },
+    });
+    for (const host of this.hosts) {
+      const { group } = host;
+      const force = forced.get(group);
+      const known = force?.recovered ?? this.#recovered.get(group);
+      const recovered = known ?? firstGroup(membershipOf(group));
+      await host.start(this.#replicaNode, recovered, force?.records);
+    }
+  }
+
+  /** Resolves when every group has its journal here, whatever happens to the power. */
+  async whenJournalled(): Promise<void> {
+    for (const { node, group } of this.hosts) await node.whenJournalled(group);
+  }
+
+  /** Ends as if the process had been killed, as far as the others can tell; then cleans up. */
+  async stop(): Promise<void> {
+    const hasRun = this.#replicaNode !== null && this.#failure === null;
+    this.#replicaNode?.stop();
+    this.#transport?.close();
+    this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
+    try {
+      for (const host of this.hosts) await host.close();
+      if (hasRun) this.#noteLogEnds();
+    } finally {
+      await this.#undo.run();
+    }
+  }
+
+  /** Its disk may refuse it: then a log that is found damaged may have held anything. */
+  #noteLogEnds(): void {
+    try {
+      this.writeLogEnds();
+    } catch (error) {
+      if (!isThemisError(systemFailure('Closing', error))) throw error;
+    }
+  }
+}
+
+function lastOf({ blocks, baseIndex: index, baseBallot: ballot }: RecoveredGroup): LogEnd {
+  return blocks.at(-1)?.last ?? { index, ballot };
+}

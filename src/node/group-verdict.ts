@@ -1,0 +1,169 @@
+/**
+ * Which groups of an opened cluster can go on by themselves, and what becomes of the others.
+ *
+ *   a quorum can elect a leader        nothing to do: damage heals by consensus
+ *   one node has all that was accepted it goes on as the only voter, the others learn from it
+ *   a node that is away may have it    THEMIS_UNAVAILABLE, until that node is back
+ *   anything else                      THEMIS_LOG_UNKNOWN; `unsafe-recover` takes the best log
+ *
+ * A log, or the state behind it, has all that was accepted when too few voters to commit anything
+ * may hold more. How far the others went is known from their own logs, or from what was written
+ * down when they were closed (log-ends.ts).
+ */
+import { must, ThemisError } from '../base/index.js';
+import { quorumsOf, votersOf } from '../consensus/index.js';
+import { type Backend, damageText } from '../store/index.js';
+import type { ClusterNode } from './cluster-node.js';
+import { canElect } from './election-rehearsal.js';
+import { isBehind, type LogEnd, unknownEnd } from './log-ends.js';
+import type { LostNode } from './lost-nodes.js';
+import {
+  bestLog,
+  endOf,
+  type ForcedGroup,
+  forceGroup,
+  logBehindState,
+  newestMembership,
+  type RepairedLog,
+  repairedLog,
+} from './unsafe-recover.js';
+
+export interface VerdictOptions {
+  readonly backend: Pick<Backend, 'kernel' | 'random'>;
+  /** Nodes that have what they knew. */
+  readonly nodes: readonly ClusterNode[];
+  /** The others. */
+  readonly missing: readonly LostNode[];
+  /** Some of them may be whole: they do not answer for now. */
+  readonly isAnyAway: boolean;
+  /** Of other nodes: where their logs ended, by group, as far as that was written down. */
+  readonly lostEnds: ReadonlyMap<number, readonly LogEnd[]>;
+  readonly groups: number;
+  /** A majority of the nodes is lost, and the others go on without it. */
+  readonly isMajorityLost: boolean;
+  /** It was decided already that the nodes have all that was accepted. */
+  readonly haveAll: boolean;
+  /** Acknowledged writes may be given up. */
+  readonly isUnsafe: boolean;
+  readonly notes: string[];
+}
+
+interface NodeLog extends RepairedLog {
+  readonly node: ClusterNode;
+}
+
+/** By node and group, what a node goes on from as the only voter. Throws THEMIS_LOG_UNKNOWN. */
+export function forcedGroups(
+  options: VerdictOptions,
+): ReadonlyMap<ClusterNode, ReadonlyMap<number, ForcedGroup>> {
+  const forced = new Map<ClusterNode, Map<number, ForcedGroup>>();
+  for (let group = 0; group < options.groups; group++) {
+    const best = forcedLog(options, group);
+    if (best === null) continue;
+    const { kernel } = options.backend.kernel;
+    const others = options.nodes.filter((node) => node !== best.node).map(({ self }) => self);
+    const own = forced.get(best.node) ?? new Map<number, ForcedGroup>();
+    forced.set(best.node, own.set(group, forceGroup(best, best.node.self, others, kernel)));
+  }
+  return forced;
+}
+
+/** Whether the nodes that are left have, for each group, one that has all that was accepted. */
+export function haveAll(options: Found & Pick<VerdictOptions, 'groups'>) {
+  for (let group = 0; group < options.groups; group++) {
+    const best = furthest(options, group);
+    if (best === null || !hasAll(best, options, group)) return false;
+  }
+  return true;
+}
+
+type Found = Pick<VerdictOptions, 'backend' | 'nodes' | 'lostEnds'>;
+
+function logsOf({ nodes }: Found, group: number) {
+  return nodes.flatMap((node) => {
+    const recovered = node.recovered(group);
+    return recovered === null ? [] : [{ node, self: node.self, recovered }];
+  });
+}
+
+/** The log, or the state without one, that has the newest entries. */
+function furthest(found: Found, group: number): NodeLog | null {
+  const { kernel } = found.backend.kernel;
+  const logs = logsOf(found, group);
+  const all = logs.map(({ recovered }) => recovered);
+  return bestLog([
+    ...logs.map(({ node, recovered }) => ({ node, ...repairedLog(recovered, all) })),
+    ...logs.map(({ node, recovered }) => {
+      const applied = must(node.hosts[group], 'a node has every group').openedEnd;
+      return { node, ...logBehindState(recovered, applied, kernel) };
+    }),
+  ]);
+}
+
+/** The log that becomes the group's, or null when the group can go on by itself. */
+function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
+  const { backend, isMajorityLost, isUnsafe, notes } = options;
+  const candidates = logsOf(options, group);
+  const isDamaged = candidates.some(({ recovered }) => {
+    return !recovered.tailKnown || endOf(recovered).index < lastIndexOf(recovered);
+  });
+  const ports = { kernel: backend.kernel.kernel, random: backend.random };
+  if (!isMajorityLost && (!isDamaged || canElect(group, candidates, ports))) return null;
+  const best = furthest(options, group);
+  if (best === null) return null;
+  const who = `node ${best.node.self.node}`;
+  const { index } = endOf(best.recovered);
+  if (options.haveAll || hasAll(best, options, group)) {
+    notes.push(`Damage at other nodes was healed: ${who} has all entries of group ${group}.`);
+    return best;
+  }
+  if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, who, index);
+  const why = isMajorityLost ? 'A majority was lost' : 'Damage hides how the logs ended';
+  notes.push(
+    `${why}: group ${group} goes on from what ${who} has, up to entry ${index}. Acknowledged ` +
+      'writes behind it may be gone.',
+  );
+  return best;
+}
+
+/**
+ * Certainly no quorum has accepted an entry that is not in this log. A never quorum is also smaller
+ * than any quorum of the membership one change before.
+ */
+function hasAll({ recovered }: NodeLog, found: Found, group: number): boolean {
+  const { nodes, lostEnds, backend } = found;
+  const end = endOf(recovered);
+  const membership = newestMembership(recovered, backend.kernel.kernel);
+  const uncertain = votersOf(membership).filter(({ node, incarnation }) => {
+    const voter = nodes.find(({ self }) => self.node === node && self.incarnation === incarnation);
+    return isBehind(voter?.logEnd(group) ?? lostEnds.get(node)?.[group] ?? unknownEnd, end);
+  });
+  return uncertain.length < quorumsOf(membership).never;
+}
+
+function lastIndexOf({ blocks, baseIndex }: RepairedLog['recovered']): number {
+  return blocks.at(-1)?.lastIndex ?? baseIndex;
+}
+
+function unknownLog(
+  group: number,
+  { nodes, missing, isAnyAway }: VerdictOptions,
+  who: string,
+  index: number,
+): ThemisError {
+  const damages = [
+    ...missing.map(({ node, why }) => `node ${node}: ${why}`),
+    ...nodes.flatMap(({ self, report }) =>
+      report.damages.map((damage) => `node ${self.node}: ${damageText(damage)}`),
+    ),
+  ];
+  const advice = isAnyAway
+    ? 'A node that does not open now may have them: mend what keeps it away, and open again. Or '
+    : 'Put the damaged files back, or ';
+  return new ThemisError(
+    isAnyAway ? 'THEMIS_UNAVAILABLE' : 'THEMIS_LOG_UNKNOWN',
+    `Too many logs are damaged to say how group ${group} ended (${damages.join('; ')}). The best ` +
+      `one is that of ${who}, up to entry ${index}; acknowledged writes behind it may be lost. ` +
+      `${advice}go on from that log with recovery: 'unsafe-recover'.`,
+  );
+}

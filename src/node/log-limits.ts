@@ -1,0 +1,25 @@
+/** How much of the log of a group fits into memory, a command and a record. */
+import { limits, type ValidatedOptions } from '../config/index.js';
+import type { LogReport } from '../store/index.js';
+
+/** For members that lag by less than two snapshots. */
+export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {
+  const most = Math.min(limits.groupEntriesBytesMax, 2 * snapshotLogBytes);
+  return Math.max(most, segmentBytes ?? limits.segmentBytes);
+}
+
+/** Bytes of a journal's record beside its commands, with room to spare. */
+const blockOverheadBytes = 1024;
+
+/** Bytes of commands that one record of the journal can carry. */
+function recordBytesMaxOf({ batchBytesMax }: LogReport): number {
+  return batchBytesMax - blockOverheadBytes;
+}
+
+export function commandBytesMaxOf(report: LogReport): number {
+  return Math.min(limits.commandBytesMax, recordBytesMaxOf(report));
+}
+
+export function blockBytesMaxOf(report: LogReport): number {
+  return Math.min(limits.acceptBytesMax, recordBytesMaxOf(report));
+}

@@ -1,0 +1,99 @@
+/**
+ * Brings the members of the groups that are led here to those that are wanted, one change at a
+ * time. A change that is refused, or that a lost leader leaves open, is tried again.
+ */
+import { isThemisError } from '../base/index.js';
+import type { MemberName, MembershipChange } from '../consensus/index.js';
+import type { TimerHandle, Timers } from '../io/index.js';
+import { changesTo } from './membership-plan.js';
+import type { ReplicaNode } from './replica/replica-node.js';
+
+/** How soon an unfinished change is tried again, in milliseconds. */
+const changeRetryMs = 100;
+
+export interface MembershipKeeperDeps {
+  readonly timers: Timers;
+  /** The node that leads a group, if it is one of this process. */
+  readonly leaderOf: (group: number) => ReplicaNode | null;
+  /** Null while that is not known. */
+  readonly wanted: (group: number) => readonly MemberName[] | null;
+}
+
+export class MembershipKeeper {
+  readonly #deps: MembershipKeeperDeps;
+  readonly #changing = new Map<number, Promise<void>>();
+  readonly #retries = new Map<number, TimerHandle>();
+  /** Changes of a group that were refused in a row: the next one is tried then. */
+  readonly #refused = new Map<number, number>();
+  #isClosed = false;
+
+  constructor(deps: MembershipKeeperDeps) {
+    this.#deps = deps;
+  }
+
+  /** Members, the leader, or what is wanted of a group may have changed. */
+  changed(group: number): void {
+    if (this.#isClosed || this.#changing.has(group)) return;
+    const { leaderOf, wanted } = this.#deps;
+    const leader = leaderOf(group);
+    const membership = leader?.replica(group)?.membership;
+    const members = wanted(group);
+    if (leader === null || membership === undefined || members === null) return;
+    const changes = changesTo(members, membership);
+    if (changes.length === 0) return;
+    const change = changes[(this.#refused.get(group) ?? 0) % changes.length];
+    if (change === undefined) return;
+    this.#changing.set(group, this.#change(leader, group, change));
+  }
+
+  /** Whether a change of the group's members is not committed yet. */
+  isChanging(group: number): boolean {
+    return this.#changing.has(group);
+  }
+
+  /** Begins no change any more. */
+  close(): void {
+    this.#isClosed = true;
+    for (const timer of this.#retries.values()) timer.cancel();
+  }
+
+  /** Resolves when no change is under way: at the latest when the leader was stopped. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#changing.values());
+  }
+
+  async #change(leader: ReplicaNode, group: number, change: MembershipChange): Promise<void> {
+    const { self } = leader;
+    let isDone = true;
+    try {
+      // Another leader removes this one, so that no call waits for an election.
+      if (change.type === 'remove' && change.node === self.node) {
+        isDone = await handOver(leader, group);
+      } else await leader.changeMembership(group, change);
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      isDone = false;
+    }
+    this.#changing.delete(group);
+    this.#refused.set(group, isDone ? 0 : (this.#refused.get(group) ?? 0) + 1);
+    if (this.#isClosed) return;
+    if (isDone) this.changed(group);
+    else this.#retryLater(group);
+  }
+
+  #retryLater(group: number): void {
+    this.#retries.get(group)?.cancel();
+    const again = (): void => this.changed(group);
+    this.#retries.set(group, this.#deps.timers.after(changeRetryMs, again));
+  }
+}
+
+/** Hands a group that this node leads to another voter; false when none takes it now. */
+export async function handOver(leader: ReplicaNode, group: number): Promise<boolean> {
+  const members = leader.replica(group)?.membership.members ?? [];
+  for (const { node, role } of members) {
+    if (role !== 'voter' || node === leader.self.node) continue;
+    if (await leader.transfer(group, node)) return true;
+  }
+  return false;
+}

@@ -1,0 +1,337 @@
+/**
+ * The engine of a node that is alone in its process: its folder, its groups and their members. The
+ * other nodes are behind the network.
+ */
+import type { ThemisError } from '../base/index.js';
+import type { ShardHealthReport } from '../blob/index.js';
+import { limits, type ThemisOptions } from '../config/index.js';
+import { defineConsensusMetrics, type MemberName, type Membership } from '../consensus/index.js';
+import { type Network, systemFailure } from '../io/index.js';
+import type { Kernel } from '../kernel/index.js';
+import {
+  ClusterDirectory,
+  foundingMembers,
+  type GroupMembers,
+  type NodeMembership,
+} from '../metadata/index.js';
+import {
+  createLeases,
+  type FragmentNode,
+  type ShardService,
+  type SnapshotLeases,
+} from '../shard/index.js';
+import {
+  type Backend,
+  defineMetrics,
+  type EngineMetrics,
+  firstMembership,
+  Metrics,
+} from '../store/index.js';
+import { MetricsArena } from '../telemetry/index.js';
+import type { TransactionPeer } from '../transaction/index.js';
+import type { ClusterNode } from './cluster-node.js';
+import { handOver, MembershipKeeper } from './membership-keeper.js';
+import { metadataStoreOn } from './metadata-port.js';
+import type { EngineMachine, NodeMachine } from './node-machine.js';
+import { openClusterNode } from './open-cluster-node.js';
+import type { ReplicaNode } from './replica/replica-node.js';
+import { sampleNodes } from './sample-nodes.js';
+import type { LargeValues } from './values/cluster-values.js';
+
+export interface NodeEngineOptions {
+  /** Locked by the caller as long as the engine runs (node-folder.ts). */
+  readonly directory: string;
+  readonly machine: NodeMachine;
+  readonly options: ThemisOptions;
+  /** What the folder says; `self.boot` is the last start. */
+  readonly membership: NodeMembership;
+  readonly network: Network;
+  /** See ClusterNodeOptions. */
+  readonly others: () => readonly FragmentNode[];
+  /** Who should be the members of a group; null while that is not known. */
+  readonly wanted: (group: number) => readonly MemberName[] | null;
+  /** The shards of the cluster, for transactions over several. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** Members, the leader or the service of a group changed. */
+  readonly changed: (group: number) => void;
+  /** The engine has ended by itself. */
+  readonly failed: (error: ThemisError) => void;
+}
+
+/** One group's replica at this node. */
+export interface ReplicaSummary extends GroupMembers {
+  readonly role: 'leader' | 'candidate' | 'follower' | 'learner' | 'none';
+  readonly leader: number | null;
+  readonly committed: number;
+  readonly applied: number;
+  /** It leads, and answers calls. */
+  readonly isServing: boolean;
+}
+
+export class NodeEngine {
+  readonly #node: ClusterNode;
+  readonly #membership: NodeMembership;
+  /** Of what callers of this node have open, whatever shard it reads. */
+  readonly leases: SnapshotLeases;
+  readonly #keeper: MembershipKeeper;
+  readonly #metrics: Metrics;
+  readonly #machine: EngineMachine;
+  /** Every group has its replica. */
+  #isHosted = false;
+  /** The first record of every journal is durable. */
+  #isJournalled = false;
+  #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
+
+  /** Opens the folder; nothing is sent yet. Throws what `isDamage` tells. */
+  static async open(options: NodeEngineOptions): Promise<NodeEngine> {
+    const { directory, membership } = options;
+    const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
+    const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
+    const { clusterId, self, groups, phase } = membership;
+    const arena = new MetricsArena();
+    const metrics = defineMetrics(arena);
+    const numbers = Array.from({ length: groups }, (_, group) => group);
+    let engine: NodeEngine | null = null;
+    try {
+      const node = await openClusterNode({
+        backend: withoutLock(machine.member()),
+        options: machine.options,
+        self: { node: self.node, incarnation: self.incarnation },
+        directory,
+        completeGroups: phase === 'member' ? groups : 0,
+        clusterId: Buffer.from(clusterId, 'hex'),
+        groups,
+        lastBoot: self,
+        network: options.network,
+        others: options.others,
+        metrics,
+        arena,
+        consensus: defineConsensusMetrics(arena, numbers),
+        peerOf: options.peerOf,
+        changed: ({ group }) => {
+          engine?.look(group);
+          options.changed(group);
+        },
+        failed: (_, error) => options.failed(error),
+      });
+      engine = new NodeEngine(node, options, machine, { arena, metrics });
+      return engine;
+    } catch (error) {
+      await machine.own.close();
+      throw systemFailure(`Opening ${directory}`, error);
+    }
+  }
+
+  private constructor(
+    node: ClusterNode,
+    { membership, wanted }: NodeEngineOptions,
+    machine: EngineMachine,
+    { arena, metrics }: { readonly arena: MetricsArena; readonly metrics: EngineMetrics },
+  ) {
+    this.#node = node;
+    this.#membership = membership;
+    this.#machine = machine;
+    const { timers } = machine.own;
+    this.leases = createLeases(machine.own, machine.options, metrics);
+    this.#keeper = new MembershipKeeper({
+      timers,
+      leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
+      wanted,
+    });
+    this.#metrics = new Metrics({
+      arena,
+      backend: machine.own,
+      sample: () => sampleNodes(metrics, [node], this.leases),
+    });
+  }
+
+  /** See ClusterNode. */
+  keepFragments(unnamed: (values: readonly number[]) => Promise<readonly number[]>): void {
+    this.#node.keepFragments(unnamed);
+  }
+
+  /** How whole the large values are of the shards that are led here. */
+  get valueReports(): ShardHealthReport[] {
+    return this.#node.redundancies.map(({ report }) => report);
+  }
+
+  get largeValues(): LargeValues {
+    return this.#node.largeValues;
+  }
+
+  /** Grows with every open of the folder. */
+  get boot(): number {
+    return this.#node.report.boot;
+  }
+
+  /** Durable records that the journals of the first groups have had: a crash costs none. */
+  journalled(groups: number): number {
+    let records = 0;
+    for (let group = 0; group < groups; group++) {
+      const replica = this.#isJournalled ? this.#node.replicaNode?.replica(group) : undefined;
+      records += replica?.journalled ?? this.#node.recovered(group)?.sequence ?? 0;
+    }
+    return records;
+  }
+
+  /** Damage hides a part of its log. */
+  get isDamaged(): boolean {
+    return this.#node.report.damages.length > 0;
+  }
+
+  get isRunning(): boolean {
+    return this.#node.isRunning;
+  }
+
+  /** Takes part. Resolves when every group has its journal here. */
+  async start(): Promise<void> {
+    await this.#node.start((group) => this.#firstMembers(group));
+    this.#isHosted = true;
+    await this.#node.whenJournalled();
+    this.#isJournalled = true;
+  }
+
+  /** Whether heartbeats of a node arrive. This one hears itself once it takes part. */
+  hears(node: number): boolean {
+    return this.#running?.hears(node) === true;
+  }
+
+  groups(): ReplicaSummary[] {
+    return this.#node.hosts.map((host) => {
+      const { group } = host;
+      const replica = this.#running?.replica(group);
+      const members = replica?.membership.members ?? [];
+      const isMember = members.some(({ node }) => node === this.#node.self.node);
+      return {
+        group,
+        epoch: replica?.membership.epoch ?? 0,
+        role: isMember ? (replica?.role.kind ?? 'none') : 'none',
+        leader: replica?.leader ?? null,
+        voters: members.filter(({ role }) => role === 'voter').map(nameOf),
+        learners: members.filter(({ role }) => role === 'learner').map(nameOf),
+        committed: replica?.commitIndex ?? 0,
+        applied: host.appliedIndex,
+        isServing: host.isServing,
+      };
+    });
+  }
+
+  /** A group as routers call it; undefined without a replica. */
+  serviceOf(group: number): ShardService | undefined {
+    return this.#node.serviceOf(group);
+  }
+
+  /** Of every state here. */
+  async takeSnapshot(): Promise<void> {
+    for (const { replica } of this.#node.hosts) await replica?.checkpoint.take();
+  }
+
+  /** Checksums in use. */
+  get kernel(): Kernel {
+    return this.#machine.own.kernel.kernel;
+  }
+
+  /** Members of the groups that are led here, and that do not change now. */
+  led(): GroupMembers[] {
+    return this.groups()
+      .filter(({ group, isServing }) => isServing && !this.#keeper.isChanging(group))
+      .map(({ group, epoch, voters, learners }) => ({ group, epoch, voters, learners }));
+  }
+
+  /** Deletes what is left of replicas that the leaders of their groups have removed. */
+  async retire(led: readonly GroupMembers[]): Promise<void> {
+    const { self } = this.#node;
+    const gone = led.filter(({ voters, learners }) => {
+      return [...voters, ...learners].every(({ node }) => node !== self.node);
+    });
+    await Promise.all(gone.map(({ group, epoch }) => this.#node.hosts[group]?.retire(epoch)));
+  }
+
+  /** Sentences for people about replicas that are not well. */
+  findings(): string[] {
+    return this.#isHosted ? this.#node.hosts.flatMap(({ findings }) => findings) : [];
+  }
+
+  /** The cluster's directory, while this node leads the metadata shard; updates need no more. */
+  async directory(): Promise<ClusterDirectory | null> {
+    const replica = this.#node.hosts[0]?.replica ?? null;
+    if (replica === null || !this.#isServing(0)) return null;
+    await replica.confirm();
+    const { ballot } = replica.store;
+    // Updates of one directory take turns: it is kept as long as nobody else may lead.
+    if (this.#directory?.ballot !== ballot) {
+      this.#directory = { ballot, records: new ClusterDirectory(metadataStoreOn(replica.store)) };
+    }
+    return this.#directory.records;
+  }
+
+  /** Groups that have a journal here, the metadata shard included. */
+  get groupCount(): number {
+    return this.#node.hosts.length;
+  }
+
+  /** Takes part in the next group; resolves when it is durable. */
+  addGroup(founders: readonly MemberName[]): Promise<void> {
+    return this.#node.addGroup(firstMembership(founders));
+  }
+
+  /** What is wanted of a group may have changed. */
+  look(group: number): void {
+    this.#keeper.changed(group);
+  }
+
+  /** Lets another voter lead a group; false when it does not take it now. */
+  async handOver(group: number, to: number): Promise<boolean> {
+    return (await this.#running?.transfer(group, to)) === true;
+  }
+
+  /** Hands over all groups that have another voter, and leads none of them any more. */
+  async resign(): Promise<void> {
+    const running = this.#running;
+    if (running === null) return;
+    const led = this.groups().filter(({ isServing, voters }) => isServing && voters.length > 1);
+    await Promise.all(led.map(({ group }) => handOver(running, group)));
+    if (this.groups().every(({ role, voters }) => role !== 'leader' || voters.length > 1)) {
+      running.fitness.resign();
+    }
+  }
+
+  metricsText(): Promise<string> {
+    return this.#metrics.metricsText();
+  }
+
+  async stop(): Promise<void> {
+    this.#keeper.close();
+    try {
+      await this.#metrics.close();
+      await this.#node.stop();
+      await this.#keeper.settled();
+    } finally {
+      await this.#machine.own.close();
+    }
+  }
+
+  get #running(): ReplicaNode | null {
+    return this.#node.isRunning ? this.#node.replicaNode : null;
+  }
+
+  #isServing(group: number): boolean {
+    return this.#node.hosts[group]?.isServing === true;
+  }
+
+  /** What a group began with. This node is one of them only if it founded the cluster itself. */
+  #firstMembers(group: number): Membership {
+    const record = this.#membership.shards.find(({ shard }) => shard === group);
+    if (record?.founders !== undefined) return firstMembership(record.founders);
+    const members = foundingMembers(group, this.#membership.founders);
+    return firstMembership(members.map((node) => ({ node, incarnation: 1 })));
+  }
+}
+
+function nameOf({ node, incarnation }: MemberName): MemberName {
+  return { node, incarnation };
+}
+
+function withoutLock(backend: Backend): Backend {
+  return { ...backend, lock: async () => async () => undefined };
+}

@@ -1,0 +1,145 @@
+/**
+ * The folder of a node that is alone in its process. Beside what every node has (folder.ts) it
+ * holds the file `node`: the node's name, and its copy of what the cluster knows of itself.
+ *
+ *   offset  size  field
+ *        0    16  magic "THEMISND", format version 1, checksum algorithm
+ *       16     4  length of the text, little-endian
+ *       20     n  NodeMembership as JSON; the slot map in base64
+ *                 zeros up to a whole number of blocks of 4 KiB
+ *  end - 4     4  CRC32C of everything before
+ *
+ * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
+ */
+import { messageOf, ThemisError, viewOf } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { systemFailure } from '../io/index.js';
+import { type BlockFormat, checkSeal, type LoadedKernel, sealBlock } from '../kernel/index.js';
+import { type NodeMembership, SlotMap } from '../metadata/index.js';
+import { nodeFileName, prepareFolder } from '../store/index.js';
+import { portsOf } from './cluster-folder.js';
+import { lastBootOf, setAside } from './lost-nodes.js';
+import type { NodeMachine } from './node-machine.js';
+
+const format: BlockFormat = { magic: 'THEMISND', version: 1 };
+const textOffset = 20;
+const crcBytes = 4;
+
+export class NodeFolder {
+  readonly directory: string;
+  readonly #machine: NodeMachine;
+  readonly #unlock: () => Promise<void>;
+
+  /** Makes the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
+  static async open(directory: string, machine: NodeMachine): Promise<NodeFolder> {
+    try {
+      prepareFolder(machine, { location: directory, createIfMissing: true, errorIfExists: false });
+    } catch (error) {
+      throw systemFailure(`Opening ${directory}`, error);
+    }
+    return new NodeFolder(directory, machine, await machine.lock(directory));
+  }
+
+  private constructor(directory: string, machine: NodeMachine, unlock: () => Promise<void>) {
+    this.directory = directory;
+    this.#machine = machine;
+    this.#unlock = unlock;
+  }
+
+  /** Null for a new folder. Throws THEMIS_FOLDER_INVALID, THEMIS_FORMAT_NEWER and THEMIS_IO. */
+  async read(): Promise<NodeMembership | null> {
+    const path = this.#path;
+    const { files, fileSystem, kernel } = this.#machine;
+    const block = await files.read(path, limits.nodeFileBytesMax).catch((error: unknown) => {
+      throw systemFailure(`Reading ${path}`, error);
+    });
+    if (block !== null) return decodeMembership(path, block, kernel);
+    if (fileSystem.stat(`${this.directory}/identity`) === null) return null;
+    const message =
+      `${this.directory} holds data, but no file ${nodeFileName}: it is no node of a cluster of ` +
+      'processes. Choose an empty folder.';
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+
+  /** Resolves when it is durable; a failure leaves what was there, and is typed. */
+  async write(membership: NodeMembership): Promise<void> {
+    const { files, kernel } = this.#machine;
+    try {
+      await files.replace(this.#path, encodeMembership(membership, kernel));
+    } catch (error) {
+      throw systemFailure(`Writing ${this.#path}`, error);
+    }
+  }
+
+  /**
+   * The last start that the folder knows of, 0 for none, or why that cannot be told. Throws
+   * THEMIS_IO.
+   */
+  lastBoot(): number | string {
+    const path = `${this.directory}/superblock`;
+    try {
+      if (this.#machine.fileSystem.stat(path) === null) return 0;
+      return lastBootOf(portsOf(this.#machine), this.directory);
+    } catch (error) {
+      throw systemFailure(`Reading ${path}`, error);
+    }
+  }
+
+  /** Moves the data of an earlier incarnation into `lost/`. Throws THEMIS_IO, THEMIS_DISK_FULL. */
+  clear(): void {
+    try {
+      setAside(this.#machine, this.directory);
+    } catch (error) {
+      throw systemFailure(`Moving old data of ${this.directory} aside`, error);
+    }
+  }
+
+  close(): Promise<void> {
+    return this.#unlock();
+  }
+
+  get #path(): string {
+    return `${this.directory}/${nodeFileName}`;
+  }
+}
+
+function encodeMembership(membership: NodeMembership, { kernel }: LoadedKernel): Uint8Array {
+  const { slots } = membership;
+  const map = slots === null ? null : Buffer.from(slots.encode()).toString('base64');
+  const text = Buffer.from(JSON.stringify({ ...membership, slots: map }));
+  const blocks = Math.ceil((textOffset + text.length + crcBytes) / limits.blockBytes);
+  const block = new Uint8Array(blocks * limits.blockBytes);
+  viewOf(block).setUint32(16, text.length, true);
+  block.set(text, textOffset);
+  sealBlock(kernel, block, format);
+  return block;
+}
+
+function decodeMembership(
+  path: string,
+  block: Uint8Array,
+  { kernel }: LoadedKernel,
+): NodeMembership {
+  const seal =
+    block.length < limits.blockBytes
+      ? ({ kind: 'bad' } as const)
+      : checkSeal(kernel, block, format);
+  if (seal.kind === 'newer') {
+    const message = `${path} has format ${seal.version}; start it with the newer Themis.`;
+    throw new ThemisError('THEMIS_FORMAT_NEWER', message);
+  }
+  try {
+    if (seal.kind === 'bad')
+      throw new ThemisError('THEMIS_FOLDER_INVALID', 'its checksum is wrong');
+    const length = viewOf(block).getUint32(16, true);
+    const text = Buffer.from(block.subarray(textOffset, textOffset + length)).toString();
+    const { slots, ...rest } = JSON.parse(text);
+    const map = slots === null ? null : SlotMap.decode(Buffer.from(slots, 'base64'));
+    return { ...rest, slots: map };
+  } catch (error) {
+    const message =
+      `${path} is damaged (${messageOf(error)}). Empty the folder and start the node with the ` +
+      'addresses of the others as peers: it gets its data from them.';
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);
+  }
+}

@@ -1,0 +1,55 @@
+/** The files, the clock and the threads that a node uses in a process of its own. */
+import type { ThemisOptions, ValidatedOptions } from '../config/index.js';
+import {
+  type BackgroundFiles,
+  type Clock,
+  type FileSystem,
+  nodeBackgroundFiles,
+  nodeClock,
+  type Random,
+  systemRandom,
+} from '../io/index.js';
+import { type LoadedKernel, loadFileSystem, loadKernel } from '../kernel/index.js';
+import {
+  acquireFolderLock,
+  type ClusterBackends,
+  createClusterBackends,
+  databaseOptions,
+} from '../store/index.js';
+
+export interface NodeMachine {
+  readonly fileSystem: FileSystem;
+  readonly files: BackgroundFiles;
+  readonly kernel: LoadedKernel;
+  readonly clock: Clock;
+  readonly random: Random;
+  /** Throws LEVEL_LOCKED. The returned function gives the folder back. */
+  lock(directory: string): Promise<() => Promise<void>>;
+  /** Throws THEMIS_CONFIG_INVALID. */
+  engine(directory: string, options: ThemisOptions): EngineMachine;
+}
+
+export interface EngineMachine extends Omit<ClusterBackends, 'network'> {
+  readonly options: ValidatedOptions;
+}
+
+/** This machine. `kernelName`: the kernel to force, or undefined for the best. */
+export function nodeMachine(kernelName: string | undefined): NodeMachine {
+  return {
+    fileSystem: loadFileSystem(kernelName),
+    files: nodeBackgroundFiles(),
+    kernel: loadKernel({ force: kernelName }),
+    clock: nodeClock(),
+    random: systemRandom(),
+    lock: async (directory) => {
+      const lock = await acquireFolderLock(directory, kernelName);
+      return () => lock.release();
+    },
+    engine: (directory, given) => {
+      const options = databaseOptions(directory, given);
+      const { kernel, coder, computeThreads, deviceThreads, cacheBytes } = options;
+      const threads = { kernel, coder, computeThreads, deviceThreads, cacheBytes };
+      return { ...createClusterBackends(threads), options };
+    },
+  };
+}

@@ -1,0 +1,222 @@
+/** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
+import { ThemisError, Undo } from '../base/index.js';
+import type { RecoveredGroup } from '../consensus/index.js';
+import type { FragmentNode } from '../shard/index.js';
+import {
+  type Backend,
+  damageText,
+  defineMetrics,
+  type LogReport,
+  openFolder,
+  prepareFolder,
+  reviveGroup,
+  type TaskSetting,
+} from '../store/index.js';
+import { MetricsArena } from '../telemetry/index.js';
+import type { Identity } from '../wal/index.js';
+import { portsOf, shardFolder } from './cluster-folder.js';
+import { ClusterNode, type ClusterNodeOptions } from './cluster-node.js';
+import { readLogEnds } from './log-ends.js';
+import { blockBytesMaxOf, commandBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
+import { groupSnapshotLogBytesMax, ReplicaHost } from './replica/replica-host.js';
+import { type PreparedReplica, prepareReplicaState } from './replica/replica-state.js';
+import { ClusterValues, type LargeValues } from './values/cluster-values.js';
+import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
+
+/**
+ * Opens the folder of a node, its states and its log. Throws what tells damage (isDamage), also
+ * when a journal cannot say any more what this node promised.
+ */
+export async function openClusterNode(options: ClusterNodeOptions): Promise<ClusterNode> {
+  const undo = new Undo();
+  undo.add(() => options.backend.close());
+  try {
+    return await openNode(options, undo);
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw error;
+  }
+}
+
+async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<ClusterNode> {
+  const { backend, directory, clusterId } = options;
+  const folder = { location: directory, createIfMissing: true, errorIfExists: false };
+  prepareFolder(backend, folder);
+  undo.add(await backend.lock(directory));
+  const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
+  const identity: Identity = { clusterId: found, nodeId };
+  const prepared = await prepareShards(options, identity);
+  const { log, report } = await startLog(options, identity, prepared);
+  undo.add(() => log.close());
+  const recovered = recoveredGroups(options, report);
+  const hosts: ReplicaHost[] = [];
+  const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
+  const largeValues = await openValues(options, { identity, hasSnapshot }, undo);
+  const { values } = largeValues;
+  for (const [group, replica] of prepared.entries()) {
+    const logStart = recovered.get(group)?.baseIndex ?? 0;
+    const { appliedIndex } = replica.prepared.meta;
+    // Where the log begins behind what the state has, a snapshot has what is between.
+    const whole =
+      appliedIndex >= logStart
+        ? replica
+        : await prepareReplicaState(backend, replica.setting, logStart);
+    hosts.push(createHost(options, values, whole, group, report));
+  }
+  const openHost = async (group: number, logStart: number): Promise<ReplicaHost> => {
+    const opened = await prepareShard(options, identity, group, logStart);
+    return createHost(options, values, opened, group, report);
+  };
+  const lastStart = { clusterId, ...options.self, ...options.lastBoot };
+  const ends = readLogEnds(portsOf(backend), directory, lastStart);
+  return new ClusterNode({
+    options,
+    log,
+    undo,
+    report,
+    largeValues,
+    hosts,
+    openHost,
+    recovered,
+    ends,
+  });
+}
+
+/** The groups as their journals have them. Throws THEMIS_LOG_CORRUPT when one is lost. */
+function recoveredGroups(
+  { directory, completeGroups }: ClusterNodeOptions,
+  { journals, damages }: LogReport,
+): Map<number, RecoveredGroup> {
+  const found = new Map<number, RecoveredGroup>();
+  for (const { group, recovered, lost } of journals) {
+    if (lost !== null) {
+      throw new ThemisError('THEMIS_LOG_CORRUPT', [lost, ...damages.map(damageText)].join(' '));
+    }
+    if (recovered !== null) found.set(group, reviveGroup(recovered));
+    else if (group < completeGroups) {
+      const message = `The log of ${directory} has lost the journal of group ${group}.`;
+      throw new ThemisError('THEMIS_LOG_CORRUPT', message);
+    }
+  }
+  return found;
+}
+
+async function openValues(
+  { backend, options, self, directory, others }: ClusterNodeOptions,
+  { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
+  undo: Undo,
+): Promise<LargeValues> {
+  const { node } = self;
+  const { clusterId } = identity;
+  const kernelName = options.kernel;
+  const deps = { backend, node, identity, directory, kernelName, hasSnapshot };
+  const fragments = new LocalFragments(deps);
+  undo.add(() => fragments.close());
+  // The node serves without them; whoever needs them is told.
+  await fragments.openIfUsed().catch(() => null);
+  const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
+  const values = new ClusterValues({ backend, options, clusterId, node, nodes });
+  undo.add(() => values.close());
+  return { fragments, values };
+}
+
+async function prepareShards(
+  options: ClusterNodeOptions,
+  identity: Identity,
+): Promise<PreparedReplica[]> {
+  const prepared: PreparedReplica[] = [];
+  makeFolder(options.backend, `${options.directory}/shards`, options.directory);
+  for (let group = 0; group < options.groups; group++) {
+    prepared.push(await prepareShard(options, identity, group));
+  }
+  return prepared;
+}
+
+function prepareShard(
+  { backend, options, directory }: ClusterNodeOptions,
+  identity: Identity,
+  group: number,
+  logStart = 0,
+): Promise<PreparedReplica> {
+  const shard = shardFolder(directory, group);
+  makeFolder(backend, shard, `${directory}/shards`);
+  const setting: TaskSetting = { directory: shard, kernel: options.kernel, identity };
+  return prepareReplicaState(backend, setting, logStart);
+}
+
+function makeFolder({ fileSystem }: Backend, path: string, parent: string): void {
+  if (fileSystem.stat(path) !== null) return;
+  fileSystem.makeDirectory(path);
+  fileSystem.syncDirectory(parent);
+}
+
+/** Reads a group's journal from the log of a running node, from the newest snapshot on. */
+async function readJournal(
+  { backend, options, directory }: ClusterNodeOptions,
+  { identity }: TaskSetting,
+  group: number,
+): Promise<RecoveredGroup> {
+  const known = { group, appliedIndex: 0, snapshot: null };
+  const [journal] = await backend.compute('read-journals', {
+    ...{ directory, identity, kernel: options.kernel, syncMode: 'direct', acceptLoss: false },
+    appliedIndex: 0,
+    journals: { groups: [known], skipsOthers: true, keptBytesMax: Number.POSITIVE_INFINITY },
+  });
+  const { recovered = null, lost = null } = journal ?? {};
+  if (recovered !== null) return reviveGroup(recovered);
+  throw new ThemisError('THEMIS_LOG_CORRUPT', lost ?? `Group ${group} has no journal.`);
+}
+
+function startLog(
+  { backend, options, directory, arena }: ClusterNodeOptions,
+  identity: Identity,
+  prepared: readonly PreparedReplica[],
+) {
+  const ring = new Uint8Array(new SharedArrayBuffer(options.ringBytes));
+  // The logs of several nodes in one process may have threads of their own, and a lane has one.
+  const metrics = new MetricsArena();
+  defineMetrics(metrics);
+  arena.include(metrics);
+  const groups = prepared.map(({ prepared: { meta } }, group) => {
+    return { group, appliedIndex: meta.appliedIndex, snapshot: null };
+  });
+  return backend.startLog(
+    {
+      directory,
+      identity,
+      syncMode: options.syncMode === 'auto' ? 'direct' : options.syncMode,
+      segmentBytes: options.segmentBytes,
+      acceptLoss: false,
+      appliedIndex: 0,
+      journals: { groups, keptBytesMax: keptBytesMaxOf(options) },
+    },
+    { ring, metrics },
+  );
+}
+
+function createHost(
+  node: ClusterNodeOptions,
+  values: ClusterValues,
+  prepared: PreparedReplica,
+  group: number,
+  report: LogReport,
+): ReplicaHost {
+  const { backend, metrics, options, groups, changed, peerOf } = node;
+  return new ReplicaHost(
+    {
+      backend,
+      group,
+      setting: prepared.setting,
+      readJournal: () => readJournal(node, prepared.setting, group),
+      metrics,
+      values,
+      changed,
+      peerOf,
+      commandBytesMax: commandBytesMaxOf(report),
+      blockBytesMax: blockBytesMaxOf(report),
+      ringBytes: options.ringBytes,
+      snapshotLogBytes: Math.min(options.snapshotLogBytes, groupSnapshotLogBytesMax(groups)),
+    },
+    prepared,
+  );
+}

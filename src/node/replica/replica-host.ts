@@ -1,0 +1,485 @@
+/**
+ * The place of one group on one node: its folder, the replica that is there now, and how that is
+ * made anew when a snapshot is installed. It is what the node's driver talks to.
+ */
+import { isThemisError, must, ThemisError, Turns } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import {
+  type EntryBlock,
+  GroupLog,
+  type GroupRole,
+  type JournalRecord,
+  type MemberName,
+  type Membership,
+  type RecoveredGroup,
+  SessionTable,
+  type SnapshotPart,
+  type SnapshotProgress,
+} from '../../consensus/index.js';
+import type { TimerHandle } from '../../io/index.js';
+import type { Kernel } from '../../kernel/index.js';
+import {
+  type Backend,
+  type EngineMetrics,
+  firstRecord,
+  type TaskSetting,
+} from '../../store/index.js';
+import type { TransactionPeer } from '../../transaction/index.js';
+import type { ClusterValues } from '../values/cluster-values.js';
+import type { GroupListener } from './group-listener.js';
+import type { ReplicaNode } from './replica-node.js';
+import { ReplicaSnapshots } from './replica-snapshots.js';
+import { openReplicaState, type PreparedReplica, prepareReplicaState } from './replica-state.js';
+import { ShardReplica } from './shard-replica.js';
+import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
+import { SnapshotSender } from './snapshot-sender.js';
+import { StateTrouble } from './state-trouble.js';
+
+export interface ReplicaHostOptions {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly setting: TaskSetting;
+  /** Reads the group's entries from the log on disk, those that memory has dropped among them. */
+  readonly readJournal: () => Promise<RecoveredGroup>;
+  readonly metrics: EngineMetrics;
+  /** Of the node. */
+  readonly values: ClusterValues;
+  /** Members, the role or the service of the group changed here. */
+  readonly changed: (host: ReplicaHost) => void;
+  /** Other shards of the cluster, for transactions over several. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  readonly commandBytesMax: number;
+  readonly blockBytesMax: number;
+  /** Memory for what the state has not applied. */
+  readonly ringBytes: number;
+  readonly snapshotLogBytes: number;
+}
+
+export class ReplicaHost implements GroupListener {
+  readonly #options: ReplicaHostOptions;
+  readonly #sender: SnapshotSender;
+  readonly #receiver: SnapshotReceiver;
+  #prepared: PreparedReplica;
+  #node: ReplicaNode | null = null;
+  #replica: ShardReplica | null = null;
+  /** Of the replica that was opened last. */
+  #snapshots: ReplicaSnapshots | null = null;
+  /** Of the state: installs and restores. */
+  readonly #changes = new Turns();
+  readonly #trouble = new StateTrouble();
+  #retry: TimerHandle | null = null;
+  /** The group has told this slot of commits up to here. */
+  #toldIndex = 0;
+  /** Of the entries up to there, at least. */
+  #sessions = new SessionTable();
+  #isClosed = false;
+
+  constructor(options: ReplicaHostOptions, prepared: PreparedReplica) {
+    this.#options = options;
+    this.#prepared = prepared;
+    const { group, setting, backend } = options;
+    const { fileSystem, timers } = backend;
+    const { kernel } = backend.kernel;
+    const { directory } = setting;
+    const node = () => this.node;
+    const newest = (from: number) => this.#newestSnapshot(from);
+    this.#sender = new SnapshotSender({
+      group,
+      node,
+      directory,
+      fileSystem,
+      kernel,
+      timers,
+      newest,
+      sessions: () => this.#encodedSessions(),
+    });
+    this.#receiver = new SnapshotReceiver({
+      group,
+      directory,
+      fileSystem,
+      kernel,
+      heldIndex: () => this.#heldIndex,
+      answer: (to, ballot, index, receivedBytes, installed) => {
+        if (!this.node.isRunning) return;
+        const message = { type: 'snapshotProgress', index, receivedBytes, installed } as const;
+        this.node.say(to, { group, ballot, ...message });
+      },
+      adopt: (index) => backend.compute('adopt-snapshot', { ...setting, index }),
+      install: (snapshot) => this.#install(snapshot),
+    });
+  }
+
+  get group(): number {
+    return this.#options.group;
+  }
+
+  get values(): ClusterValues {
+    return this.#options.values;
+  }
+
+  get node(): ReplicaNode {
+    return must(this.#node, 'the slot is hosted');
+  }
+
+  /** Null while a snapshot is installed, and before the node runs. */
+  get replica(): ShardReplica | null {
+    return this.#replica;
+  }
+
+  /** The node that leads, as far as is known. */
+  get leader(): number | null {
+    return this.#node?.isRunning === true ? (this.#node.replica(this.group)?.leader ?? null) : null;
+  }
+
+  get appliedIndex(): number {
+    return this.#replica?.appliedIndex ?? this.#prepared.prepared.meta.appliedIndex;
+  }
+
+  /**
+   * Both the state and the log go on behind this entry. After a crash that interrupted an install
+   * only the state does.
+   */
+  get #heldIndex(): number {
+    if (this.#trouble.isOpen) return 0;
+    return Math.min(this.appliedIndex, this.node.replica(this.group)?.wholeCommit ?? 0);
+  }
+
+  /** The last entry that the state had when it was opened. */
+  get openedEnd(): { readonly index: number; readonly ballot: number } {
+    const { appliedIndex: index, appliedBallot: ballot } = this.#prepared.prepared.meta;
+    return { index, ballot };
+  }
+
+  get isServing(): boolean {
+    return this.#replica?.isServing === true;
+  }
+
+  get isBusy(): boolean {
+    return this.#replica === null || this.#replica.log.isBusy;
+  }
+
+  /** Problems of this replica, in sentences. */
+  get findings(): readonly string[] {
+    const where = `Node ${this.node.self.node}, group ${this.group}`;
+    const findings = this.#trouble.findings(where);
+    const snapshot = this.#replica?.checkpoint.failure ?? null;
+    if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
+    return findings;
+  }
+
+  /** Opens the state and takes part. Throws THEMIS_CLOSED when the node is stopped meanwhile. */
+  async start(
+    node: ReplicaNode,
+    recovered: RecoveredGroup,
+    records: readonly JournalRecord[] = [],
+  ): Promise<void> {
+    this.#node = node;
+    this.#toldIndex = recovered.baseIndex;
+    this.#sessions = SessionTable.decode(recovered.sessions, this.#kernel);
+    await this.#changes.take(async () => {
+      if (!this.#isClosed) this.#replica = await this.#open();
+    });
+    if (this.#isClosed || !node.isRunning) throw stoppedError();
+    node.addGroup({ group: this.group, recovered, listener: this, records });
+  }
+
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    this.#toldIndex = index;
+    this.#sessions.committed(blocks);
+    if (this.#replica !== null) this.#snapshots?.committed(blocks, index);
+  }
+
+  stateDiverged(index: number): void {
+    if (this.#replica === null || this.#trouble.isOpen || this.#isClosed) return;
+    this.#options.metrics.stateDivergences.inc();
+    this.#trouble.diverged(index);
+    this.#troubled();
+  }
+
+  role(role: GroupRole): void {
+    this.#replica?.roleChanged(role);
+    this.#options.changed(this);
+  }
+
+  proposalsLost(): void {
+    this.#replica?.leadershipLost();
+  }
+
+  membership(_membership: Membership, _isCommitted: boolean): void {
+    this.#options.changed(this);
+  }
+
+  sendSnapshot(to: number): void {
+    this.#sender.send(to);
+  }
+
+  snapshotPart(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
+    this.#receiver.part(from, message);
+  }
+
+  snapshotProgress(from: MemberName, message: SnapshotProgress): void {
+    this.#sender.progress(from, message);
+  }
+
+  compactionWanted(): void {
+    this.#replica?.checkpoint.want();
+    this.#replica?.checkpoint.committed();
+  }
+
+  /** The node's own owner hears of it, too. */
+  failed(): void {
+    this.#replica?.leadershipLost();
+    this.#options.changed(this);
+  }
+
+  /** Lets go of the state; the node was stopped. */
+  async close(): Promise<void> {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    this.#retry?.cancel();
+    this.#sender.close();
+    this.#receiver.close();
+    await this.#changes.ended();
+    this.#snapshots?.close();
+    await this.#replica?.close();
+    this.#replica = null;
+  }
+
+  /**
+   * Deletes the data of a replica that its group removed by the membership of this epoch. The order
+   * of steps leaves a crash at most a state ahead of its log, which is deleted the next time.
+   */
+  async retire(epoch: number): Promise<void> {
+    try {
+      await this.#changes.take(() => this.#retireNow(epoch));
+    } catch (error) {
+      // The group may make it a member again, and then needs a state here.
+      this.#restoreLater(error);
+      throw error;
+    }
+  }
+
+  async #retireNow(epoch: number): Promise<void> {
+    const replica = this.node.isRunning ? this.node.replica(this.group) : undefined;
+    if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
+    // It was made a member again since.
+    if (replica.membership.epoch >= epoch && isIn(replica.membership, this.node.self)) return;
+    const { backend, setting } = this.#options;
+    const emptied = replica.emptied(epoch);
+    const records = [firstRecord(emptied)];
+    this.node.addGroup({ group: this.group, recovered: emptied, listener: this, records });
+    this.#toldIndex = 0;
+    this.#sessions = new SessionTable();
+    await this.node.whenJournalled(this.group);
+    await this.#closeReplica();
+    const why = 'The replica moved to another node.';
+    await backend.compute('doubt-state', { ...setting, why, areSnapshotsWrong: true });
+    await this.#serve(await this.#reopen(0));
+  }
+
+  async #open(): Promise<ShardReplica> {
+    const { backend, group, ringBytes } = this.#options;
+    const state = await openReplicaState(backend, this.#prepared, group, ringBytes);
+    return new ShardReplica({
+      ...this.#options,
+      node: this.node,
+      state,
+      checkpoint: (replica) => {
+        this.#snapshots = new ReplicaSnapshots({
+          ...this.#options,
+          node: this.node,
+          log: replica.log,
+          state: state.client,
+          found: this.#prepared.survey.snapshots,
+          sessions: () => this.#encodedSessions(),
+          stateFailed: (error) => replica.stateFailed(error),
+        });
+        return this.#snapshots.checkpoint;
+      },
+      sessions: this.#sessions,
+      serves: () => this.#options.changed(this),
+      stateFailed: (replica, error) => this.#stateFailed(replica, error),
+    });
+  }
+
+  get #kernel(): Kernel {
+    return this.#options.backend.kernel.kernel;
+  }
+
+  #encodedSessions(): Uint8Array {
+    return this.#sessions.encode(this.#kernel);
+  }
+
+  async #newestSnapshot(from: number): Promise<number> {
+    const replica = this.#replica;
+    if (replica === null) return 0;
+    if (replica.checkpoint.index < Math.max(from, 1)) await replica.checkpoint.take();
+    return replica.checkpoint.index;
+  }
+
+  async #install(snapshot: InstalledSnapshot): Promise<void> {
+    try {
+      await this.#changes.take(() => this.#installNow(snapshot));
+    } catch (error) {
+      // The state that was there is gone; the leader may offer the snapshot again.
+      this.#restoreLater(error);
+      throw error;
+    }
+  }
+
+  /** The state is made anew from the snapshot; then the group goes on behind it. */
+  async #installNow({ index, sessions, ...rest }: InstalledSnapshot): Promise<void> {
+    if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
+    // They would go before this one; the leader offers it again.
+    if (this.#trouble.areSnapshotsWrong) throw wrongSnapshotsFirst();
+    this.node.stateUsable(this.group, false);
+    // A log that goes on behind the snapshot has counted further.
+    if (index > this.#toldIndex) this.#sessions = SessionTable.decode(sessions, this.#kernel);
+    const replica = await this.#reopen(index);
+    if (!this.#isClosed && this.node.isRunning) {
+      const event = { type: 'snapshotInstalled', index, ...rest } as const;
+      this.#toldIndex = Math.max(this.#toldIndex, index);
+      const counted = this.#encodedSessions();
+      this.node.snapshotInstalled(this.group, { ...event, sessions: counted });
+    }
+    await this.#serve(replica);
+  }
+
+  /** The others go on, and this replica's state is brought back beside them. */
+  #stateFailed(replica: ShardReplica, error: ThemisError): void {
+    if (replica !== this.#replica || this.#trouble.isOpen || this.#isClosed) return;
+    this.#trouble.begin(error);
+    this.#troubled();
+  }
+
+  #troubled(): void {
+    this.node.stateUsable(this.group, false);
+    this.#options.changed(this);
+    this.#restoreSoon();
+  }
+
+  #restoreLater(error: unknown): void {
+    if (this.#isClosed || !this.node.isRunning) return;
+    this.#trouble.goesOn(error);
+    this.#restoreSoon();
+  }
+
+  #restoreSoon(): void {
+    this.#retry?.cancel();
+    this.#retry = this.#options.backend.timers.after(this.#trouble.retryMs, () => {
+      this.#changes
+        .take(() => this.#restore())
+        .catch((error: unknown) => {
+          if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) this.#askForSnapshot();
+          this.#restoreLater(error);
+        });
+    });
+  }
+
+  /** Opens the state again, or makes it anew. */
+  async #restore(): Promise<void> {
+    const group = this.node.isRunning ? this.node.replica(this.group) : undefined;
+    if (!this.#trouble.isOpen || this.#isClosed || group === undefined) return;
+    const { backend, setting } = this.#options;
+    const { damage: why, areSnapshotsWrong } = this.#trouble;
+    // Before its snapshots are looked at: it may be taking one.
+    await this.#closeReplica();
+    if (why !== null) await backend.compute('doubt-state', { ...setting, why, areSnapshotsWrong });
+    this.#trouble.noted();
+    try {
+      await this.#serve(await this.#reopen(group.firstIndex - 1));
+    } catch (error) {
+      const isAlone = group.membership.members.length === 1;
+      if (!isAlone || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+      // There is nobody else to ask for a snapshot.
+      const { baseIndex: index, baseBallot: ballot, ...rest } = await this.#options.readJournal();
+      const log = new GroupLog({ index, ballot, chain: rest.baseChain }, rest.blocks);
+      await this.#serve(await this.#reopen(index), log);
+    }
+  }
+
+  async #reopen(logStart: number): Promise<ShardReplica> {
+    const { backend, setting, metrics } = this.#options;
+    await this.#closeReplica();
+    this.#prepared = await prepareReplicaState(backend, setting, logStart);
+    if (this.#prepared.prepared.rebuilt !== null) metrics.stateRebuilds.inc();
+    return this.#open();
+  }
+
+  async #closeReplica(): Promise<void> {
+    const before = this.#replica;
+    this.#replica = null;
+    this.#snapshots?.close();
+    // A state that failed may fail to close, too; its failure is among the findings.
+    await before?.close().catch(() => undefined);
+  }
+
+  /** Applies what was committed meanwhile, as far as the log has it, and takes part again. */
+  async #serve(replica: ShardReplica, log?: Pick<GroupLog, 'blocksBetween'>): Promise<void> {
+    const group = this.node.isRunning ? this.node.replica(this.group) : undefined;
+    const next = replica.appliedIndex + 1;
+    const told = this.#toldIndex;
+    const blocks = next > told ? [] : ((log ?? group)?.blocksBetween(next, told) ?? []);
+    const isWhole = blocks[0]?.firstIndex === next && blocks.at(-1)?.lastIndex === told;
+    if (next <= told && !isWhole && group !== undefined) {
+      await replica.close();
+      throw logBeginsBehind(next);
+    }
+    this.#replica = replica;
+    if (group === undefined || this.#isClosed) return;
+    if (blocks.length > 0) replica.committed(blocks, told);
+    this.#trouble.end();
+    this.node.stateUsable(this.group, true);
+    this.#options.changed(this);
+  }
+
+  /** Neither a snapshot here nor the log has what the state needs: the leader does. */
+  #askForSnapshot(): void {
+    const replica = this.node.isRunning ? this.node.replica(this.group) : undefined;
+    const leader = replica?.leader ?? null;
+    if (replica === undefined || leader === null || leader === this.node.self.node) return;
+    this.node.say(leader, {
+      type: 'snapshotProgress',
+      group: this.group,
+      ballot: replica.followedBallot,
+      index: replica.firstIndex - 1,
+      receivedBytes: 0,
+      installed: false,
+    });
+  }
+}
+
+function isIn({ members }: Membership, { node }: MemberName): boolean {
+  return members.some((member) => member.node === node);
+}
+
+function stoppedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
+}
+
+function wrongSnapshotsFirst(): ThemisError {
+  const message = 'Snapshots of a state that differs are removed first; send this one again.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
+}
+
+function logBeginsBehind(index: number): ThemisError {
+  const message = `The log has let go of entry ${index}, which the state lacks; a snapshot is needed.`;
+  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+}
+
+/** Bytes of log of each of so many groups after which its state is written down, at most. */
+export function groupSnapshotLogBytesMax(groups: number): number {
+  return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
+}
+
+/** Errors that mean: what lies in a node's folder cannot be used any more. */
+export function isDamage(error: unknown): error is ThemisError {
+  return (
+    isThemisError(error, 'THEMIS_FOLDER_INVALID') ||
+    isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT') ||
+    isThemisError(error, 'THEMIS_LOG_CORRUPT') ||
+    isThemisError(error, 'THEMIS_LOG_UNKNOWN') ||
+    isThemisError(error, 'THEMIS_INCARNATION_STALE') ||
+    isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')
+  );
+}

@@ -1,0 +1,503 @@
+/**
+ * One replica of one shard on one node, as long as its state lasts: the shard's log in a ring, the
+ * state behind it, and the store over both, which serves while this replica leads.
+ */
+import { must, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import {
+  type EntryBlock,
+  type EntryDraft,
+  entryKinds,
+  type GroupRole,
+  type SessionTable,
+} from '../../consensus/index.js';
+import { RunDeadline } from '../../io/index.js';
+import {
+  type SessionPlace,
+  type SessionWrite,
+  SnapshotLeases,
+  ValueWriter,
+  type WriteOperation,
+} from '../../shard/index.js';
+import {
+  blobOf,
+  type KeyRange,
+  PendingIndex,
+  ReadCache,
+  VersionedReader,
+} from '../../state/index.js';
+import {
+  type Backend,
+  BlobCatalog,
+  type Checkpoint,
+  type Committer,
+  createExpiringCommitter,
+  type EngineMetrics,
+  type ExpirySweeper,
+  isStateBroken,
+  type Observation,
+  type OperationKind,
+  ShardSpace,
+  StateReader,
+  Store,
+} from '../../store/index.js';
+import { nameOf, recordKeys, type TransactionPeer } from '../../transaction/index.js';
+import type { ClusterValues } from '../values/cluster-values.js';
+import { ShardValues } from '../values/shard-values.js';
+import type { ValueRepair } from '../values/value-repair.js';
+import { readGroupChanges } from './group-changes.js';
+import type { ReplicaNode } from './replica-node.js';
+import { notLeader } from './replica-requests.js';
+import type { ReplicaState } from './replica-state.js';
+import { restoreTransactions } from './restored-transactions.js';
+import { ShardLog } from './shard-log.js';
+import { ShardTerritory } from './shard-territory.js';
+import { WriteSessions } from './write-sessions.js';
+
+export interface ShardReplicaDeps {
+  readonly backend: Backend;
+  readonly group: number;
+  readonly node: ReplicaNode;
+  readonly state: ReplicaState;
+  readonly metrics: EngineMetrics;
+  /** Of the node. */
+  readonly values: ClusterValues;
+  /** Of the group's committed entries. */
+  readonly sessions: SessionTable;
+  readonly commandBytesMax: number;
+  readonly blockBytesMax: number;
+  readonly checkpoint: (replica: ShardReplica) => Checkpoint;
+  /** Other shards of the cluster, for transactions over several. */
+  readonly peerOf: (shard: number) => TransactionPeer;
+  /** Serves from now on. */
+  readonly serves: () => void;
+  /** Its state cannot be read, or nothing can be applied to it any more. */
+  readonly stateFailed: (replica: ShardReplica, error: ThemisError) => void;
+}
+
+export class ShardReplica {
+  readonly log: ShardLog;
+  readonly store: Store;
+  readonly checkpoint: Checkpoint;
+  readonly territory: ShardTerritory;
+  readonly #deps: ShardReplicaDeps;
+  readonly #pending: PendingIndex;
+  /** Used while this replica serves: what others propose does not go through the pending index. */
+  readonly #cache: ReadCache;
+  readonly #committer: Committer;
+  readonly #reader: VersionedReader;
+  readonly #sessions: WriteSessions;
+  readonly #values: ShardValues;
+  /** Runs while this replica serves. */
+  readonly #expiries: ExpirySweeper;
+  #confirming: Promise<number> | null = null;
+  /** Rounds that were begun to confirm that this replica leads, and have no answer. */
+  #rounds = 0;
+  #hasStateFailed = false;
+  #isClosed = false;
+
+  constructor(deps: ShardReplicaDeps) {
+    const { group, node, state, metrics, commandBytesMax, blockBytesMax, backend } = deps;
+    this.#deps = deps;
+    this.log = new ShardLog({
+      memory: state.ring,
+      stream: group,
+      appliedIndex: state.openedIndex,
+      replica: () => (node.isRunning ? node.replica(group) : undefined),
+      propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
+      blockBytesMax,
+      isOverloaded: () => node.isOverloaded,
+      endOfTurn: (task) => backend.endOfTurn(task),
+    });
+    this.#pending = new PendingIndex(state.ring);
+    this.#cache = new ReadCache(backend.cacheBytes, metrics.cachedReads);
+    this.#cache.pause();
+    this.#sessions = new WriteSessions(deps.sessions);
+    const { committer, expiries } = createExpiringCommitter({
+      backend,
+      log: this.log,
+      state: state.client,
+      store: state.store,
+      pending: this.#pending,
+      commandBytesMax,
+      rejected: (error) => {
+        metrics.countFailure(error);
+        this.#sessions.refused();
+      },
+    });
+    this.#committer = committer;
+    this.#expiries = expiries;
+    this.#values = new ShardValues({
+      values: deps.values,
+      catalog: new BlobCatalog(state.store, backend.kernel.kernel),
+      applied: () => state.client.whenApplied(this.log.committedIndex),
+      kernel: backend.kernel.kernel,
+      fence: () => ({ group, ballot: this.log.ballot }),
+      clock: backend.clock,
+      timers: backend.timers,
+      metrics: metrics.repair,
+    });
+    this.checkpoint = deps.checkpoint(this);
+    this.#reader = this.#createReader();
+    this.territory = new ShardTerritory({
+      backend,
+      log: this.log,
+      state,
+      reader: this.#reader,
+      committer,
+      store: () => this.store,
+      confirm: () => this.confirm(),
+    });
+    this.store = this.#createStore();
+    // The store would take this for its end; a replica lets others serve until its state is back.
+    const { listener } = state.client;
+    state.client.listener = {
+      ...listener,
+      failed: (error) => this.stateFailed(error),
+      // Another shard may name them since; nodes ask all shards before they delete them.
+      unreferenced: (blobs) => this.territory.isWhole && listener.unreferenced(blobs),
+    };
+  }
+
+  get group(): number {
+    return this.#deps.group;
+  }
+
+  get node(): ReplicaNode {
+    return this.#deps.node;
+  }
+
+  get pendingOperations(): number {
+    return this.#pending.size;
+  }
+
+  get appliedIndex(): number {
+    return this.#deps.state.client.appliedIndex;
+  }
+
+  /** Older versions that are in use here, whoever leads now. */
+  get liveSnapshots(): number {
+    return this.#deps.state.liveSnapshots.count;
+  }
+
+  get openWriters(): number {
+    return this.#committer.openWriters;
+  }
+
+  /** Whether somebody waits for its answer. */
+  get isAsked(): boolean {
+    return this.#rounds > 0 || this.#committer.openWriters > 0;
+  }
+
+  /** Leads, and has applied what was committed before it led. */
+  get isServing(): boolean {
+    return this.log.ballot !== 0 && this.#deps.node.isRunning;
+  }
+
+  /** Its state can be read, whoever leads. */
+  get isReadable(): boolean {
+    return !this.#hasStateFailed && !this.#isClosed;
+  }
+
+  /** Whether reads see everything up to this version, whoever leads. */
+  has(version: number): boolean {
+    const seen = this.isServing ? this.log.committedIndex : this.appliedIndex;
+    return this.isReadable && seen >= version;
+  }
+
+  /** Everything that was acknowledged before the call is committed here; calls of a turn share it. */
+  confirm(): Promise<number> {
+    const { backend, node, group } = this.#deps;
+    this.#confirming ??= new Promise((resolve, reject) => {
+      this.#rounds++;
+      backend.endOfTurn(() => {
+        this.#confirming = null;
+        node
+          .readIndex(group)
+          .finally(() => this.#rounds--)
+          .then(resolve, reject);
+      });
+    });
+    return this.#confirming;
+  }
+
+  /**
+   * The version that scans and snapshots of now read, and when it is committed; null for already.
+   * Of a transaction over several shards it has all or nothing, as those of the other shards.
+   * Throws THEMIS_NOT_LEADER while the shards end transactions one by one.
+   */
+  present(): { readonly version: number; readonly committed: Promise<void> | null } {
+    const { participant, locks } = this.store.transactionShard;
+    if (!participant.settle()) throw notLeader(null);
+    const { proposedIndex, committedIndex } = this.log;
+    if (locks.isEmpty || proposedIndex === committedIndex) {
+      return { version: committedIndex, committed: null };
+    }
+    return { version: proposedIndex, committed: this.#committer.whenCommitted(proposedIndex) };
+  }
+
+  /**
+   * Acknowledges and shows nothing behind the version of now until `end`, which returns false if
+   * that was over before.
+   */
+  pause(): { readonly version: number; readonly end: () => boolean } {
+    const pause = this.log.pause();
+    const { timers } = this.#deps.backend;
+    const deadline = new RunDeadline(timers, limits.shardPauseMs, () => this.log.resume(pause));
+    const end = (): boolean => {
+      deadline.cancel();
+      return this.log.resume(pause);
+    };
+    return { version: pause.index, end };
+  }
+
+  /** Whether there may be records of transactions over several shards in the state. */
+  get hasTransactions(): boolean {
+    return this.hasLocks || this.store.transactionShard.participant.open > 0;
+  }
+
+  /** Whether transactions over several shards are committing here. */
+  get hasLocks(): boolean {
+    return !this.#committer.locks.isEmpty;
+  }
+
+  isCommittingIn(range: KeyRange): boolean {
+    return this.#committer.locks.writesIn(range).length > 0;
+  }
+
+  /** Resolves when reads of the keys see what transactions have committed at other shards. */
+  async unlocked(keys: readonly Uint8Array[]): Promise<void> {
+    const { locks } = this.#committer;
+    const names = keys.map(nameOf);
+    await locks.whenReleased(names);
+    await this.#committer.whenCommitted(locks.endOf(names));
+  }
+
+  /** The same for all keys. */
+  async allUnlocked(): Promise<void> {
+    const { locks } = this.#committer;
+    await locks.whenReleased(locks.writesIn({}));
+    await this.#committer.whenCommitted(this.log.proposedIndex);
+  }
+
+  /** See ShardService. */
+  async attachSession(client: number | null): Promise<SessionPlace> {
+    const decided = () => this.#committer.whenCommitted(this.log.proposedIndex);
+    if (client !== null) return { client, newest: await this.#sessions.attach(client, decided) };
+    const opened = await this.#openSession();
+    return { client: opened, newest: await this.#sessions.attach(opened, decided) };
+  }
+
+  /** Looks after the large values while this replica serves; null while there are none. */
+  get valueRepair(): ValueRepair | null {
+    return this.isServing && this.#values.inUse ? this.#values.upkeep : null;
+  }
+
+  /** See ShardService. */
+  async unnamedValues(values: readonly number[]): Promise<number[]> {
+    const candidates = values.filter((value) => !this.#deps.values.isNeeded(value));
+    await this.#deps.state.client.whenApplied(await this.confirm());
+    return this.#values.unnamed(candidates);
+  }
+
+  /** See ShardService. */
+  write(write: SessionWrite): Promise<void> {
+    const { metrics } = this.#deps;
+    metrics.operations[kindOf(write.operations)].inc();
+    try {
+      return this.#sessions.write(write, () => this.#propose(write));
+    } catch (error) {
+      metrics.countFailure(error);
+      throw error;
+    }
+  }
+
+  #propose(write: SessionWrite): Promise<void> {
+    const { operations } = write;
+    if (!operations.some(({ type }) => type === 'blob')) {
+      return this.#committer.write(operations, write);
+    }
+    this.#values.checkKept(operations);
+    const values = operations.flatMap((one) => (one.type === 'blob' ? [blobOf(one.value)] : []));
+    const written = this.#committer.write(operations, write);
+    return written.then(() => this.#values.named(values));
+  }
+
+  committed(blocks: readonly EntryBlock[], index: number): void {
+    this.log.groupCommitted(blocks, index);
+  }
+
+  roleChanged(role: GroupRole): void {
+    if (role.kind === 'leader' && role.ready) this.#serveWhenApplied(role.ballot);
+    else if (role.kind !== 'leader') this.leadershipLost();
+  }
+
+  /** Commands that are open leave the ring; whoever called sends them to the next leader. */
+  leadershipLost(): void {
+    if (this.#isClosed) return;
+    this.log.resumeAll();
+    this.#expiries.stop();
+    this.#values.upkeep.stop();
+    this.#cache.pause();
+    this.#sessions.refused();
+    this.store.transactionShard.participant.stop();
+    const firstUnproposed = this.log.leadershipLost();
+    this.#pending.dropAbove(this.log.committedIndex);
+    this.#committer.leadershipLost(firstUnproposed);
+  }
+
+  /** Resolves when what was proposed here is answered. */
+  answered(): Promise<void> {
+    return this.#committer.answered();
+  }
+
+  /** The state is closed, and restored beside those that go on. */
+  stateFailed(error: ThemisError): void {
+    this.#hasStateFailed = true;
+    this.#deps.stateFailed(this, error);
+  }
+
+  async close(): Promise<void> {
+    this.leadershipLost();
+    this.#isClosed = true;
+    await this.store.close();
+  }
+
+  /** The index of its first entry is the session's name. */
+  async #openSession(): Promise<number> {
+    const { node, group, backend } = this.#deps;
+    // A replica that is being stepped takes no proposal.
+    await new Promise<void>((resolve) => backend.endOfTurn(resolve));
+    this.log.flush();
+    if (this.log.ballot === 0) throw notLeader(null);
+    const draft = { payload: new Uint8Array(0), client: 0, clientSequence: 0 };
+    const index = node.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
+    await this.#committer.whenCommitted(index);
+    return index;
+  }
+
+  async #prepareValues(): Promise<void> {
+    try {
+      await this.#values.prepare();
+    } catch (error) {
+      this.#readFailed(error);
+      throw error;
+    }
+  }
+
+  #readFailed(error: unknown): void {
+    this.#deps.metrics.countFailure(error);
+    if (isStateBroken(error)) this.stateFailed(error);
+  }
+
+  #serveWhenApplied(ballot: number): void {
+    // `stateFailed` is called when the state failed.
+    this.#serveApplied(ballot).catch(() => undefined);
+  }
+
+  async #serveApplied(ballot: number): Promise<void> {
+    const { state, serves, peerOf } = this.#deps;
+    const { committedIndex } = this.log;
+    await state.client.whenApplied(committedIndex);
+    const { participant } = this.store.transactionShard;
+    const records = this.#reader.iterate(recordKeys, committedIndex);
+    await restoreTransactions(participant, records, () => this.#leadsUnder(ballot));
+    await this.territory.load();
+    await this.#prepareValues();
+    if (!this.#leadsUnder(ballot)) return;
+    if (this.log.isBusy || this.log.committedIndex !== committedIndex) {
+      this.#serveWhenApplied(ballot);
+      return;
+    }
+    this.log.serve(ballot);
+    this.#cache.resume();
+    this.#expiries.start();
+    this.#values.upkeep.start();
+    participant.start(peerOf);
+    serves();
+  }
+
+  #leadsUnder(ballot: number): boolean {
+    const { node, group } = this.#deps;
+    const role = node.isRunning ? node.replica(group)?.role : undefined;
+    return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
+  }
+
+  #createReader(): VersionedReader {
+    const { backend, state } = this.#deps;
+    return new VersionedReader({
+      store: state.store,
+      kernel: backend.kernel.kernel,
+      pending: this.#pending,
+      memory: state.ring,
+      liveSnapshots: state.liveSnapshots,
+      cache: this.#cache,
+      failed: (error) => this.#readFailed(error),
+      wallMs: () => backend.expiryClock.wallMs(),
+      endOfTurn: (task) => backend.endOfTurn(task),
+      clock: backend.clock,
+    });
+  }
+
+  #createStore(): Store {
+    const { backend, group, node, state, metrics } = this.#deps;
+    const { client, liveSnapshots, store } = state;
+    const reader = new StateReader({
+      reader: this.#reader,
+      pending: this.#pending,
+      backlog: null,
+      findSync: () => ({ kind: 'absent' }),
+      find: async () => ({ kind: 'absent' }),
+      failed: metrics.countFailure,
+      shown: (cursor, version) => this.territory.shown(cursor, version),
+    });
+    const writer = new ValueWriter({
+      committer: this.#committer,
+      blobs: this.#values,
+      timers: backend.timers,
+      inlineBytesMax: limits.clusterInlineBytesMax,
+      rejected: metrics.countFailure,
+    });
+    return new Store({
+      backend,
+      confirm: () => this.confirm(),
+      readChanges: async (place, range, upTo) => {
+        const replica = must(node.replica(group), 'a node that serves has its replicas');
+        return readGroupChanges(replica, place, range, upTo);
+      },
+      log: this.log,
+      pending: this.#pending,
+      reader,
+      state: client,
+      liveSnapshots,
+      leases: new SnapshotLeases({ ...backend, secondsMax: 0 }),
+      committer: this.#committer,
+      writer,
+      checkpoint: this.checkpoint,
+      expiries: this.#expiries,
+      space: new ShardSpace({
+        store,
+        kernel: backend.kernel.kernel,
+        applied: () => client.whenApplied(this.log.committedIndex),
+      }),
+      observation: unobserved,
+      metrics,
+      blobs: this.#values,
+      endLog: async () => undefined,
+      shutDown: () => state.close(),
+    });
+  }
+}
+
+function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
+  if (first === undefined || second !== undefined) return 'batch';
+  return first.type === 'del' ? 'delete' : 'put';
+}
+
+/** Replicas are observed through their node. */
+const unobserved: Pick<Observation, 'status' | 'metricsText'> = {
+  status: () => {
+    throw new ThemisError('THEMIS_ASSERTION', 'A replica has no status of its own.');
+  },
+  metricsText: async () => '',
+};

@@ -1,0 +1,32 @@
+/** Ends of logs that are written down at a close hold for that start of that node only. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { MemoryFileSystem } from '../../src/io/index.js';
+import { portableKernel as kernel } from '../../src/kernel/index.js';
+import { isBehind, readLogEnds, writeLogEnds } from '../../src/node/log-ends.js';
+
+const start = { clusterId: new Uint8Array(16).fill(9), node: 2, incarnation: 3, boot: 70 };
+const otherId = new Uint8Array(16);
+const ends = [
+  { ballot: 2 ** 45, index: 12 },
+  { ballot: 0, index: 0 },
+];
+
+test('they are read for the start that they are about, and for none that is not', () => {
+  const ports = { fileSystem: new MemoryFileSystem(), kernel };
+  assert.is(readLogEnds(ports, '/', start), null);
+  writeLogEnds(ports, '/', start, ends);
+  assert.equal(readLogEnds(ports, '/', start), ends);
+  assert.equal(readLogEnds(ports, '/', { ...start, boot: 69 }), ends, 'nobody heard of boot 70');
+  for (const other of [{ boot: 71 }, { incarnation: 4 }, { node: 1 }, { clusterId: otherId }]) {
+    assert.is(readLogEnds(ports, '/', { ...start, ...other }), null, JSON.stringify(other));
+  }
+});
+
+test('the ballot decides before the index', () => {
+  assert.ok(isBehind({ ballot: 2, index: 1 }, { ballot: 1, index: 9 }));
+  assert.ok(isBehind({ ballot: 2, index: 2 }, { ballot: 2, index: 1 }));
+  assert.not(isBehind({ ballot: 2, index: 2 }, { ballot: 2, index: 2 }));
+});
+
+test.run();

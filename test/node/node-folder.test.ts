@@ -1,0 +1,128 @@
+/** What a node keeps of its cluster in its folder, also while its disk is full. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf } from '../../src/base/index.js';
+import {
+  backgroundFilesOver,
+  FaultyFileSystem,
+  type FileOperation,
+  type FileSystem,
+  ManualClock,
+  MemoryFileSystem,
+  MemoryNetwork,
+  nodeClock,
+  nodeTimers,
+  seededRandom,
+} from '../../src/io/index.js';
+import { loadKernel } from '../../src/kernel/index.js';
+import { foundingTopology, type NodeMembership } from '../../src/metadata/index.js';
+import { NodeEngine, NodeFolder, type NodeMachine } from '../../src/node/index.js';
+import { MemoryStores } from '../../src/state/index.js';
+import type { Backend } from '../../src/store/backend/backend.js';
+import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
+import { clusterOptions } from '../engine/cluster-world.js';
+
+const membership: NodeMembership = {
+  ...foundingTopology(['a:1', 'b:1', 'c:1'], 1),
+  ...{ clusterId: '00', phase: 'member', groups: 2, founders: 3, revision: 1 },
+  self: { node: 1, incarnation: 1, boot: 1 },
+  starts: [],
+};
+
+function machineOn(fileSystem: FileSystem): NodeMachine {
+  return {
+    fileSystem,
+    files: backgroundFilesOver(fileSystem),
+    kernel: loadKernel(),
+    clock: new ManualClock(),
+    random: seededRandom(1),
+    lock: async () => async () => undefined,
+    engine: () => {
+      const create = (): Backend =>
+        createMemoryBackend({
+          fileSystem,
+          stores: new MemoryStores(),
+          clock: nodeClock(),
+          timers: nodeTimers(),
+          random: seededRandom(1),
+          kernel: loadKernel(),
+          defer: setImmediate,
+        });
+      return { own: create(), member: create, options: clusterOptions() };
+    },
+  };
+}
+
+function openEngine(machine: NodeMachine, of: NodeMembership): Promise<NodeEngine> {
+  return NodeEngine.open({
+    directory: '/node',
+    machine,
+    options: {},
+    membership: of,
+    network: new MemoryNetwork({ defer: setImmediate }),
+    others: () => [],
+    wanted: () => null,
+    peerOf: () => assert.unreachable() as never,
+    changed: () => undefined,
+    failed: () => undefined,
+  });
+}
+
+test('a full disk refuses a newer membership, and the older one stays', async () => {
+  const fileSystem = new MemoryFileSystem({ capacityBytes: 64 * 1024 });
+  const folder = await NodeFolder.open('/node', machineOn(fileSystem));
+  await folder.write(membership);
+  const filler = fileSystem.open('/filler', { access: 'read-write', create: true });
+  filler.truncate(fileSystem.space('/').freeBytes);
+  const newer = folder.write({ ...membership, revision: 2 });
+  assert.is(await newer.catch(codeOf), 'THEMIS_DISK_FULL');
+  assert.equal(await folder.read(), membership);
+  filler.truncate(0);
+  await folder.write({ ...membership, revision: 2 });
+  assert.is((await folder.read())?.revision, 2);
+  filler.close();
+  await folder.close();
+});
+
+test('a disk that fails while a node starts is named by a typed error', async () => {
+  const disk = new MemoryFileSystem();
+  const faulty = new FaultyFileSystem(disk);
+  const machine = machineOn(faulty);
+  const folder = await NodeFolder.open('/node', machine);
+  await folder.write(membership);
+  const engine = () => openEngine(machine, membership);
+  const steps: readonly (readonly [FileOperation, () => Promise<unknown>])[] = [
+    ['list', () => NodeFolder.open('/node', machine)],
+    ['open', () => folder.read()],
+    ['open', engine],
+    ['stat', async () => folder.lastBoot()],
+    ['list', async () => folder.clear()],
+  ];
+  for (const [operation, step] of steps) {
+    faulty.inject({ operation, error: 'EIO' });
+    assert.is(await step().catch(codeOf), 'THEMIS_IO');
+    faulty.heal();
+  }
+  await folder.close();
+});
+
+test('records of a first start count when no power cut can take them', async () => {
+  const engine = await openEngine(machineOn(new MemoryFileSystem()), {
+    ...membership,
+    clusterId: '00'.repeat(16),
+    phase: 'founding',
+  });
+  let isStarting = true;
+  const started = engine.start().then(() => {
+    isStarting = false;
+  });
+  while (isStarting) {
+    assert.is(engine.journalled(2), 0);
+    await new Promise(setImmediate);
+  }
+  await started;
+  assert.ok(engine.journalled(2) >= 2);
+  await engine.stop();
+});
+
+test.run();

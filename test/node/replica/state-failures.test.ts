@@ -1,0 +1,161 @@
+/** A failure in the state of one replica affects that node's part only. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type ErrorCode, MiB, must, ThemisError } from '../../../src/base/index.js';
+import type { ThemisOptions } from '../../../src/config/index.js';
+import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import { holdProcess, MemoryFileSystem } from '../../../src/io/index.js';
+import { type KeyValueStore, MemoryStores } from '../../../src/state/index.js';
+import { bytes, clusterOptions, openOnDisk } from '../../engine/cluster-world.js';
+
+const release = holdProcess();
+test.after(release);
+
+type Call = 'write' | 'get';
+
+/** Stores of which one folder's calls fail while a test says so. */
+class FailingStores extends MemoryStores {
+  #rule: { path: string; call: Call; code: ErrorCode; times: number } | null = null;
+
+  /** Lets `times` calls fail in the state of group 1 on a node. */
+  fail(node: number, call: Call, code: ErrorCode, times = Number.POSITIVE_INFINITY): void {
+    this.#rule = { path: `/cluster/node-${node}/shards/group-1/state`, call, code, times };
+  }
+
+  heal(): void {
+    this.#rule = null;
+  }
+
+  override async open(path: string): Promise<KeyValueStore> {
+    const store = await super.open(path);
+    const check = (call: Call): void => {
+      const rule = this.#rule;
+      if (rule === null || rule.path !== path || rule.call !== call || rule.times === 0) return;
+      rule.times--;
+      throw new ThemisError(rule.code, `planted: ${call}`);
+    };
+    return {
+      batch: () => store.batch(),
+      write: async (batch, options) => {
+        check('write');
+        await store.write(batch, options);
+      },
+      get: async (key) => {
+        check('get');
+        return store.get(key);
+      },
+      getSync: (key) => store.getSync(key),
+      getMany: (keys) => store.getMany(keys),
+      iterate: (range) => store.iterate(range),
+      snapshot: () => store.snapshot(),
+      clear: (range) => store.clear(range),
+      approximateBytes: (from, to) => store.approximateBytes(from, to),
+      compact: (from, to) => store.compact(from, to),
+      countKeys: (range, most) => store.countKeys(range, most),
+      close: () => store.close(),
+    };
+  }
+}
+
+async function openFailing(options: ThemisOptions = {}) {
+  const stores = new FailingStores();
+  const fileSystem = new MemoryFileSystem();
+  const store = await openOnDisk({ fileSystem, stores }, clusterOptions(options));
+  const { node } = await store.cluster.whenServed(1);
+  return { store, stores, fileSystem, leader: node.self.node };
+}
+
+async function write(store: ClusterStore, name: string, count = 50): Promise<void> {
+  const keys = Array.from({ length: count }, (_, i) => bytes(`${name}${i}`));
+  await Promise.all(keys.map((key) => store.put(key, key)));
+}
+
+async function until(holds: () => boolean): Promise<void> {
+  while (!holds()) await new Promise((resolve) => setTimeout(resolve, 1));
+}
+
+/** Every node has applied everything that the leader has committed. */
+const isEven = (store: ClusterStore) => () =>
+  must(store.cluster.groups()[1], 'there is a shard').replicas.every(({ applied }, _, all) => {
+    return applied > 0 && applied === Math.max(...all.map((replica) => replica.applied));
+  });
+
+test('a leader whose state fails hands over, and its state is made anew', async () => {
+  const { store, stores, leader } = await openFailing();
+  await write(store, 'before');
+  stores.fail(leader, 'write', 'THEMIS_IO', 1);
+  await write(store, 'while');
+  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await write(store, 'after');
+  await until(isEven(store));
+  const finding = `Node ${leader}, group 1: the state was rebuilt (1x since the start). planted: write`;
+  assert.equal(store.health().findings, [finding]);
+  assert.ok(
+    (await store.cluster.transfer(1, leader)) || store.cluster.groups()[1]?.leader === leader,
+  );
+  assert.is(String(await store.get(bytes('while7'))), 'while7');
+  await store.close();
+});
+
+test('a state without space comes back when there is some, as it was', async () => {
+  const { store, stores, leader } = await openFailing();
+  stores.fail(leader, 'write', 'THEMIS_DISK_FULL');
+  await write(store, 'full');
+  await until(() => store.cluster.groups()[1]?.leader !== leader);
+  await write(store, 'more');
+  const [finding] = store.health().findings;
+  assert.match(finding ?? '', `Node ${leader}, group 1: the state cannot serve`);
+  stores.heal();
+  await until(() => store.health().verdict === 'healthy');
+  await until(isEven(store));
+  await store.close();
+});
+
+test('a read that meets damage is answered by another replica', async () => {
+  const { store, stores, leader } = await openFailing();
+  await write(store, 'k');
+  await until(isEven(store));
+  stores.fail(leader, 'get', 'THEMIS_STATE_CORRUPT', 1);
+  assert.is(String(await store.get(bytes('k7'))), 'k7');
+  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await store.close();
+});
+
+test('a state that neither snapshots here nor the log can restore comes from a peer', async () => {
+  const { store, stores, fileSystem, leader } = await openFailing();
+  await write(store, 'k');
+  await until(isEven(store));
+  await store.takeSnapshot();
+  const folder = `/cluster/node-${leader}/shards/group-1/snapshots`;
+  for (const name of fileSystem.list(folder)) fileSystem.unlink(`${folder}/${name}`);
+  stores.fail(leader, 'write', 'THEMIS_IO', 1);
+  await write(store, 'after');
+  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  await until(isEven(store));
+  await store.close();
+});
+
+test('the state of an only replica is made anew from entries that have left memory', async () => {
+  const { store, stores } = await openFailing({ replicas: 1, snapshotLogBytes: MiB });
+  const fill = async (count: number, byte: number): Promise<void> => {
+    const value = Buffer.alloc(MiB / 16, byte);
+    for (let i = 0; i < count; i++) await store.put(bytes(`k${i}`), value);
+  };
+  await fill(96, 1);
+  await store.takeSnapshot();
+  // Less than the snapshot, so there is no other one yet; more than memory keeps.
+  await fill(64, 2);
+  const replica = store.cluster.leaderOf(1)?.node.replica(1);
+  assert.ok(must(replica, 'it leads').firstIndex > 100);
+  stores.fail(1, 'get', 'THEMIS_STATE_CORRUPT', 1);
+  await store.get(bytes('k90')).catch(() => undefined); // It may be answered by the new state.
+  await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
+  const values = await store.getMany(Array.from({ length: 96 }, (_, i) => bytes(`k${i}`)));
+  assert.equal(
+    values.map((value) => value?.[100]),
+    Array.from(values, (_, i) => (i < 64 ? 2 : 1)),
+  );
+  await store.close();
+});
+
+test.run();

@@ -1,0 +1,85 @@
+/** A majority that is lost: the best log goes on, with a membership of what is left. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import {
+  blockOf,
+  decodeMembership,
+  entryKinds,
+  logStart,
+  type RecoveredGroup,
+} from '../../src/consensus/index.js';
+import { portableKernel as kernel } from '../../src/kernel/index.js';
+import { bestLog, forceGroup, repairedLog } from '../../src/node/unsafe-recover.js';
+import { firstGroup, firstMembership } from '../../src/store/backend/first-group.js';
+import { command } from '../engine/replica-world.js';
+
+const names = [1, 2, 3, 4, 5].map((node) => ({ node, incarnation: 1 }));
+
+/** A log of entries, each in a block of its own, with the given ballots. */
+function logOf(ballots: readonly number[]): RecoveredGroup {
+  const blocks = [];
+  let last = logStart;
+  for (const ballot of ballots) {
+    const block = blockOf(last, ballot, [command(`${ballot}`)], kernel);
+    blocks.push(block);
+    last = block.last;
+  }
+  const promised = Math.max(0, ...ballots);
+  return { ...firstGroup(firstMembership(names)), promised, blocks, sequence: ballots.length + 1 };
+}
+
+test('the best log has the highest last ballot, then the most entries', () => {
+  const logs = [[70, 70, 70], [70, 90], [70, 90, 90], [70]].map((ballots) => ({
+    ballots,
+    recovered: logOf(ballots),
+  }));
+  assert.equal(bestLog(logs)?.ballots, [70, 90, 90]);
+  assert.is(bestLog([]), null);
+});
+
+test('the node that goes on is the only voter, others that are left learn', () => {
+  const [self, other] = [names[1], names[3]];
+  if (self === undefined || other === undefined) throw new Error('five names');
+  const log = { recovered: logOf([70, 90]), repairs: [] };
+  const { recovered, records, keptIndex } = forceGroup(log, self, [other], kernel);
+  assert.is(keptIndex, 2);
+  assert.is(recovered.commitIndex, 3);
+  assert.ok(recovered.promised > 90);
+  assert.equal(
+    records.map(({ type }) => type),
+    ['promise', 'accept'],
+  );
+  const entry = [...(recovered.blocks.at(-1)?.entries() ?? [])][0];
+  assert.is(entry?.kind, entryKinds.membership);
+  const membership = decodeMembership(entry?.payload ?? new Uint8Array(0), kernel);
+  assert.equal(membership, {
+    epoch: 2,
+    members: [
+      { node: 2, incarnation: 1, role: 'voter' },
+      { node: 4, incarnation: 1, role: 'learner' },
+    ],
+    removed: [names[0], names[2], names[4]],
+  });
+});
+
+test('what is behind a hole is kept when another log fills it', () => {
+  const whole = logOf([70, 70, 70]);
+  const holed = { ...whole, blocks: whole.blocks.filter(({ firstIndex }) => firstIndex !== 2) };
+  const self = { node: 1, incarnation: 1 };
+  const short = { ...whole, blocks: whole.blocks.slice(0, 2) };
+  const other = logOf([70, 80, 80]);
+  for (const [others, keptIndex, types] of [
+    [[], 1, ['promise', 'accept']],
+    [[other], 1, ['promise', 'accept']],
+    [[other, short], 3, ['repair', 'promise', 'accept']],
+  ] as const) {
+    const forced = forceGroup(repairedLog(holed, others), self, [], kernel);
+    assert.is(forced.keptIndex, keptIndex);
+    assert.equal(
+      forced.records.map(({ type }) => type),
+      types,
+    );
+  }
+});
+
+test.run();
