@@ -7,9 +7,6 @@ export type { RepairJob, ShardHealthReport } from './blob/index.js';
 export { type ConnectOptions, connect } from './client/index.js';
 export type { ThemisOptions } from './config/index.js';
 export {
-  type BackupOptions,
-  type BackupProgress,
-  type BackupReport,
   open,
   type RepairOptions,
   type RestoreOptions,
@@ -24,6 +21,7 @@ export {
   type ValueEntry,
   type WriteConditions,
 } from './engine/index.js';
+export type { BackupOptions, BackupProgress, BackupReport } from './recovery/index.js';
 export type {
   CompensationContext,
   SagaContext,

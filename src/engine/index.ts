@@ -11,7 +11,6 @@
  * acknowledged write; nothing is served that failed its checksum.
  * May import: everything below it (base to shard).
  */
-export type { BackupOptions, BackupProgress, BackupReport } from './backup/back-up.js';
 export { type RestoreOptions, restore } from './backup/restore.js';
 export { clusterHealth } from './cluster/cluster-health.js';
 export { findCluster } from './cluster/found-cluster.js';

@@ -16,6 +16,7 @@ import {
   nodeTimers,
   wholePath,
 } from '../io/index.js';
+import { type BackupOptions, type BackupReport, backUp } from '../recovery/index.js';
 import type { Json, SagaDefinition, Sagas } from '../saga/index.js';
 import { outlastCallers, whenOpened } from '../session/index.js';
 import {
@@ -37,7 +38,6 @@ import {
 import { checkUserKey, ownKey, userRange } from '../state/index.js';
 import { absolute, databaseOptions } from '../store/index.js';
 import type { UnfinishedTransactions } from '../transaction/index.js';
-import { type BackupOptions, type BackupReport, backUp } from './backup/back-up.js';
 import {
   type BatchOptions,
   type EncodedOperation,

@@ -44,7 +44,10 @@ export const layers: readonly (readonly Layer[])[] = [
       what: 'one log and its state; backend/ has its threads, folder and metrics',
     },
   ],
-  [{ folder: 'node', what: 'one node: its folder, its log, its replicas and large values' }],
+  [
+    { folder: 'node', what: 'one node: its folder, its log, its replicas and large values' },
+    { folder: 'recovery', what: 'backups of a store that is in use' },
+  ],
   [{ folder: 'engine', what: 'composes the above into the public store' }],
   [
     { folder: 'rpc', what: 'the gRPC edge' },

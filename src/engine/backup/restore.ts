@@ -2,11 +2,16 @@
 import { inLanes, must } from '../../base/index.js';
 import { type ThemisOptions, validateOptions } from '../../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../io/index.js';
+import {
+  type BackupOptions,
+  type BackupReport,
+  backUp,
+  EntryReader,
+  Pace,
+} from '../../recovery/index.js';
 import type { PublicStore } from '../../shard/index.js';
 import { BlobReference } from '../../state/index.js';
 import { openAnyStore } from '../open-any-store.js';
-import { type BackupOptions, type BackupReport, backUp, Pace } from './back-up.js';
-import { EntryReader } from './entry-reader.js';
 
 /** Large values that are read at once. */
 const largeAtOnce = 8;

@@ -1,11 +1,7 @@
 /** themis backup <folder>, and themis restore <backup> --dir <folder>. */
 import { ThemisError } from '../../../base/index.js';
-import {
-  type BackupOptions,
-  type BackupProgress,
-  type BackupReport,
-  restore,
-} from '../../../engine/index.js';
+import { restore } from '../../../engine/index.js';
+import type { BackupOptions, BackupProgress, BackupReport } from '../../../recovery/index.js';
 import { absolute } from '../absolute.js';
 import type { Answer, CommandContext } from '../command.js';
 import { engineOptions } from '../engine-flags.js';

@@ -7,9 +7,9 @@
  *   <folder>.themis-new/earlier     the copy before it, while the two change places
  */
 import { dirname, relative, sep } from 'node:path';
-import { codeOf, ThemisError } from '../../base/index.js';
-import { copyFolder, type FileSystem, removeFolder } from '../../io/index.js';
-import { acquireFolderLock, type FolderLock } from '../../store/index.js';
+import { codeOf, ThemisError } from '../base/index.js';
+import { copyFolder, type FileSystem, removeFolder } from '../io/index.js';
+import { acquireFolderLock, type FolderLock } from '../store/index.js';
 import { backupName } from './copied-values.js';
 
 export interface PlaceOptions {

@@ -7,9 +7,9 @@ import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, MiB } from '../../../src/base/index.js';
-import { open, restore } from '../../../src/engine/index.js';
-import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { codeOf, MiB } from '../../src/base/index.js';
+import { open, restore } from '../../src/engine/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();
 const film = 'film '.repeat(50_000);

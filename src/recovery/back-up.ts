@@ -3,9 +3,9 @@
  * its own: written, closed, opened again, and read whole before it takes its name. A copy that was
  * interrupted is continued by the next call.
  */
-import { isThemisError, ThemisError } from '../../base/index.js';
-import { ByteRate } from '../../blob/index.js';
-import { type ThemisOptions, validateOptions } from '../../config/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
+import { ByteRate } from '../blob/index.js';
+import { type ThemisOptions, validateOptions } from '../config/index.js';
 import {
   type Clock,
   type FileSystem,
@@ -13,14 +13,14 @@ import {
   pause,
   systemFailure,
   type Timers,
-} from '../../io/index.js';
+} from '../io/index.js';
 import {
   type ChangePlace,
   commitsOf,
   type OpenStore,
   type PublicStore,
   type SnapshotLease,
-} from '../../shard/index.js';
+} from '../shard/index.js';
 import { BackupPlace, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, Mirror, type MirrorProgress } from './mirror.js';

@@ -10,9 +10,9 @@
  * line that a crash cut off, or that was never written, costs one copy and nothing else. `complete`
  * is the committed index of the backup: writes behind it are somebody else's.
  */
-import { messageOf, ThemisError } from '../../base/index.js';
-import { type FileSystem, readWhole, writeWhole } from '../../io/index.js';
-import { type BlobReference, blobOffset } from '../../state/index.js';
+import { messageOf, ThemisError } from '../base/index.js';
+import { type FileSystem, readWhole, writeWhole } from '../io/index.js';
+import { type BlobReference, blobOffset } from '../state/index.js';
 
 const format = 1;
 const header = { themis: 'backup', format };

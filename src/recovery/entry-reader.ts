@@ -1,13 +1,13 @@
 /** Entries of a cursor one by one, read many at a time. */
-import { MiB } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import type { PublicStore } from '../../shard/index.js';
+import { MiB } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { PublicStore } from '../shard/index.js';
 import {
   BlobReference,
   type StoreCursor,
   type StoredValue,
   type StoreEntry,
-} from '../../state/index.js';
+} from '../state/index.js';
 
 export type Entry = Readonly<StoreEntry>;
 

@@ -4,10 +4,10 @@
  * one, costs what is new.
  */
 
-import { compareBytes, KiB } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import { type PublicStore, StreamSource, type WriteOperation } from '../../shard/index.js';
-import { BlobReference, userRange } from '../../state/index.js';
+import { compareBytes, KiB } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { type PublicStore, StreamSource, type WriteOperation } from '../shard/index.js';
+import { BlobReference, userRange } from '../state/index.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
 import { type Entry, EntryReader, WholeCursor } from './entry-reader.js';
