@@ -5,6 +5,7 @@
 export { type ErrorCode, ThemisError } from './base/index.js';
 export type { RepairJob, ShardHealthReport } from './blob/index.js';
 export { type ConnectOptions, connect } from './client/index.js';
+export type { NodeOptions, NodeStatus, RunningNode } from './cluster/index.js';
 export type { ThemisOptions } from './config/index.js';
 export {
   open,
@@ -29,7 +30,6 @@ export type {
   SagaStatus,
   SagaStep,
 } from './saga/index.js';
-export type { NodeOptions, NodeStatus, RunningNode } from './server/index.js';
 export type {
   DeviceStatus,
   Health,

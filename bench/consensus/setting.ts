@@ -1,8 +1,8 @@
 /** Who serves in a measurement: one voter, or three replicas in this process, well or not. */
 import { must } from '../../src/base/index.js';
+import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/local/open-cluster.js';
 import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
-import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
-import { openClusterOn } from '../../src/engine/cluster/open-cluster.js';
 import { clusterBackendsFor } from '../../src/engine/open-any-store.js';
 import { nodeTimers } from '../../src/io/index.js';
 import { openStore } from '../../src/store/open-store.js';

@@ -1,5 +1,5 @@
 /** State and health of a cluster, put together of what its nodes tell. */
-import { clusterHealth } from '../engine/index.js';
+import { clusterHealth } from '../cluster/index.js';
 import type {
   GroupStatus,
   Health,

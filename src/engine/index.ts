@@ -12,9 +12,6 @@
  * May import: everything below it (base to shard).
  */
 export { type RestoreOptions, restore } from './backup/restore.js';
-export { clusterHealth } from './cluster/cluster-health.js';
-export { findCluster } from './cluster/found-cluster.js';
-export { SlotMover } from './cluster/slot-mover.js';
 export { type WriteConditions, writeUnder } from './conditional-writes.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type { TransactionOptions, ValueEntry } from './entry-methods.js';

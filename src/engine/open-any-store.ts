@@ -1,6 +1,7 @@
 /** Opens what the options ask for, or what the folder holds: one log, or a cluster in this process. */
 import type { Socket } from 'node:net';
 import { codeOf, MiB, ThemisError } from '../base/index.js';
+import { openClusterOn, openScratchCluster } from '../cluster/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
@@ -22,8 +23,6 @@ import {
   requireWritable,
   useWhileLocked,
 } from '../store/index.js';
-import { openClusterOn } from './cluster/open-cluster.js';
-import { openScratchCluster } from './read-only/scratch-cluster.js';
 
 /** Cache of one state of a cluster at least. */
 const cacheBytesMin = 1 * MiB;

@@ -1,7 +1,8 @@
 /** Lists a node in etcd from the moment when it serves until it stops, for clients that look there. */
+
+import type { RunningNode } from '../cluster/index.js';
 import { type EtcdAddress, EtcdAnnouncement } from '../discovery/index.js';
 import type { JsonCalls, Timers } from '../io/index.js';
-import type { RunningNode } from './node.js';
 
 type Announced = Pick<RunningNode, 'address' | 'status' | 'whenReady' | 'whenStopped'>;
 

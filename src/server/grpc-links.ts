@@ -1,5 +1,6 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
 import { hostPortOf, must } from '../base/index.js';
+import type { NodeHandlers, NodeLinks } from '../cluster/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type {
   BackgroundFiles,
@@ -30,7 +31,6 @@ import {
 import { AuditLog, CertificateFolder } from '../security/index.js';
 import { arenaText } from '../store/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
-import type { NodeHandlers, NodeLinks } from './node-links.js';
 import { dataHandlers } from './sharding-handlers.js';
 import { transactionHandlers } from './transaction-handlers.js';
 

@@ -4,14 +4,5 @@
  * promised under it.
  * May import: everything below it (base to rpc).
  */
-export type {
-  NodeCheck,
-  NodeEngineOptions,
-  NodeOptions,
-  NodePhase,
-  NodeStatus,
-  RunningNode,
-} from './node.js';
-export { validateNodeOptions } from './node-options.js';
 export { nodePages, readinessOf } from './node-pages.js';
 export { startNode } from './start-node.js';

@@ -6,8 +6,9 @@
  *   /metrics            everything that is counted
  *   /metrics/sharding   consensus and redundancy alone
  */
+
+import type { NodeCheck, RunningNode } from '../cluster/index.js';
 import type { HttpPages, HttpReply } from '../io/index.js';
-import type { NodeCheck, RunningNode } from './node.js';
 
 type Observed = Pick<RunningNode, 'checks' | 'metrics'>;
 

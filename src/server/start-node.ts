@@ -1,14 +1,17 @@
 /** Starts a node on real files, sockets and clocks. */
 import { join, resolve } from 'node:path';
+import {
+  type NodeOptions,
+  type RunningNode,
+  startNodeOn,
+  validateNodeOptions,
+} from '../cluster/index.js';
 import { limits } from '../config/index.js';
 import { etcdAddressOf } from '../discovery/index.js';
 import { nodeClock, nodeJsonCalls, nodeTimers, systemRandom } from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
 import { announceNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
-import type { NodeOptions, RunningNode } from './node.js';
-import { validateNodeOptions } from './node-options.js';
-import { startNodeOn } from './start-node-on.js';
 
 /**
  * Starts the process of a node, and resolves when it listens; `whenReady` says when it serves.

@@ -4,6 +4,7 @@ import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
 import { ClusterView } from '../../src/client/cluster-view.js';
+import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,
   holdProcess,
@@ -16,9 +17,8 @@ import {
 import { loadKernel } from '../../src/kernel/index.js';
 import { defineCallMetrics, PeerCalls } from '../../src/resilience/index.js';
 import { silentSagaMeter } from '../../src/saga/index.js';
-import type { RunningNode } from '../../src/server/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
-import { NodeWorld } from '../server/node-world.js';
+import { NodeWorld } from '../cluster/node-world.js';
 
 const key = Buffer.from('k');
 const timers = nodeTimers();

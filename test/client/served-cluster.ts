@@ -3,8 +3,8 @@
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
 import { type ClusterDescription, ClusterView } from '../../src/client/cluster-view.js';
+import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
 import type { ValidatedOptions } from '../../src/config/index.js';
-import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
 import {
   type FramePort,
   holdProcess,

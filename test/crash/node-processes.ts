@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
+import type { NodeOptions } from '../../src/cluster/index.js';
 import type { StoreStatus, Themis } from '../../src/index.js';
-import type { NodeOptions } from '../../src/server/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { freeAddresses } from '../server/free-ports.js';
 

@@ -1,12 +1,12 @@
 /** Clusters over memory twins in real time: no threads and no files, the same steps otherwise. */
 import { MiB } from '../../src/base/index.js';
+import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/local/open-cluster.js';
 import {
   type ThemisOptions,
   type ValidatedOptions,
   validateOptions,
 } from '../../src/config/index.js';
-import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
-import { openClusterOn } from '../../src/engine/cluster/open-cluster.js';
 import {
   type Clock,
   type FileSystem,

@@ -13,9 +13,9 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, messageOf } from '../../src/base/index.js';
+import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/local/open-cluster.js';
 import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
-import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
-import { openClusterOn } from '../../src/engine/cluster/open-cluster.js';
 import { createClusterBackends } from '../../src/store/backend/backend-node.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, messageOf } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
 import { FaultyFileSystem, type FileHandle, holdProcess, readWhole } from '../../src/io/index.js';
 import {
   bytes,

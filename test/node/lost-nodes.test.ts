@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
-import { newestBoots } from '../../src/engine/cluster/node-boots.js';
+import { newestBoots } from '../../src/cluster/local/node-boots.js';
 import { MemoryFileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
 import {

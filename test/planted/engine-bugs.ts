@@ -18,7 +18,7 @@ export const engineBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a node without its files is the member that it was',
-    'src/engine/cluster/open-nodes.js',
+    'src/cluster/local/open-nodes.js',
     `{ incarnation: boot.incarnation + 1, boot: 0 }`,
     `{ incarnation: boot.incarnation, boot: 0 }`,
   ),
@@ -30,7 +30,7 @@ export const engineBugs: readonly SimulatedBug[] = [
   ),
   bug(
     'a split does not copy what was written until the slots were closed',
-    'src/engine/cluster/slot-mover.js',
+    'src/cluster/slot-mover.js',
     `await this.#copyRest(from, to, slots, { upTo, last });`,
     ``,
   ),

@@ -19,7 +19,7 @@ export const nodeBugs: readonly SimulatedBug[] = [
     profile: 'nodes',
     edits: [
       {
-        file: 'src/server/handshake.js',
+        file: 'src/cluster/handshake.js',
         find: `if (twin !== null)
         return twin;`,
         replace: '',

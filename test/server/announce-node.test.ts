@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
+import type { NodeStatus } from '../../src/cluster/index.js';
 import { etcdAddressOf } from '../../src/discovery/index.js';
 import { type JsonCalls, nodeTimers } from '../../src/io/index.js';
 import { announceNode } from '../../src/server/announce-node.js';
-import type { NodeStatus } from '../../src/server/index.js';
 
 const etcd = must(etcdAddressOf('etcd:127.0.0.1:2379/shop'), 'an address');
 

@@ -5,7 +5,7 @@ import { ClusterView } from '../../src/client/cluster-view.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { silentSagaMeter } from '../../src/saga/index.js';
-import type { NodeWorld } from './node-world.js';
+import type { NodeWorld } from '../cluster/node-world.js';
 
 export async function clientOf(world: NodeWorld): Promise<ClientStore> {
   const links = world.land.links();

@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { type NodeCheck, nodePages } from '../../src/server/index.js';
+import type { NodeCheck } from '../../src/cluster/index.js';
+import { nodePages } from '../../src/server/index.js';
 
 const serving: NodeCheck = { name: 'serving', isWell: true, why: '' };
 const draining: NodeCheck = { name: 'serving', isWell: false, why: 'it is draining' };

@@ -1,7 +1,8 @@
 /** Nodes of this process that reach each other over sockets. */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type RunningNode, startNode } from '../../src/server/index.js';
+import type { RunningNode } from '../../src/cluster/index.js';
+import { startNode } from '../../src/server/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { freeAddresses } from './free-ports.js';
 

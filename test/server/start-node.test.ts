@@ -6,7 +6,7 @@ import { isThemisError, must } from '../../src/base/index.js';
 import { holdProcess, nodeTimers } from '../../src/io/index.js';
 import { RemoteNode } from '../../src/session/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
-import { NodeWorld } from './node-world.js';
+import { NodeWorld } from '../cluster/node-world.js';
 
 /** Lets the event loop turn so often. */
 async function turns(count: number): Promise<void> {

@@ -47,15 +47,18 @@ export const layers: readonly (readonly Layer[])[] = [
   [
     { folder: 'node', what: 'one node: its folder, its log, its replicas and large values' },
     { folder: 'recovery', what: 'backups of a store that is in use' },
-  ],
-  [{ folder: 'engine', what: 'composes the above into the public store' }],
-  [
     { folder: 'rpc', what: 'the gRPC edge' },
-    { folder: 'slo', what: 'objectives, burn rates, alerts' },
+  ],
+  [{ folder: 'cluster', what: 'handshake, gossip, directory, slot moves' }],
+  [
+    {
+      folder: 'engine',
+      what: 'the public classes: open, Themis, sublevel, transaction, watch, restore',
+    },
   ],
   [
     { folder: 'client', what: 'connect: the store of a cluster of nodes' },
-    { folder: 'server', what: 'the process of a node: start, drain, stop' },
+    { folder: 'server', what: 'the process of a node: sockets, certificates, handlers' },
   ],
   [{ folder: 'admin', what: 'command line, HTTP API' }],
 ];

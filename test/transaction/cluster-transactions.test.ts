@@ -1,7 +1,7 @@
 /** Transactions on a cluster: within one shard, over leaders that are lost or replaced. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
 import { holdProcess } from '../../src/io/index.js';
 import type { Attempt } from '../../src/transaction/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../engine/cluster-world.js';

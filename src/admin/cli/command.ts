@@ -1,10 +1,10 @@
 /** What a command declares, and what it is given when it runs. */
 
 import type { ConnectOptions } from '../../client/index.js';
+import type { NodeOptions, RunningNode } from '../../cluster/index.js';
 import type { ThemisOptions } from '../../config/index.js';
 import type { Themis, Unattached } from '../../engine/index.js';
 import type { Clock, FileSystem, Random, Timers } from '../../io/index.js';
-import type { NodeOptions, RunningNode } from '../../server/index.js';
 import type { ExitCode } from './exit-codes.js';
 import type { Flag } from './flag.js';
 import type { Settings } from './settings.js';

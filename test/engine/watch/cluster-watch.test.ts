@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { feedsOf } from '../../../src/engine/watch/open-watch.js';
 import { type Commit, Watch } from '../../../src/engine/watch/watch.js';
 import { holdProcess } from '../../../src/io/index.js';

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { FaultyFileSystem, holdProcess } from '../../../src/io/index.js';
 import { isDamage, type ReplicaHost } from '../../../src/node/replica/replica-host.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';

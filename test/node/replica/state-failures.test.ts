@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, MiB, must, ThemisError } from '../../../src/base/index.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
 import { holdProcess, MemoryFileSystem } from '../../../src/io/index.js';
 import { type KeyValueStore, MemoryStores } from '../../../src/state/index.js';
 import { bytes, clusterOptions, openOnDisk } from '../../engine/cluster-world.js';

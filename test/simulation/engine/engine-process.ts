@@ -2,9 +2,10 @@
  * One life of a process with a cluster in it: production code from `openClusterOn` to the bytes,
  * on simulated clocks, disks, network and compute threads.
  */
+
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import { openClusterOn } from '../../../src/cluster/local/open-cluster.js';
 import { validateOptions } from '../../../src/config/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
-import { openClusterOn } from '../../../src/engine/cluster/open-cluster.js';
 import type { FaultyFileSystem, Transport } from '../../../src/io/index.js';
 import type { SimNetwork } from '../sim-network.js';
 import { type EngineDisk, location } from './engine-disk.js';

@@ -3,7 +3,7 @@
  * Looks at a store whose faults are all at one node: every group has a leader again soon, health
  * blames nobody else, and it is not silent about a node that lags.
  */
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import type { Scheduler } from '../scheduler.js';
 
 export interface OneNodeAround {

@@ -1,6 +1,6 @@
 /** What must be true of a cluster once all is healed and it was opened anew. */
 import { isThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { ClusterDirectory } from '../../../src/metadata/index.js';
 import { type ClusterPorts, nodeFolder, shardFolder } from '../../../src/node/cluster-folder.js';
 import { metadataStoreOn } from '../../../src/node/metadata-port.js';

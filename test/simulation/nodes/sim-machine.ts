@@ -1,4 +1,7 @@
 /** A machine with a node on it: its disk outlives the processes that run on it. */
+
+import type { RunningNode } from '../../../src/cluster/index.js';
+import { startNodeOn } from '../../../src/cluster/start-node-on.js';
 import { validateOptions } from '../../../src/config/index.js';
 import {
   backgroundFilesOver,
@@ -8,8 +11,6 @@ import {
 } from '../../../src/io/index.js';
 import type { NodeMachine } from '../../../src/node/index.js';
 import { GrpcLinks } from '../../../src/server/grpc-links.js';
-import type { RunningNode } from '../../../src/server/index.js';
-import { startNodeOn } from '../../../src/server/start-node-on.js';
 import { EngineDisk, location } from '../engine/engine-disk.js';
 import { HealingOracle, type Repair } from '../engine/healing-oracle.js';
 import { NodeDrive } from '../engine/node-drive.js';

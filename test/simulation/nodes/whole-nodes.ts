@@ -1,6 +1,7 @@
 /** What must be true of nodes once all is healed. */
+
+import type { NodeStatus, RunningNode } from '../../../src/cluster/index.js';
 import { nextPlacement } from '../../../src/metadata/index.js';
-import type { NodeStatus, RunningNode } from '../../../src/server/index.js';
 import type { SimMachine } from './sim-machine.js';
 
 type Group = NodeStatus['groups'][number] & { readonly node: number | null };

@@ -4,7 +4,7 @@
  * accounts stays, and the service has what the sagas say.
  */
 import { assert, bufferOf } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import type { SagaDatabase, SagaDefinition, SagaRecords } from '../../../src/saga/index.js';
 import type { Attempt } from '../../../src/transaction/index.js';
 

@@ -14,8 +14,8 @@
  * belongs there: not another one's, and not an older copy.
  */
 import { codeOf, messageOf, must } from '../../../base/index.js';
+import { findCluster } from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
-import { findCluster } from '../../../engine/index.js';
 import { alignedBytes, type FileSystem, unchangedFiles } from '../../../io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../kernel/index.js';
 import { holdsCluster, nodeFolder, shardFolder, whyLost } from '../../../node/index.js';

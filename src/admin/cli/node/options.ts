@@ -1,6 +1,6 @@
 /** From the settings of `themis node` to the options of a node. */
 import { hostPortOf, ThemisError } from '../../../base/index.js';
-import type { NodeEngineOptions, NodeOptions } from '../../../server/index.js';
+import type { NodeEngineOptions, NodeOptions } from '../../../cluster/index.js';
 import { certificatesOf } from '../certificates-of.js';
 import type { CommandContext } from '../command.js';
 import { engineOptions } from '../engine-flags.js';

@@ -7,15 +7,11 @@
  * process at once, which is as safe as any crash.
  */
 import { must } from '../../../base/index.js';
+import type { NodeOptions, RunningNode } from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
 import type { CallFailure } from '../../../frames/index.js';
 import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
-import {
-  type NodeOptions,
-  nodePages,
-  type RunningNode,
-  readinessOf,
-} from '../../../server/index.js';
+import { nodePages, readinessOf } from '../../../server/index.js';
 import type { CommandContext } from '../command.js';
 import { type Pair, renderPairs } from '../table.js';
 import { printable } from '../text-width.js';

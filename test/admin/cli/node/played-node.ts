@@ -4,7 +4,7 @@ import type {
   NodeOptions,
   NodePhase,
   RunningNode,
-} from '../../../../src/server/index.js';
+} from '../../../../src/cluster/index.js';
 
 export class PlayedNode implements RunningNode {
   readonly address = '127.0.0.1:7101';

@@ -2,8 +2,9 @@
  * Three nodes that found a cluster, crash, and lose their folders, as a graph of states: each step
  * of a process is one edge, so that a search takes every order of starts and crashes.
  */
+
+import { isAnnounced, isReplaced, merged, nextStep } from '../../src/cluster/handshake.js';
 import type { Introduction, NodeMembership, NodeRecord } from '../../src/metadata/index.js';
-import { isAnnounced, isReplaced, merged, nextStep } from '../../src/server/handshake.js';
 
 export interface Folder {
   readonly membership: NodeMembership;

@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { ManualClock } from '../../src/io/index.js';
-import { clientOf } from './client-of.js';
+import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
 /** Lets another node know what this one says of itself, as they do once a second. */

@@ -2,11 +2,11 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isThemisError, must } from '../../src/base/index.js';
+import type { NodeOptions, RunningNode } from '../../src/cluster/index.js';
+import { startNodeOn } from '../../src/cluster/start-node-on.js';
 import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../src/io/index.js';
 import { nodeMachine } from '../../src/node/index.js';
 import type { ClusterChange } from '../../src/rpc/index.js';
-import type { NodeOptions, RunningNode } from '../../src/server/index.js';
-import { startNodeOn } from '../../src/server/start-node-on.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { MemoryLand } from './memory-links.js';
 

@@ -1,7 +1,7 @@
 /** Clusters that get another node, lose one, and give one up. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { RunningNode } from '../../src/server/index.js';
+import type { RunningNode } from '../../src/cluster/index.js';
 import { NodeWorld } from './node-world.js';
 
 /** Replicas of each node that vote, as the leaders have committed them. */

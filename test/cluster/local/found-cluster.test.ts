@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/base/index.js';
-import { findCluster } from '../../../src/engine/cluster/found-cluster.js';
+import { findCluster } from '../../../src/cluster/local/found-cluster.js';
 import { MemoryFileSystem } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import {

@@ -1,13 +1,13 @@
 /** What the leader of the metadata shard makes of what nodes say. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { membersOf, upkeepOf } from '../../src/cluster/directory-upkeep.js';
 import {
   foundingTopology,
   type Introduction,
   type NodeRecord,
   type Topology,
 } from '../../src/metadata/index.js';
-import { membersOf, upkeepOf } from '../../src/server/directory-upkeep.js';
 
 const topology = foundingTopology(['a:1', 'b:1', 'c:1'], 1);
 

@@ -1,5 +1,6 @@
 /** Nodes of one process that call each other directly; what they say is copied on the way. */
 import { must, ThemisError } from '../../src/base/index.js';
+import type { NodeLinks } from '../../src/cluster/node-links.js';
 import {
   type FramePort,
   holdProcess,
@@ -9,7 +10,6 @@ import {
   setImmediate,
   type Transport,
 } from '../../src/io/index.js';
-import type { NodeLinks } from '../../src/server/node-links.js';
 import { noGuard } from '../../src/session/index.js';
 
 type Services = Parameters<NodeLinks['listen']>[1];

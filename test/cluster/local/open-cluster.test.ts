@@ -2,8 +2,14 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { FaultyFileSystem, holdProcess } from '../../../src/io/index.js';
+import {
+  bytes,
+  type ClusterDisk,
+  clusterOptions,
+  newDisk,
+  openOnDisk,
+} from '../../engine/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
-import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const release = holdProcess();
 test.after(release);

@@ -6,7 +6,7 @@ import type { ClientStore } from '../../src/client/client-store.js';
 import { feedsOf } from '../../src/engine/watch/open-watch.js';
 import { Watch } from '../../src/engine/watch/watch.js';
 import { versionsOf } from '../../src/shard/watch-position.js';
-import { clientOf } from './client-of.js';
+import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
 const bytes = (text: string) => Buffer.from(text);

@@ -2,6 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
+import { MembershipRecord } from '../../src/cluster/membership-record.js';
+import { NodeSlots } from '../../src/cluster/node-slots.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import {
   beginMove,
@@ -12,8 +14,6 @@ import {
 import type { NodeEngine } from '../../src/node/index.js';
 import { metadataStoreOn } from '../../src/node/metadata-port.js';
 import type { ShardLeader } from '../../src/router/index.js';
-import { MembershipRecord } from '../../src/server/membership-record.js';
-import { NodeSlots } from '../../src/server/node-slots.js';
 import { newMachine, openOn } from '../crash/memory-machine.js';
 
 test('the reason is among the findings until the move goes on', async () => {

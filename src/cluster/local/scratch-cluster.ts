@@ -21,8 +21,8 @@ import {
   readingOnly,
   unchangingStore,
 } from '../../store/index.js';
-import { prepareLocation } from '../cluster/cluster-location.js';
-import { openClusterOn } from '../cluster/open-cluster.js';
+import { prepareLocation } from './cluster-location.js';
+import { openClusterOn } from './open-cluster.js';
 
 /** Opens a cluster without a change to its folders. Throws what opening one throws. */
 export async function openScratchCluster(

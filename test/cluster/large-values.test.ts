@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../src/base/index.js';
-import { clientOf } from './client-of.js';
+import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
 const key = Buffer.from('film');

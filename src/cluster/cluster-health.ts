@@ -1,7 +1,7 @@
 /** The health of a cluster, from what its nodes say. */
-import { type ShardHealthReport, sumOfReports } from '../../blob/index.js';
-import type { GroupStatus, Health } from '../../shard/index.js';
-import { blobFindings } from '../../store/index.js';
+import { type ShardHealthReport, sumOfReports } from '../blob/index.js';
+import type { GroupStatus, Health } from '../shard/index.js';
+import { blobFindings } from '../store/index.js';
 
 /** `shards`: the large values of each shard that has some, as its leader knows them. */
 export function clusterHealth(

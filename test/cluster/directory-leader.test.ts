@@ -2,6 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
+import { DirectoryLeader } from '../../src/cluster/directory-leader.js';
+import { MembershipRecord } from '../../src/cluster/membership-record.js';
 import { nodeClock } from '../../src/io/index.js';
 import {
   ClusterDirectory,
@@ -10,8 +12,6 @@ import {
   type NodeMembership,
 } from '../../src/metadata/index.js';
 import { metadataStoreOn } from '../../src/node/metadata-port.js';
-import { DirectoryLeader } from '../../src/server/directory-leader.js';
-import { MembershipRecord } from '../../src/server/membership-record.js';
 import { newMachine, openOn } from '../crash/memory-machine.js';
 
 const addresses = ['a:1', 'b:1', 'c:1'];

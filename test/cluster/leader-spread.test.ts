@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { handOverOf, type LeadingNode } from '../../src/server/leader-spread.js';
+import { handOverOf, type LeadingNode } from '../../src/cluster/leader-spread.js';
 
 /** Which shards each node leads; all nodes vote in all of them. */
 type Leads = Record<number, number[]>;

@@ -1,7 +1,7 @@
 /** Who is known to have started later than its files say, by what the members remember. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { newestBoots } from '../../../src/engine/cluster/node-boots.js';
+import { newestBoots } from '../../../src/cluster/local/node-boots.js';
 import { isOlderStart, type NodeBoot } from '../../../src/metadata/index.js';
 import type { ClusterManifest, MemberFile } from '../../../src/node/cluster-folder.js';
 

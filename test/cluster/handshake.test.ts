@@ -1,13 +1,13 @@
 /** Which nodes a node that starts has to meet. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { isAnnounced, nextStep } from '../../src/cluster/handshake.js';
 import {
   foundingTopology,
   type Introduction,
   type NodeMembership,
   type NodeState,
 } from '../../src/metadata/index.js';
-import { isAnnounced, nextStep } from '../../src/server/handshake.js';
 
 const addresses = ['a:1', 'b:1', 'c:1', 'd:1', 'e:1', 'f:1'];
 

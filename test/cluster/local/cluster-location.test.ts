@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { holdProcess } from '../../../src/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 
 const release = holdProcess();
 test.after(release);

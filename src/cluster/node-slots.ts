@@ -3,11 +3,11 @@
  * directory has them; the node that leads the metadata shard moves slots to them.
  */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
-import { SlotMover } from '../engine/index.js';
 import { systemFailure } from '../io/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { MembershipRecord } from './membership-record.js';
+import { SlotMover } from './slot-mover.js';
 
 export interface NodeSlotsDeps {
   readonly record: MembershipRecord;

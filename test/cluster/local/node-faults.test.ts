@@ -5,11 +5,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { FaultyFileSystem, holdProcess, SystemError } from '../../../src/io/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const release = holdProcess();
 test.after(release);

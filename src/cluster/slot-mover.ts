@@ -8,8 +8,8 @@
  *              refuses writes of earlier movers. Then the slot map gets its next version
  *   clearing   the former owner deletes what it had
  */
-import { isThemisError, must, ThemisError } from '../../base/index.js';
-import type { Kernel } from '../../kernel/index.js';
+import { isThemisError, must, ThemisError } from '../base/index.js';
+import type { Kernel } from '../kernel/index.js';
 import {
   type ClusterDirectory,
   generationOf,
@@ -18,11 +18,11 @@ import {
   type SlotMove,
   shardNumber,
   slotOf,
-} from '../../metadata/index.js';
-import { SessionWriter, type ShardLeader } from '../../router/index.js';
-import type { SlotMoves, SlotPage, WriteOperation } from '../../shard/index.js';
-import { BlobReference, type StoreEntry, staysWithShard } from '../../state/index.js';
-import { nameOf, readCommand } from '../../transaction/index.js';
+} from '../metadata/index.js';
+import { SessionWriter, type ShardLeader } from '../router/index.js';
+import type { SlotMoves, SlotPage, WriteOperation } from '../shard/index.js';
+import { BlobReference, type StoreEntry, staysWithShard } from '../state/index.js';
+import { nameOf, readCommand } from '../transaction/index.js';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;

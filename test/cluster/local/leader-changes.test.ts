@@ -2,11 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must, ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { open, Themis } from '../../../src/engine/index.js';
 import { holdProcess } from '../../../src/io/index.js';
+import { clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const release = holdProcess();
 test.after(release);

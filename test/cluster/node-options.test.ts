@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
-import { type NodeOptions, validateNodeOptions } from '../../src/server/index.js';
+import { type NodeOptions, validateNodeOptions } from '../../src/cluster/index.js';
 
 const sound: NodeOptions = {
   directory: './n1',

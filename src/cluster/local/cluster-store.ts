@@ -6,8 +6,8 @@ import { RoutedStore } from '../../router/index.js';
 import type { SagaMeter } from '../../saga/index.js';
 import type { Health, RecoveryReport, SnapshotLeases, StoreStatus } from '../../shard/index.js';
 import type { Backend, Metrics } from '../../store/index.js';
+import { clusterHealth } from '../cluster-health.js';
 import type { Cluster } from './cluster.js';
-import { clusterHealth } from './cluster-health.js';
 
 export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;

@@ -1,9 +1,9 @@
 /** A cluster that loses a node, or moves its leaders, while clients write. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../src/engine/cluster/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
-import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
+import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 
 const release = holdProcess();
 test.after(release);

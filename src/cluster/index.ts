@@ -1,0 +1,21 @@
+/**
+ * cluster: nodes as a cluster: handshake, gossip, directory and slot moves.
+ * Invariants: a node takes part only under a name that no other node uses, and only with all
+ * that it promised under that name.
+ */
+
+export { clusterHealth } from './cluster-health.js';
+export { findCluster } from './local/found-cluster.js';
+export { openClusterOn } from './local/open-cluster.js';
+export { openScratchCluster } from './local/scratch-cluster.js';
+export type {
+  NodeCheck,
+  NodeEngineOptions,
+  NodeOptions,
+  NodePhase,
+  NodeStatus,
+  RunningNode,
+} from './node.js';
+export type { NodeHandlers, NodeLinks } from './node-links.js';
+export { validateNodeOptions } from './node-options.js';
+export { startNodeOn } from './start-node-on.js';
