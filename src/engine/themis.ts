@@ -57,14 +57,14 @@ import {
   type StreamOptions,
 } from './level-options.js';
 import { openAnyStore } from './open-any-store.js';
+import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';
 import { sagasOf } from './saga-records.js';
 import { ThemisSnapshot } from './snapshot.js';
 import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
 import { bytesOf, type Transaction } from './transaction.js';
-import { openWatch, type SublevelWatchOptions, type WatchOptions } from './watch/open-watch.js';
-import type { Watch } from './watch/watch.js';
+import type { Watch } from './watch.js';
 
 /**
  * A database. Create it with `open`, or with `new Themis(location, options)` for abstract-level's

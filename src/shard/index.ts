@@ -22,6 +22,7 @@ export type {
 export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
 export type { NodeReport } from './node-report.js';
+export { notLeader } from './not-leader.js';
 export type { TransactionPlace } from './open-transaction.js';
 export { orInline } from './or-inline.js';
 export type { OpenStore, PublicStore, StoreUse } from './public-store.js';

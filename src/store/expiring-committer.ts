@@ -1,7 +1,7 @@
 /** The write path of one log, and the sweeper that it tells of values that expire. */
 import { earliestExpiries, type KeyValueStore } from '../state/index.js';
 import type { Backend } from './backend/backend.js';
-import type { StateClient } from './backend/state/state-client.js';
+import type { StateClient } from './backend/state-client.js';
 import { Committer, type CommitterOptions } from './committer.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
 

@@ -7,6 +7,7 @@
 export type { Backend } from './backend/backend.js';
 export { type ClusterBackends, createClusterBackends } from './backend/backend-node.js';
 export type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
   lostName,
@@ -27,11 +28,10 @@ export type { LogReport } from './backend/log-service.js';
 export { defineMetrics, type EngineMetrics, type OperationKind } from './backend/metric-catalog.js';
 export { arenaText, Metrics } from './backend/metrics.js';
 export { readingOnly } from './backend/read-only-backend.js';
-export { isStateBroken } from './backend/state/corruption-marker.js';
-export { StateClient } from './backend/state/state-client.js';
-export { findState } from './backend/state/state-copy.js';
-export { type PreparedState, stateDirectory } from './backend/state/state-service.js';
+export { StateClient } from './backend/state-client.js';
+export { findState } from './backend/state-copy.js';
 export { StateReader } from './backend/state-reader.js';
+export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';
 export { blobFindings } from './blob-findings.js';
 export { Checkpoint, type WrittenSnapshot } from './checkpoint.js';

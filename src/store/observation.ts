@@ -9,8 +9,8 @@ import type { Log } from '../wal/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import { Metrics } from './backend/metrics.js';
-import type { StateClient } from './backend/state/state-client.js';
-import type { StateRenewal } from './backend/state/state-renewal.js';
+import type { StateClient } from './backend/state-client.js';
+import type { StateRenewal } from './backend/state-renewal.js';
 import type { Checkpoint } from './checkpoint.js';
 import { type StoreRedundancy, storeRedundancy } from './store-redundancy.js';
 

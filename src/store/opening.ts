@@ -6,11 +6,11 @@ import type { ReplicatedLog } from '../consensus/index.js';
 import type { SwitchedStore } from '../state/index.js';
 import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
 import type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+import type { CorruptionMarker } from './backend/corruption-marker.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
-import type { CorruptionMarker } from './backend/state/corruption-marker.js';
-import type { StateClient } from './backend/state/state-client.js';
-import type { StateRenewal } from './backend/state/state-renewal.js';
-import type { PreparedState } from './backend/state/state-service.js';
+import type { StateClient } from './backend/state-client.js';
+import type { StateRenewal } from './backend/state-renewal.js';
+import type { PreparedState } from './backend/state-service.js';
 import type { LogVerdict } from './damage-verdict.js';
 
 /** Dependencies of every step. */

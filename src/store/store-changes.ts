@@ -3,7 +3,7 @@ import type { ReplicatedLog } from '../consensus/index.js';
 import type { ChangeFeed, ChangePage, ChangePlace } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import type { Backend } from './backend/backend.js';
-import type { StateClient } from './backend/state/state-client.js';
+import type { StateClient } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 
 /** Reads commands from a place on up to a committed version. */

@@ -25,7 +25,7 @@ import {
 } from '../transaction/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
-import type { StateClient } from './backend/state/state-client.js';
+import type { StateClient } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
 

@@ -4,7 +4,7 @@ import { KiB } from '../../src/base/index.js';
 import { nodeFileSystem } from '../../src/io/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
 import { LiveSnapshots, levelStores, StateControl } from '../../src/state/index.js';
-import { prepareState, stateDirectory } from '../../src/store/backend/state/state-service.js';
+import { prepareState, stateDirectory } from '../../src/store/backend/state-service.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const identity = { clusterId: new Uint8Array(16).fill(1), nodeId: new Uint8Array(16).fill(2) };

@@ -39,7 +39,7 @@ export const readBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a state that is rebuilt lacks the old values that open snapshots read',
-    file: 'src/store/backend/state/state-rebuild.js',
+    file: 'src/store/backend/state-rebuild.js',
     find: `live.acquire(version);`,
     replace: `void version;`,
     test: 'test/crash/state-damage.test.js',

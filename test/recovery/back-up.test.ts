@@ -8,6 +8,7 @@ import { codeOf, MiB } from '../../src/base/index.js';
 import type { ThemisOptions } from '../../src/config/index.js';
 import { open, restore, Themis } from '../../src/engine/index.js';
 import { nodeClock } from '../../src/io/index.js';
+import type { BackupOptions } from '../../src/recovery/index.js';
 import { createNodeBackend } from '../../src/store/backend/backend-node.js';
 import { openStoreOn } from '../../src/store/open-store.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -87,7 +88,7 @@ test('a backup that is aborted leaves the earlier one, and the next call goes on
   await db.backup(target);
   await fill(db, () => 'changed');
   const controller = new AbortController();
-  const onProgress = () => controller.abort();
+  const onProgress: BackupOptions['onProgress'] = () => controller.abort();
   const aborted = await db.backup(target, { signal: controller.signal, onProgress }).catch(codeOf);
   assert.is(aborted, 'THEMIS_ABORTED');
   assert.is((await contents(target)).get('k299'), 'v299');

@@ -1,4 +1,5 @@
 /** Checks on the import graph: order of layers, cycles, indexes, dead files, unused exports. */
+import { dirname } from 'node:path/posix';
 import { exportedValues } from './imports.js';
 import { forbidden, rankOf, workersMayImport } from './layers.js';
 import { folderOf, type SourceFile, type Tree, typeScriptBelow } from './tree.js';
@@ -50,6 +51,28 @@ export function checkCycles(tree: Tree): string[] {
     done.add(path);
   };
   for (const path of [...tree.keys()].sort()) walk(path, []);
+  return problems;
+}
+
+/** The folders inside a floor, its own included, have an order: they import no loop. */
+export function checkInnerOrder(tree: Tree): string[] {
+  const edges = new Map<string, Set<string>>();
+  for (const { path, imports } of typeScriptBelow(tree, 'src/')) {
+    if (path === `src/${folderOf(path)}/index.ts`) continue;
+    const targets = edges.get(dirname(path)) ?? new Set<string>();
+    edges.set(dirname(path), targets);
+    for (const { target, kind } of imports) {
+      if (target === null || kind !== 'static' || folderOf(target) !== folderOf(path)) continue;
+      if (dirname(target) !== dirname(path)) targets.add(dirname(target));
+    }
+  }
+  const problems: string[] = [];
+  for (const [folder, targets] of edges) {
+    const reached = new Set(targets);
+    for (const next of reached) for (const target of edges.get(next) ?? []) reached.add(target);
+    const floor = folder.split('/').slice(0, 2).join('/');
+    if (reached.has(folder)) problems.push(`${floor}: ${folder} is in a loop of folders`);
+  }
   return problems;
 }
 

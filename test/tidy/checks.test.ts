@@ -6,6 +6,7 @@ import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
   checkDeadFiles,
+  checkInnerOrder,
   checkLayers,
   checkThroughIndex,
   checkUnusedExports,
@@ -76,6 +77,17 @@ rejects(
     'src/wal/c.ts': "import type { A } from './a.js';",
   },
   'import cycle: src/wal/a.ts -> src/wal/b.ts -> src/wal/c.ts -> src/wal/a.ts',
+);
+rejects(
+  checkInnerOrder,
+  'a loop of folders whose files have none',
+  {
+    'src/wal/a.ts': "import './inner/b.js';",
+    'src/wal/inner/b.ts': "import type { C } from '../c.js';",
+    'src/wal/c.ts': '',
+  },
+  'src/wal: src/wal is in a loop of folders',
+  'src/wal: src/wal/inner is in a loop of folders',
 );
 accepts(checkCycles, 'a diamond', {
   'src/wal/a.ts': "import './b.js'; import './c.js';",

@@ -4,6 +4,7 @@ import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
   checkDeadFiles,
+  checkInnerOrder,
   checkLayers,
   checkThroughIndex,
   checkUnusedExports,
@@ -24,6 +25,7 @@ export interface Check {
 
 export const checks: readonly Check[] = [
   { says: 'folders import only from the lines above their own', run: checkLayers },
+  { says: 'folders inside a floor have an order', run: checkInnerOrder, rule: 'folder-loop' },
   { says: 'no import cycles, types included', run: checkCycles },
   { says: 'other folders are imported through their index', run: checkThroughIndex },
   {

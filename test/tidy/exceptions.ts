@@ -2,7 +2,7 @@
  * The one table of exceptions to the rules of this folder. Every line has a reason; a line that
  * no longer excuses anything fails the tidy test.
  */
-export type Rule = 'size' | 'banned' | 'dead' | 'unused-export' | 'export-star';
+export type Rule = 'size' | 'banned' | 'dead' | 'unused-export' | 'export-star' | 'folder-loop';
 
 export interface Exception {
   readonly rule: Rule;
@@ -12,6 +12,28 @@ export interface Exception {
 }
 
 export const exceptions: readonly Exception[] = [
+  { rule: 'folder-loop', subject: 'src/admin', reason: 'its folders still import each other' },
+  { rule: 'folder-loop', subject: 'src/rpc', reason: 'its folders still import each other' },
+  {
+    rule: 'folder-loop',
+    subject: 'src/transaction',
+    reason: 'its folders still import each other',
+  },
+  {
+    rule: 'size',
+    subject: 'src/engine/themis.ts',
+    reason: 'it has several jobs, and is to be split by them',
+  },
+  {
+    rule: 'size',
+    subject: 'src/node/replica/shard-replica.ts',
+    reason: 'it has several jobs, and is to be split by them',
+  },
+  {
+    rule: 'size',
+    subject: 'src/store/store.ts',
+    reason: 'it has several jobs, and is to be split by them',
+  },
   {
     rule: 'export-star',
     subject: 'src/config/index.ts',

@@ -39,10 +39,9 @@ export const layers: readonly (readonly Layer[])[] = [
   ],
   [{ folder: 'shard', what: 'what every store offers: interfaces, operations, cursors, status' }],
   [
-    {
-      folder: 'store',
-      what: 'one log and its state; backend/ has its threads, folder and metrics',
-    },
+    { folder: 'store', what: 'one log and its state, with their threads, folder and metrics' },
+    { folder: 'router', what: 'slot map, leaders, retries, scans over shards' },
+    { folder: 'session', what: 'shards and stores over a connection, both ends' },
   ],
   [
     { folder: 'node', what: 'one node: its folder, its log, its replicas and large values' },

@@ -42,9 +42,8 @@ const environment: CommandEnvironment = {
   hasInput: () => !isatty(0) && !isNullDevice(0),
   env: process.env,
   openStore: async (folder, options) => {
-    const engine = await import('../../engine/index.js');
-    engine.declareCommand();
-    return engine.open(folder, options);
+    (await import('../../session/index.js')).declareCommand();
+    return (await import('../../engine/index.js')).open(folder, options);
   },
   startNode: async (options) => (await import('../../server/index.js')).startNode(options),
   exitWithin(delayMs) {

@@ -1,5 +1,7 @@
 /** What callers wait for at one replica: reads, transfers of leadership, changes of membership. */
+
 import { ThemisError } from '../../base/index.js';
+import { notLeader } from '../../shard/index.js';
 
 interface Waiter<T> {
   readonly resolve: (value: T) => void;
@@ -71,12 +73,6 @@ export class Requests {
     this.changes.length = 0;
     this.transfers.length = 0;
   }
-}
-
-export function notLeader(leader: number | null): ThemisError {
-  const who = leader === null ? 'nobody is known to' : `node ${leader} does`;
-  const message = `This replica does not lead its group; ${who}.`;
-  return new ThemisError('THEMIS_NOT_LEADER', message, undefined, { leader: leader ?? undefined });
 }
 
 export function stopped(): ThemisError {

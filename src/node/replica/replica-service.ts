@@ -1,4 +1,5 @@
 /** A group at a node of this process, as routers call it. */
+
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { shardNumber } from '../../metadata/index.js';
@@ -6,6 +7,7 @@ import {
   type ChangeFeed,
   HoldingCursor,
   nothingRepaired,
+  notLeader,
   type PausedShard,
   type ReadPoint,
   type RepairPlace,
@@ -30,7 +32,6 @@ import type { Store } from '../../store/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
-import { notLeader } from './replica-requests.js';
 import type { ShardReplica } from './shard-replica.js';
 
 export class ReplicaService implements ShardService {

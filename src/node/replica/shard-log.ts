@@ -10,6 +10,7 @@
  * there as a command of no operations. When leadership is lost the ring is taken back to its
  * committed end; what was proposed behind that may yet be committed by another leader.
  */
+
 import { assert } from '../../base/index.js';
 import {
   type Ballot,
@@ -22,10 +23,10 @@ import {
   type ReplicatedLogListener,
   type WriteNumber,
 } from '../../consensus/index.js';
+import { notLeader } from '../../shard/index.js';
 import { commandHeaderBytes, writeCommandHeader } from '../../state/index.js';
 import { RingWriter, recordHeaderBytes, recordKinds, writeRecordHeader } from '../../wal/index.js';
 import { PositionQueue } from './position-queue.js';
-import { notLeader } from './replica-requests.js';
 
 /** What the log asks of its group's replica. */
 export type LoggedReplica = Pick<

@@ -2,6 +2,7 @@
  * One replica of one shard on one node, as long as its state lasts: the shard's log in a ring, the
  * state behind it, and the store over both, which serves while this replica leads.
  */
+
 import { must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
@@ -13,6 +14,7 @@ import {
 } from '../../consensus/index.js';
 import { RunDeadline } from '../../io/index.js';
 import {
+  notLeader,
   type SessionPlace,
   type SessionWrite,
   SnapshotLeases,
@@ -47,7 +49,6 @@ import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
 import { readGroupChanges } from './group-changes.js';
 import type { ReplicaNode } from './replica-node.js';
-import { notLeader } from './replica-requests.js';
 import type { ReplicaState } from './replica-state.js';
 import { restoreTransactions } from './restored-transactions.js';
 import { ShardLog } from './shard-log.js';

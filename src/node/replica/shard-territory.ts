@@ -8,6 +8,7 @@ import { isThemisError } from '../../base/index.js';
 import { pause } from '../../io/index.js';
 import { slotOf } from '../../metadata/index.js';
 import type { SlotPage } from '../../shard/index.js';
+import { notLeader } from '../../shard/index.js';
 import {
   filtered,
   type StoreCursor,
@@ -18,7 +19,6 @@ import {
   type VersionedReader,
 } from '../../state/index.js';
 import type { Backend, Committer, Store } from '../../store/index.js';
-import { notLeader } from './replica-requests.js';
 import type { ReplicaState } from './replica-state.js';
 import type { ShardLog } from './shard-log.js';
 import { Territory } from './territory.js';

@@ -3,14 +3,15 @@
  * moves those of nodes that leave the cluster, and deletes copies too many. It looks at all of them
  * every few minutes, and at once when a node came, went or was given up.
  */
+
 import { isThemisError, Turns } from '../../base/index.js';
 import type { RepairMetrics } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import type { RepairFence } from '../../shard/index.js';
+import { notLeader } from '../../shard/index.js';
 import type { BlobCatalog } from '../../store/index.js';
-import { notLeader } from '../replica/replica-requests.js';
 import type { ClusterValues } from './cluster-values.js';
 import { RequestedRepair } from './requested-repair.js';
 import { ShardRedundancy } from './shard-redundancy.js';

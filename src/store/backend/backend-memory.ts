@@ -33,11 +33,11 @@ import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-task
 import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
 import { logMeter } from './log-meter.js';
 import { startLog } from './log-service.js';
-import { startState } from './state/start-state.js';
-import { StateClient } from './state/state-client.js';
-import { StateInlineDriver } from './state/state-inline-driver.js';
-import { stateMeter } from './state/state-meter.js';
-import { type StateServe, serveReplica, serveState } from './state/state-service.js';
+import { startState } from './start-state.js';
+import { StateClient } from './state-client.js';
+import { StateInlineDriver } from './state-inline-driver.js';
+import { stateMeter } from './state-meter.js';
+import { type StateServe, serveReplica, serveState } from './state-service.js';
 
 /** Stores whose files can be checked before they are opened. */
 export type RepairableStores = KeyValueStores & {

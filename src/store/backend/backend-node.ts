@@ -35,10 +35,10 @@ import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
 import { acquireFolderLock } from './folder-lock.js';
 import { LogStarter } from './log-starter.js';
 import { ReplicaStates } from './replica-states.js';
-import { startState } from './state/start-state.js';
-import type { StateServe } from './state/state-service.js';
-import { StateThreadDriver } from './state/state-thread-driver.js';
-import type { StateThreadArgument } from './state/state-thread-start.js';
+import { startState } from './start-state.js';
+import type { StateServe } from './state-service.js';
+import { StateThreadDriver } from './state-thread-driver.js';
+import type { StateThreadArgument } from './state-thread-start.js';
 
 export interface NodeBackendOptions {
   /** The kernel tier to force, or undefined for the best. */

@@ -14,8 +14,8 @@ import type { Log } from '../../wal/index.js';
 import type { ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
 import type { LogReport, LogStart } from './log-service.js';
-import type { StateClient } from './state/state-client.js';
-import type { ReplicaServe, StateServe } from './state/state-service.js';
+import type { StateClient } from './state-client.js';
+import type { ReplicaServe, StateServe } from './state-service.js';
 
 export interface Backend {
   readonly fileSystem: FileSystem;

@@ -26,19 +26,19 @@ import {
   pruneSnapshots,
   type SnapshotSetAside,
 } from '../../wal/index.js';
+import { clearDoubt, noteDoubt, readDoubt } from './corruption-marker.js';
 import type { JournalFound } from './journal-recovery.js';
 import { type ChangeQuery, readChanges } from './log-changes.js';
 import { examineLog, type LogStart, stagingBytes } from './log-service.js';
-import { clearDoubt, noteDoubt, readDoubt } from './state/corruption-marker.js';
-import { adoptMovedState, copyState, type StateCopy } from './state/state-copy.js';
-import { type RebuiltState, rebuildState, type StateRebuild } from './state/state-rebuild.js';
+import { adoptMovedState, copyState, type StateCopy } from './state-copy.js';
+import { findInLog, type LogQuery } from './state-reader.js';
+import { type RebuiltState, rebuildState, type StateRebuild } from './state-rebuild.js';
 import {
   type PreparedState,
   prepareState,
   type StatePrepare,
   stateDirectory,
-} from './state/state-service.js';
-import { findInLog, type LogQuery } from './state-reader.js';
+} from './state-service.js';
 
 export interface TaskSetting {
   /** The data folder. */

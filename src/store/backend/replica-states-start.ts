@@ -6,7 +6,7 @@ import type { MessagePort } from 'node:worker_threads';
 import { loadFileSystem, loadKernel } from '../../kernel/index.js';
 import { answerRequests, createThreadPort, type Outcome, outcomeOf } from '../../pool/index.js';
 import { type BlobReference, LiveSnapshots, levelStores, StateControl } from '../../state/index.js';
-import { type ReplicaServe, serveReplica } from './state/state-service.js';
+import { type ReplicaServe, serveReplica } from './state-service.js';
 
 /** The main thread sends it for each replica, which is a part of this thread. */
 export interface ReplicaStateArgument {

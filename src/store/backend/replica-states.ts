@@ -7,9 +7,9 @@ import type { Timers } from '../../io/index.js';
 import { ResidentThread, workerUrls } from '../../pool/index.js';
 import type { SharedDeps } from './backend.js';
 import type { ReplicaStateArgument } from './replica-states-start.js';
-import { StateClient } from './state/state-client.js';
-import type { ReplicaServe } from './state/state-service.js';
-import { StateThreadDriver } from './state/state-thread-driver.js';
+import { StateClient } from './state-client.js';
+import type { ReplicaServe } from './state-service.js';
+import { StateThreadDriver } from './state-thread-driver.js';
 
 export class ReplicaStates {
   readonly #thread = new ResidentThread({ name: 'state', url: workerUrls.replicaStates });

@@ -12,7 +12,7 @@ import {
 import type { Kernel } from '../../kernel/index.js';
 import { levelStores, repairLevelDb } from '../../state/index.js';
 import type { RepairableStores } from './backend-memory.js';
-import { findState } from './state/state-copy.js';
+import { findState } from './state-copy.js';
 
 export class ScratchState {
   readonly #files: FileSystem = nodeFileSystem();

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
 import { holdProcess, nodeClock } from '../../../src/io/index.js';
 import { nodeFolder, shardFolder } from '../../../src/node/cluster-folder.js';
-import { stateDirectory } from '../../../src/store/backend/state/state-service.js';
+import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const clock = nodeClock();

@@ -1,6 +1,6 @@
 /** Databases whose store is behind a connection, in this process. */
 
-import { RemoteThemis } from '../../../src/engine/remote/remote-themis.js';
+import { RemoteThemis } from '../../../src/engine/remote-themis.js';
 import type { Themis, ThemisOptions } from '../../../src/index.js';
 import { type FramePort, holdProcess, nodeTimers } from '../../../src/io/index.js';
 import { callerOver } from '../../../src/session/caller-over.js';

@@ -1,8 +1,10 @@
 /** Who waits at a replica is answered once, with what became of it. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError as Failure, type ThemisError } from '../../../src/base/index.js';
-import { notLeader, Requests } from '../../../src/node/replica/replica-requests.js';
+import { Requests } from '../../../src/node/replica/replica-requests.js';
+import { notLeader } from '../../../src/shard/index.js';
 
 function world(isJournalled = false) {
   const told: string[] = [];

@@ -2,7 +2,7 @@
 import { ThemisError } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import { shardFolder } from '../../../src/node/cluster-folder.js';
-import { stateDirectory } from '../../../src/store/backend/state/state-service.js';
+import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import type { EngineDisk } from './engine-disk.js';
 
 const stateErrors = ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as const;

@@ -3,8 +3,8 @@
  * After an error the watch goes on behind the last commit that it had, as users do it.
  */
 import { codeOf, messageOf } from '../../../src/base/index.js';
-import { feedsOf } from '../../../src/engine/watch/open-watch.js';
-import { Watch } from '../../../src/engine/watch/watch.js';
+import { feedsOf } from '../../../src/engine/open-watch.js';
+import { Watch } from '../../../src/engine/watch.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';
 import { versionsOf } from '../../../src/shard/watch-position.js';

@@ -7,7 +7,7 @@ import { LiveSnapshots, StateControl } from '../../../src/state/index.js';
 import type { SharedDeps } from '../../../src/store/backend/backend.js';
 import { createNodeBackend } from '../../../src/store/backend/backend-node.js';
 import { defineMetrics } from '../../../src/store/backend/metric-catalog.js';
-import { stateDirectory } from '../../../src/store/backend/state/state-service.js';
+import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import { MetricsArena } from '../../../src/telemetry/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 

@@ -11,7 +11,7 @@ import {
   runComputeTask,
   runTask,
 } from '../../../src/store/backend/compute-tasks.js';
-import { stateDirectory } from '../../../src/store/backend/state/state-service.js';
+import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import { snapshotPath } from '../../../src/wal/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { entriesOf, identity, writeSnapshot } from '../../wal/snapshot-fixture.js';

@@ -8,9 +8,9 @@
  *             main loop's handle is open meanwhile, unless the state is set aside (StateOpener).
  *   serve     open as a second handle; the loop applies the rest of the log, then the ring
  */
-import { isThemisError, ThemisError } from '../../../base/index.js';
-import type { FileSystem } from '../../../io/index.js';
-import type { Kernel } from '../../../kernel/index.js';
+import { isThemisError, ThemisError } from '../../base/index.js';
+import type { FileSystem } from '../../io/index.js';
+import type { Kernel } from '../../kernel/index.js';
 import {
   Applier,
   applyBatchBytesOf,
@@ -25,7 +25,7 @@ import {
   type StateControl,
   StateLoop,
   type StateMeta,
-} from '../../../state/index.js';
+} from '../../state/index.js';
 import {
   type Identity,
   LogReader,
@@ -34,8 +34,8 @@ import {
   positionOf,
   RingReader,
   setSnapshotAside,
-} from '../../../wal/index.js';
-import { type BatchPlace, commandStream } from '../log-service.js';
+} from '../../wal/index.js';
+import { type BatchPlace, commandStream } from './log-service.js';
 import type { StateMeter } from './state-meter.js';
 
 /** The folder of the applied state in a data folder. */

@@ -4,8 +4,8 @@
  * with the damage and a right checksum). Whoever rebuilds the state removes the note: the store
  * while it is open, or the next open.
  */
-import { isThemisError, type ThemisError } from '../../../base/index.js';
-import { type FileSystem, readWhole, writeWhole } from '../../../io/index.js';
+import { isThemisError, type ThemisError } from '../../base/index.js';
+import { type FileSystem, readWhole, writeWhole } from '../../io/index.js';
 
 const doubtBytesMax = 4096;
 

@@ -2,25 +2,25 @@
 import { mkdirSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB } from '../../../../src/base/index.js';
-import { nodeFileSystem, nodeTimers } from '../../../../src/io/index.js';
-import { portableKernel } from '../../../../src/kernel/index.js';
-import { ResidentThread, workerUrls } from '../../../../src/pool/index.js';
+import { codeOf, KiB } from '../../../src/base/index.js';
+import { nodeFileSystem, nodeTimers } from '../../../src/io/index.js';
+import { portableKernel } from '../../../src/kernel/index.js';
+import { ResidentThread, workerUrls } from '../../../src/pool/index.js';
 import {
   LiveSnapshots,
   levelStores,
   openLevelStore,
   StateControl,
-} from '../../../../src/state/index.js';
-import { defineMetrics } from '../../../../src/store/backend/metric-catalog.js';
-import { StateClient } from '../../../../src/store/backend/state/state-client.js';
-import { prepareState, stateDirectory } from '../../../../src/store/backend/state/state-service.js';
-import { StateThreadDriver } from '../../../../src/store/backend/state/state-thread-driver.js';
-import type { StateThreadArgument } from '../../../../src/store/backend/state/state-thread-start.js';
-import { MetricsArena } from '../../../../src/telemetry/index.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
-import { recordLength, writeCommandRecord } from '../../../state/commands.js';
-import { folder, openLog } from '../../../wal/log-fixture.js';
+} from '../../../src/state/index.js';
+import { defineMetrics } from '../../../src/store/backend/metric-catalog.js';
+import { StateClient } from '../../../src/store/backend/state-client.js';
+import { prepareState, stateDirectory } from '../../../src/store/backend/state-service.js';
+import { StateThreadDriver } from '../../../src/store/backend/state-thread-driver.js';
+import type { StateThreadArgument } from '../../../src/store/backend/state-thread-start.js';
+import { MetricsArena } from '../../../src/telemetry/index.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { recordLength, writeCommandRecord } from '../../state/commands.js';
+import { folder, openLog } from '../../wal/log-fixture.js';
 
 const identity = {
   clusterId: new Uint8Array(16).fill(1),

@@ -1,23 +1,23 @@
 /** How the state is brought up: used as it is, rebuilt from the best snapshot there is, or refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bufferOf, codeOf } from '../../../../src/base/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../../../src/io/index.js';
-import { MemoryStores } from '../../../../src/state/index.js';
+import { bufferOf, codeOf } from '../../../src/base/index.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../../../src/io/index.js';
+import { MemoryStores } from '../../../src/state/index.js';
 import {
   prepareState,
   type StatePrepare,
   stateDirectory,
-} from '../../../../src/store/backend/state/state-service.js';
-import { snapshotPath } from '../../../../src/wal/index.js';
+} from '../../../src/store/backend/state-service.js';
+import { snapshotPath } from '../../../src/wal/index.js';
 import {
   dir,
   emptyFolder,
   entriesOf,
   identity,
   writeSnapshot,
-} from '../../../wal/snapshot-fixture.js';
-import { tableKernel as kernel } from '../../../wal/table-kernel.js';
+} from '../../wal/snapshot-fixture.js';
+import { tableKernel as kernel } from '../../wal/table-kernel.js';
 
 const statePath = stateDirectory(dir);
 

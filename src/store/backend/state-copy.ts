@@ -2,10 +2,10 @@
  * Folders of a state that moved while it was open: `state.1`, `state.2`, ... (state-renewal.ts).
  * The next open gives the newest one the usual name.
  */
-import { codeOf } from '../../../base/index.js';
-import { copyFolder, type FileSystem, removeFolder } from '../../../io/index.js';
-import type { Kernel } from '../../../kernel/index.js';
-import { removeUnusedTables } from '../../../state/index.js';
+import { codeOf } from '../../base/index.js';
+import { copyFolder, type FileSystem, removeFolder } from '../../io/index.js';
+import type { Kernel } from '../../kernel/index.js';
+import { removeUnusedTables } from '../../state/index.js';
 import { stateDirectory } from './state-service.js';
 
 const movedName = /^state\.(\d+)$/;

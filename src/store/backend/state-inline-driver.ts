@@ -2,13 +2,8 @@
  * Drives the state in the thread that uses it: for tests and for the simulator, with the same loop
  * and the same batches. Turns run when the injected scheduler says so.
  */
-import { isThemisError, messageOf, ThemisError } from '../../../base/index.js';
-import type {
-  BlobReference,
-  KeyValueStore,
-  StateControl,
-  StateLoop,
-} from '../../../state/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
+import type { BlobReference, KeyValueStore, StateControl, StateLoop } from '../../state/index.js';
 import type { StateDriver } from './state-client.js';
 
 export interface StateInlineDriverOptions {

@@ -1,9 +1,9 @@
 /** What the state counts arrives in the metrics of the engine, next to other lanes. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { defineMetrics } from '../../../../src/store/backend/metric-catalog.js';
-import { stateMeter } from '../../../../src/store/backend/state/state-meter.js';
-import { attachLane, MetricsArena } from '../../../../src/telemetry/index.js';
+import { defineMetrics } from '../../../src/store/backend/metric-catalog.js';
+import { stateMeter } from '../../../src/store/backend/state-meter.js';
+import { attachLane, MetricsArena } from '../../../src/telemetry/index.js';
 
 test('each batch counts once, and lanes add up', () => {
   const arena = new MetricsArena();

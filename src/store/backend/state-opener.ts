@@ -5,11 +5,11 @@
  * The task that examines the state joins it, so that LevelDB recovers its files once. Only a state
  * that is set aside is examined and rebuilt without that handle.
  */
-import { isThemisError, ThemisError } from '../../../base/index.js';
-import type { KeyValueStore } from '../../../state/index.js';
-import type { Backend } from '../backend.js';
-import type { SnapshotSurvey, TaskSetting } from '../compute-tasks.js';
-import type { LogReport } from '../log-service.js';
+import { isThemisError, ThemisError } from '../../base/index.js';
+import type { KeyValueStore } from '../../state/index.js';
+import type { Backend } from './backend.js';
+import type { SnapshotSurvey, TaskSetting } from './compute-tasks.js';
+import type { LogReport } from './log-service.js';
 import { type PreparedState, stateDirectory } from './state-service.js';
 
 export class StateOpener {

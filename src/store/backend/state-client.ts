@@ -3,11 +3,11 @@
  * the ring's.
  */
 
-import { isThemisError, ThemisError } from '../../../base/index.js';
-import { limits } from '../../../config/index.js';
-import { holdProcess, isTransient, queueMicrotask } from '../../../io/index.js';
-import type { BlobReference, StateControl } from '../../../state/index.js';
-import { unitBytes, unitsBetween } from '../../../wal/index.js';
+import { isThemisError, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { holdProcess, isTransient, queueMicrotask } from '../../io/index.js';
+import type { BlobReference, StateControl } from '../../state/index.js';
+import { unitBytes, unitsBetween } from '../../wal/index.js';
 import { isStateBroken } from './corruption-marker.js';
 
 export interface StateListener {

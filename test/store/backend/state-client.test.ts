@@ -1,12 +1,12 @@
 /** The state as the engine sees it: what is applied, who waits for it, and how it ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, isThemisError, ThemisError } from '../../../../src/base/index.js';
-import { limits } from '../../../../src/config/index.js';
-import { BlobReference, blobOffset, StateControl } from '../../../../src/state/index.js';
-import { StateClient, type StateDriver } from '../../../../src/store/backend/state/state-client.js';
-import { unitBytes } from '../../../../src/wal/index.js';
-import { turns } from '../../../engine/thread-played.js';
+import { codeOf, isThemisError, ThemisError } from '../../../src/base/index.js';
+import { limits } from '../../../src/config/index.js';
+import { BlobReference, blobOffset, StateControl } from '../../../src/state/index.js';
+import { StateClient, type StateDriver } from '../../../src/store/backend/state-client.js';
+import { unitBytes } from '../../../src/wal/index.js';
+import { turns } from '../../engine/thread-played.js';
 
 /** The state's loop, played by the test: `tell` says that the shared words changed. */
 class DriverPlayed implements StateDriver {

@@ -1,5 +1,5 @@
 /** What the state thread counts in its own lane of the metrics. */
-import type { MetricsLane } from '../../../telemetry/index.js';
+import type { MetricsLane } from '../../telemetry/index.js';
 
 export interface StateMeter {
   /** One atomic batch of records was written. */

@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { nodeFileSystem } from '../../../../src/io/index.js';
-import { loadKernel } from '../../../../src/kernel/index.js';
-import { openLevelStore } from '../../../../src/state/index.js';
-import { adoptMovedState, copyState } from '../../../../src/store/backend/state/state-copy.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { nodeFileSystem } from '../../../src/io/index.js';
+import { loadKernel } from '../../../src/kernel/index.js';
+import { openLevelStore } from '../../../src/state/index.js';
+import { adoptMovedState, copyState } from '../../../src/store/backend/state-copy.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const around = { fileSystem: nodeFileSystem(), kernel: loadKernel().kernel };
 

@@ -1,16 +1,11 @@
 /** Makes a watch of the options that `db.watch` takes: encodings, range and beginning. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { bufferOf, ThemisError } from '../../base/index.js';
-import {
-  type ChangeFeed,
-  type Versions,
-  versionsOf,
-  type WatchedShard,
-} from '../../shard/index.js';
-import { type KeyRange, userRange } from '../../state/index.js';
-import { ThemisSnapshot } from '../snapshot.js';
-import type { Sublevel } from '../sublevel.js';
-import { bytesOf } from '../transaction.js';
+import { bufferOf, ThemisError } from '../base/index.js';
+import { type ChangeFeed, type Versions, versionsOf, type WatchedShard } from '../shard/index.js';
+import { type KeyRange, userRange } from '../state/index.js';
+import { ThemisSnapshot } from './snapshot.js';
+import type { Sublevel } from './sublevel.js';
+import { bytesOf } from './transaction.js';
 import { type ShardFeeds, Watch } from './watch.js';
 
 type Level<K, V> = AbstractLevel<Uint8Array, K, V>;

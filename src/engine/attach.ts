@@ -1,7 +1,7 @@
 /** Uses a store through the process that has it open. */
-import { isThemisError, ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
-import type { Caller } from '../../frames/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Caller } from '../frames/index.js';
 import {
   callOwner,
   type FramePort,
@@ -10,11 +10,11 @@ import {
   nodeTimers,
   pause,
   socketFramePort,
-} from '../../io/index.js';
-import { ask, callerOver, RemoteStore } from '../../session/index.js';
-import { lockFileIn } from '../../store/index.js';
-import type { Themis } from '../themis.js';
+} from '../io/index.js';
+import { ask, callerOver, RemoteStore } from '../session/index.js';
+import { lockFileIn } from '../store/index.js';
 import { RemoteThemis } from './remote-themis.js';
+import type { Themis } from './themis.js';
 
 const timers = nodeTimers();
 const clock = nodeClock();

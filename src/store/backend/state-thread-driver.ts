@@ -1,9 +1,9 @@
 /** Drives the state in its own thread. */
-import { bufferOf, messageOf, ThemisError } from '../../../base/index.js';
-import { limits } from '../../../config/index.js';
-import { queueMicrotask, setImmediate, type TimerHandle, type Timers } from '../../../io/index.js';
-import { type Outcome, outcomeValue, type ThreadPart } from '../../../pool/index.js';
-import { BlobReference, type StateControl } from '../../../state/index.js';
+import { bufferOf, messageOf, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { queueMicrotask, setImmediate, type TimerHandle, type Timers } from '../../io/index.js';
+import { type Outcome, outcomeValue, type ThreadPart } from '../../pool/index.js';
+import { BlobReference, type StateControl } from '../../state/index.js';
 import type { StateDriver } from './state-client.js';
 
 /** Events of the state thread: unreferenced blobs, and the end of its loop with the reason. */

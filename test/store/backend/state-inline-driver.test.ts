@@ -1,9 +1,9 @@
 /** The state's loop driven inline: turns, watchers and failures. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError, ThemisError } from '../../../../src/base/index.js';
-import { MemoryStores, StateControl, type StateLoop } from '../../../../src/state/index.js';
-import { StateInlineDriver } from '../../../../src/store/backend/state/state-inline-driver.js';
+import { isThemisError, ThemisError } from '../../../src/base/index.js';
+import { MemoryStores, StateControl, type StateLoop } from '../../../src/state/index.js';
+import { StateInlineDriver } from '../../../src/store/backend/state-inline-driver.js';
 
 interface Scene {
   readonly driver: StateInlineDriver;

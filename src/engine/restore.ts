@@ -1,17 +1,17 @@
 /** Makes a store from a backup, after the whole backup was read and found right. */
-import { inLanes, must } from '../../base/index.js';
-import { type ThemisOptions, validateOptions } from '../../config/index.js';
-import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../../io/index.js';
+import { inLanes, must } from '../base/index.js';
+import { type ThemisOptions, validateOptions } from '../config/index.js';
+import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
   backUp,
   EntryReader,
   Pace,
-} from '../../recovery/index.js';
-import type { PublicStore } from '../../shard/index.js';
-import { BlobReference } from '../../state/index.js';
-import { openAnyStore } from '../open-any-store.js';
+} from '../recovery/index.js';
+import type { PublicStore } from '../shard/index.js';
+import { BlobReference } from '../state/index.js';
+import { openAnyStore } from './open-any-store.js';
 
 /** Large values that are read at once. */
 const largeAtOnce = 8;

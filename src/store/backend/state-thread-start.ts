@@ -4,8 +4,8 @@
  * uses the thread, it runs the tasks of its opening, too.
  */
 import type { MessagePort } from 'node:worker_threads';
-import { alignedBytes, nodeClock, nodeTimers } from '../../../io/index.js';
-import { loadFileSystem, loadKernel } from '../../../kernel/index.js';
+import { alignedBytes, nodeClock, nodeTimers } from '../../io/index.js';
+import { loadFileSystem, loadKernel } from '../../kernel/index.js';
 import {
   answerRequests,
   createThreadPort,
@@ -13,11 +13,11 @@ import {
   outcomeOf,
   outcomeValue,
   type ThreadPort,
-} from '../../../pool/index.js';
-import { gatedStores, LiveSnapshots, levelStores, StateControl } from '../../../state/index.js';
-import { type ArenaLayout, attachLane } from '../../../telemetry/index.js';
-import { type ComputeMessage, runComputeTask } from '../compute-tasks.js';
-import { stagingBytes } from '../log-service.js';
+} from '../../pool/index.js';
+import { gatedStores, LiveSnapshots, levelStores, StateControl } from '../../state/index.js';
+import { type ArenaLayout, attachLane } from '../../telemetry/index.js';
+import { type ComputeMessage, runComputeTask } from './compute-tasks.js';
+import { stagingBytes } from './log-service.js';
 import { stateMeter } from './state-meter.js';
 import { type ServingState, type StateServe, serveState } from './state-service.js';
 

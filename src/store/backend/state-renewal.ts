@@ -8,13 +8,13 @@
  *   refused space   the same tables, which a new LevelDB opens there
  *   damage          built anew from a snapshot and the log (state-rebuild.ts)
  */
-import { isThemisError, messageOf, ThemisError } from '../../../base/index.js';
-import { isTransient, pause, systemFailure } from '../../../io/index.js';
-import type { StateRebuildReport } from '../../../shard/index.js';
-import { type LiveSnapshots, readStateMeta, type SwitchedStore } from '../../../state/index.js';
-import type { Backend, RenewedState } from '../backend.js';
-import type { TaskSetting } from '../compute-tasks.js';
-import type { LogPlace } from '../state-reader.js';
+import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
+import { isTransient, pause, systemFailure } from '../../io/index.js';
+import type { StateRebuildReport } from '../../shard/index.js';
+import { type LiveSnapshots, readStateMeta, type SwitchedStore } from '../../state/index.js';
+import type { Backend, RenewedState } from './backend.js';
+import type { TaskSetting } from './compute-tasks.js';
+import type { LogPlace } from './state-reader.js';
 import { stateDirectory } from './state-service.js';
 
 /** Time until the second attempt; it doubles up to the longest. */

@@ -1,6 +1,6 @@
 /** Starts the loop of a state, and starts it again on another LevelDB when its own has failed. */
-import type { StateControl } from '../../../state/index.js';
-import type { RenewState } from '../backend.js';
+import type { StateControl } from '../../state/index.js';
+import type { RenewState } from './backend.js';
 import { type RestartState, StateClient, type StateDriver } from './state-client.js';
 import type { StateServe } from './state-service.js';
 

@@ -4,14 +4,10 @@ import { join } from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { open } from '../../../../src/index.js';
-import { MemoryFileSystem, nodeFileSystem } from '../../../../src/io/index.js';
-import {
-  clearDoubt,
-  noteDoubt,
-  readDoubt,
-} from '../../../../src/store/backend/state/corruption-marker.js';
-import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { open } from '../../../src/index.js';
+import { MemoryFileSystem, nodeFileSystem } from '../../../src/io/index.js';
+import { clearDoubt, noteDoubt, readDoubt } from '../../../src/store/backend/corruption-marker.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const segmentBytes = 1 << 20;
 /** Writes until the state must have been built: some seconds of them. */

@@ -7,7 +7,7 @@
  * the present, `next` waits for the next commit.
  */
 import type { AbstractResource } from 'abstract-level';
-import { must, ThemisError } from '../../base/index.js';
+import { must, ThemisError } from '../base/index.js';
 import {
   type ChangeFeed,
   type ChangePage,
@@ -18,8 +18,8 @@ import {
   positionOf,
   shardSplit,
   type Versions,
-} from '../../shard/index.js';
-import type { KeyRange } from '../../state/index.js';
+} from '../shard/index.js';
+import type { KeyRange } from '../state/index.js';
 
 export type Change<K = string, V = string> =
   /** `value` is undefined when it lies on devices: read it with `get` or `getStream`. */

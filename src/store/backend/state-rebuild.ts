@@ -2,15 +2,15 @@
  * Builds a state anew beside a damaged one that is still read: from a snapshot and the log, up to
  * the record that the damaged one had applied, with the replaced values that open snapshots read.
  */
-import { ThemisError } from '../../../base/index.js';
-import { alignedBytes } from '../../../io/index.js';
-import { Applier, LiveSnapshots, LogReplay } from '../../../state/index.js';
-import { type Identity, LogReader, listSnapshots } from '../../../wal/index.js';
-import { firstIndexIn, sequencesOf } from '../log-changes.js';
-import { commandStream, stagingBytes } from '../log-service.js';
-import type { LogPlace } from '../state-reader.js';
+import { ThemisError } from '../../base/index.js';
+import { alignedBytes } from '../../io/index.js';
+import { Applier, LiveSnapshots, LogReplay } from '../../state/index.js';
+import { type Identity, LogReader, listSnapshots } from '../../wal/index.js';
 import { clearDoubt } from './corruption-marker.js';
+import { firstIndexIn, sequencesOf } from './log-changes.js';
+import { commandStream, stagingBytes } from './log-service.js';
 import { copyingPath } from './state-copy.js';
+import type { LogPlace } from './state-reader.js';
 import { prepareState, type StateDeps } from './state-service.js';
 
 /** Plain data. */
