@@ -1,4 +1,4 @@
-/** The operations of a write, and the bytes that they are in a command. */
+/** The operations of a write, and their encoding in a command. */
 import {
   commandHeaderBytes,
   commandOperations,
@@ -45,7 +45,7 @@ export function commandOperationBytes(operation: CommandOperation): number {
   return operationBytes(operation.key.length, timeBytes + valueBytes);
 }
 
-/** Writes one operation behind the header of a command; returns where the next one goes. */
+/** Writes one operation after the header of a command; returns where the next one goes. */
 export function writeCommandOperation(
   memory: Uint8Array,
   offset: number,

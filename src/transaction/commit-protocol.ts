@@ -7,8 +7,8 @@ import { commitByMajority } from './three-phase/coordinator.js';
 import { type Commit, commitOverShards } from './two-phase/coordinator.js';
 
 /**
- * `serializable`: all that was read is unchanged at the commit. `snapshot`: all of it was there at
- * one moment, and nobody has written since then what the transaction writes.
+ * `serializable`: all reads are unchanged at the commit. `snapshot`: all reads are of one moment,
+ * and no other write has changed the transaction's written keys since then.
  */
 export type Isolation = 'serializable' | 'snapshot';
 

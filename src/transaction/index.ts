@@ -1,21 +1,20 @@
 /**
  * transaction: serializable transactions over the stores of shards.
  *
- *   recent-writes        what was written lately; reads are checked against it at the commit
+ *   recent-writes        recently written keys; reads are validated against them at the commit
  *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
- *   transaction-runner   attempts within a budget, and turns for those that were refused
+ *   transaction-runner   retries within a budget, and turns for attempts that conflicted
  *   key-locks            keys that are locked while several shards commit together
- *   commit-protocol      how they do, and the isolation that this gives
- *   record               what the logs of shards have of such a commit
- *   two-phase/           that commit: its coordinator, and a shard that takes part
- *   three-phase/         the same without a shard that decides: a majority of them does
+ *   commit-protocol      the protocols of such commits, and the isolation of each
+ *   record               log records of such a commit
+ *   two-phase/           two-phase commit: coordinator and participant
+ *   three-phase/         three-phase commit: a majority of shards decides
  *   unfinished-transactions  those commits as their callers and operators see them
  *
- * Invariants: a commit within a shard is one command, proposed in the turn of the loop in which its
- * reads were checked; one over several shards takes effect in all of them or in none; an attempt
- * sees one moment and its own writes; nothing is kept, and no write pays, while no transaction is
- * open.
- * May import: base, config, io, telemetry, remote, state.
+ * Invariants: a commit within a shard is one command, proposed in the tick in which its reads were
+ * checked; one over several shards takes effect in all of them or in none; an attempt sees one
+ * moment and its own writes; nothing is kept, and no write pays, while no transaction is open. May
+ * import: base, config, io, telemetry, remote, state.
  */
 export {
   type CommandOperation,

@@ -1,10 +1,10 @@
 /**
- * Keys of a shard that are locked by transactions over several shards: those that a transaction
- * writes for itself alone, those that it has read together with other readers. They are locked when
- * the transaction is prepared, until it is committed or given up.
+ * A shard's locks for cross-shard transactions: exclusive for written keys, shared for read keys
+ * and ranges. They are held from prepare until commit or abort.
  *
- * A lock ends in two steps. When the end is proposed, others may write the keys. Readers of the
- * committed state wait until that end is committed: elsewhere the transaction may be seen already.
+ * A lock ends in two steps. Once the transaction's end is proposed, others may write the keys.
+ * Readers of the committed state wait until that end is committed, because other shards may already
+ * show the transaction.
  */
 import { ThemisError } from '../base/index.js';
 import type { KeyRange } from '../state/index.js';
@@ -13,7 +13,7 @@ import type { Reads } from './recent-writes.js';
 
 export interface LockedKeys {
   readonly writes: readonly string[];
-  /** Keys and ranges that were read; those that are written as well need not be among them. */
+  /** Keys and ranges that were read; keys that are also written may be omitted. */
   readonly reads: Reads;
 }
 
@@ -31,7 +31,7 @@ const noNames: ReadonlySet<string> = new Set();
 export class KeyLocks {
   /** Called when others may write keys that were locked. */
   released: () => void = () => undefined;
-  /** Called with how many more wait for locks. */
+  /** Called with the change in the number of waiters. */
   blocked: (change: number) => void = () => undefined;
   readonly #locks = new Map<string, Lock>();
   readonly #writers = new Map<string, Lock>();
@@ -42,12 +42,12 @@ export class KeyLocks {
   /** Index of the proposed write, by key, until it is committed. */
   readonly #ending = new Map<string, number>();
 
-  /** False while writers need not look here. */
+  /** While false, writers can skip the lock check. */
   get areHeld(): boolean {
     return this.#locks.size > 0;
   }
 
-  /** True while readers of the committed state need not look here. */
+  /** While true, readers of the committed state can skip the lock check. */
   get isEmpty(): boolean {
     return this.#locks.size === 0 && this.#ending.size === 0;
   }
@@ -66,7 +66,7 @@ export class KeyLocks {
     return this.isReadable(reads);
   }
 
-  /** Locks keys as they were locked at an earlier leader. */
+  /** Takes locks without a conflict check, as an earlier leader held them. */
   restore(transaction: string, { writes, reads }: LockedKeys): void {
     const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
     const [firstRead] = reads.keys;
@@ -97,12 +97,12 @@ export class KeyLocks {
     this.released();
   }
 
-  /** What was written at `endsAt` is committed. */
+  /** The write at `endsAt` is committed. */
   ended(writes: readonly string[], endsAt: number): void {
     for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
   }
 
-  /** This replica leads no more. */
+  /** Drops all locks when this replica loses leadership. */
   reset(): void {
     const locks = [...this.#locks.values()];
     this.#locks.clear();
@@ -135,14 +135,14 @@ export class KeyLocks {
     return true;
   }
 
-  /** Resolves when others may write those of the keys that transactions write now. */
+  /** Resolves when the current write locks on these keys are released. */
   async whenReleased(names: Iterable<string>): Promise<void> {
     const locks = new Set<Lock>();
     for (const name of names) this.#addWriter(locks, name);
     if (locks.size > 0) await this.#released(locks);
   }
 
-  /** Resolves when the locks are released that are in the way of these now; null without any. */
+  /** Resolves when the locks that now conflict with these keys are released; null without any. */
   whenFree({ writes, reads }: LockedKeys): Promise<void> | null {
     if (this.#locks.size === 0) return null;
     const { keys, spans } = reads;
@@ -165,7 +165,7 @@ export class KeyLocks {
     return locks.size === 0 ? null : this.#released(locks);
   }
 
-  /** The keys in a range that transactions write now. */
+  /** The write-locked keys in a range. */
   writesIn(range: KeyRange): string[] {
     return [...this.#writers.keys()].filter((name) => isInRange(name, range));
   }

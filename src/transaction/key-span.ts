@@ -1,12 +1,12 @@
 /**
- * Keys as text of one character a byte, and spans of them. Such text is ordered like the bytes, and
- * can be put into maps and sets.
+ * Keys as latin1 strings (names), and spans of them. Names sort like the bytes and work as keys of
+ * maps and sets.
  */
 import { bufferOf } from '../base/index.js';
 import { type Codec, fields, orNull } from '../frames/index.js';
 import type { KeyRange } from '../state/index.js';
 
-/** All keys from `low` to `high`, both included; null is behind every key. */
+/** All keys from `low` to `high`, both included; a null `high` is unbounded. */
 export interface KeySpan {
   low: string;
   high: string | null;
@@ -27,7 +27,7 @@ export const keyName: Codec<string> = {
 
 export const keySpan: Codec<KeySpan> = fields({ low: keyName, high: orNull(keyName) });
 
-/** The span of a range. A bound that the range excludes is in it: that may cost a retry, no more. */
+/** The span of a range. It includes exclusive bounds, which costs a retry at worst. */
 export function spanOf({ gte, gt, lte, lt }: KeyRange): KeySpan {
   const low = gte ?? gt;
   const high = lte ?? lt;

@@ -1,4 +1,4 @@
-/** What a transaction writes in a shard of this process, as its commit calls that shard. */
+/** A transaction's writes in a shard of this process, and the calls of its commit to that shard. */
 
 import type { LockedKeys } from './key-locks.js';
 import { nameOf } from './key-span.js';
@@ -22,7 +22,7 @@ export interface LocalPartDeps {
 const done = Promise.resolve();
 const noSpans: Reads['spans'] = [];
 const noReads: Reads = { keys: [], spans: noSpans };
-/** So many names are searched one by one. */
+/** Up to this many names are searched linearly. */
 const searchedMax = 8;
 
 export class LocalPart implements CommittingShard {
@@ -32,7 +32,7 @@ export class LocalPart implements CommittingShard {
   readonly #guarded: Reads;
   readonly #deps: LocalPartDeps;
 
-  /** `guarded`: what has to be in the shard as it was when the attempt began; null for the writes. */
+  /** `guarded`: keys and ranges that must be unchanged at the commit; null for the written keys. */
   constructor(
     begun: ShardReads,
     operations: readonly TransactionOperation[],
@@ -60,7 +60,7 @@ export class LocalPart implements CommittingShard {
     return this.shard.locks.mayTake(this.keys);
   }
 
-  /** Resolves when those have ended; null without any. */
+  /** Resolves when the conflicting transactions have ended; null without any. */
   whenFree(): Promise<void> | null {
     return this.shard.locks.whenFree(this.keys);
   }
@@ -110,14 +110,14 @@ export class LocalPart implements CommittingShard {
     try {
       return await shard.participant.ask(transaction, message);
     } catch (error) {
-      // The next leader goes on where this one stopped.
+      // The next leader continues where this one stopped.
       if (!this.#begun.isLeaderLost) throw error;
       return several.peerOf(number).ask(transaction, message);
     }
   }
 }
 
-/** What is read and not written. */
+/** The reads without the written keys. */
 function unwritten({ keys, spans }: Reads, written: readonly string[]): Reads {
   const others = written.length > searchedMax ? new Set(written) : null;
   const read: string[] = [];

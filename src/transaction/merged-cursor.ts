@@ -77,19 +77,18 @@ export class MergedCursor implements StoreCursor {
   }
 }
 
-/** Its next entries have to be fetched. */
 function isEmpty({ isDone, at, buffer }: Source): boolean {
   return !isDone && at === buffer.length;
 }
 
 /**
- * Keys are mostly spread evenly, so a source first gives its share of `count`. Each time that was
- * not enough it gives twice as many: the scan is long, or the keys share a shard.
+ * Keys are mostly spread evenly, so a source first gives its share of `count`. Each further fetch
+ * doubles the count: the scan is long, or the keys share a shard.
  */
 async function fill(sources: readonly Source[], count: number): Promise<void> {
   const most = Math.min(count, fetchMax);
   const first = likelyShare(count, sources.length);
-  // At once: shards may be behind connections.
+  // Concurrently, because shards may be remote.
   await Promise.all(
     sources.filter(isEmpty).map(async (source) => {
       const wanted = Math.min(most, Math.max(source.next, first));

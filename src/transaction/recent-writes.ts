@@ -1,9 +1,9 @@
 /**
- * The keys that were written lately, with their versions, in memory. A transaction checks its reads
- * against them in one turn of the loop, instead of reading all of it again.
+ * Recently written keys and their versions, in memory. A transaction validates its reads against
+ * them within one tick, instead of reading them again.
  *
  *   versions   ... 41  42  43  43  44 ...     ascending
- *                    ^ oldest transaction      what it has to know begins behind its version
+ *                    ^ oldest transaction      needs the writes after its version
  *
  * Writes are recorded only while a transaction is open. The memory is bounded: the oldest writes
  * are dropped, and a transaction that began before them has to begin again.
@@ -16,9 +16,9 @@ export interface Reads {
   readonly spans: readonly KeySpan[];
 }
 
-/** Open transactions that began at one version, as far as the recording is concerned. */
+/** The open transactions that began at one version. */
 export interface Reader {
-  /** They know what was written up to this version. */
+  /** Their reads include all writes up to this version. */
   readonly version: number;
   /** How many of them are open. */
   open: number;
@@ -48,7 +48,6 @@ export class RecentWrites {
     return this.#readers.length > 0;
   }
 
-  /** Writes that are kept. */
   get size(): number {
     return this.#keys.length - this.#first;
   }
@@ -107,7 +106,7 @@ export class RecentWrites {
     return version >= this.#droppedVersion && (this.#newest.get(name) ?? 0) <= version;
   }
 
-  /** True when no key of `reads` was written after `version`, as far as that is known. */
+  /** True when it is certain that no key of `reads` was written after `version`. */
   isUnchanged(version: number, { keys, spans }: Reads): boolean {
     if (version < this.#droppedVersion) return false;
     for (const name of keys) if ((this.#newest.get(name) ?? 0) > version) return false;

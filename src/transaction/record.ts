@@ -8,15 +8,15 @@
  *
  *   percolator; `committed` is at home then
  *   staged     | 3 | home | other shards | operations |                 only home lists the others
- *   written    | 4 | home |                                             in the place of `staged`
+ *   written    | 4 | home |                                             replaces `staged`
  *
  *   three-phase
- *   seated     | 5 | place | shards | keys read | ranges read | operations |
- *   finished   | 6 | place | shards |                                   in the place of `seated`
+ *   enlisted   | 5 | place | shards | keys read | ranges read | operations |
+ *   finished   | 6 | place | shards |                                   replaces `enlisted`
  *   vote       | 7 | elected | number of the attempt, 0 for none | its verdict, 1 to commit |
  *
  * A vote has a record of its own, so that the operations are not written again. Numbers are
- * varints. Keys and lists of them stand behind their lengths; the operations are those of a
+ * varints. Keys and lists of them are prefixed with their lengths; the operations are those of a
  * command. `committed` has none any more once they are written.
  */
 import { bufferOf, smallBytes, ThemisError } from '../base/index.js';
@@ -44,7 +44,7 @@ import { seat, vote } from './three-phase/voting-wire.js';
 
 type Operations = readonly CommandOperation[];
 
-/** Records of transactions that one shard decides about: its number is `home`. */
+/** Records of transactions that one shard, `home`, decides. */
 export type DecidedRecord =
   | {
       readonly kind: 'prepared';
@@ -89,10 +89,10 @@ export const recordKeys: KeyRange = {
 };
 
 const keyStart = Buffer.from(transactionKeysStart).toString('latin1');
-/** No name of a transaction has a slash. */
+/** Transaction names contain no slash. */
 const voteSuffix = '/vote';
 
-/** Names have no other characters than ASCII. */
+/** Transaction names are ASCII. */
 export function recordKey(transaction: string): Uint8Array {
   return Buffer.from(keyStart + transaction, 'latin1');
 }
@@ -101,7 +101,7 @@ export function voteKey(transaction: string): Uint8Array {
   return recordKey(transaction + voteSuffix);
 }
 
-/** The transaction that a record is of. */
+/** The transaction that a record key belongs to. */
 export function transactionOf(key: Uint8Array): string {
   const name = Buffer.from(key.subarray(transactionKeysStart.length)).toString();
   return name.endsWith(voteSuffix) ? name.slice(0, -voteSuffix.length) : name;
@@ -117,7 +117,7 @@ const reads: Codec<Reads> = fields({
   spans: listOf(keySpan),
 });
 
-/** They end the record. */
+/** Operations are the last field of a record. */
 const operations: Codec<Operations> = {
   write: (body, all) => writeCommand(body.room(commandBytesOf(all)), 0, all),
   read: (body) => readCommand(body.rest(), 0),

@@ -1,23 +1,23 @@
-/** Callbacks of transactions that run, each for a limited time. */
+/** Runs the callbacks of transactions, each with a timeout. */
 import { ThemisError } from '../base/index.js';
 import type { Timers } from '../io/index.js';
 import type { Attempt } from './transactions.js';
 
-/** An attempt as its runner ends it. */
+/** The runner's view of an attempt. */
 interface RunningAttempt extends Attempt {
   /** Why the callback has to run again, or null. */
   readonly conflict: ThemisError | null;
-  /** Nothing can be read or written through it any more. */
+  /** Rejects all further reads and writes. */
   end(error: () => ThemisError): void;
-  /** The callback is over: what it still calls is refused, because the commit would miss it. */
+  /** Refuses calls made after the callback has returned, because the commit would miss them. */
   endCallback(): void;
 }
 
 export class RunningCallbacks {
   readonly #timers: Timers;
   /**
-   * By their places. V8 does not clear the tables that a Set outgrows: old ones would keep what is
-   * over, and all that it refers to, until the next collection of the whole heap.
+   * An array with a free list. V8 does not clear the tables that a Set outgrows: they would retain
+   * finished callbacks, and all that those refer to, until the next full collection.
    */
   readonly #running: (RunningCallback<unknown> | null)[] = [];
   readonly #free: number[] = [];
@@ -31,7 +31,7 @@ export class RunningCallbacks {
     for (const running of [...this.#running]) running?.interrupt(error);
   }
 
-  /** Runs a callback until it settles, its time is over, or `interrupt` is called. */
+  /** Runs a callback until it settles, times out, or `interrupt` is called. */
   run<A extends RunningAttempt, T>(
     attempt: A,
     callback: (attempt: A) => Promise<T>,
@@ -88,7 +88,7 @@ class RunningCallback<T> {
       this.#fail(error);
       return;
     }
-    // It may come from values that were never committed, or never there together.
+    // The error may stem from uncommitted or inconsistent reads, so validate them first.
     const confirmed = this.#attempt.commit([]);
     confirmed.then(
       () => this.#fail(error),

@@ -1,6 +1,6 @@
 /**
- * What an attempt reads of one shard: all of one version, the newest when it began there. Whatever
- * was written behind that, in a key or a range that was read, ends the attempt.
+ * An attempt's reads of one shard, all at the version that was newest when it began there. A later
+ * write to a key or range that was read ends the attempt.
  */
 import type { far, HasExpired } from '../state/index.js';
 import { type KeySpan, keyOf } from './key-span.js';
@@ -23,7 +23,7 @@ export class ShardReads implements Reads {
     this.#reader = shard.beginTransaction();
   }
 
-  /** A replica that leads no more; it may have been lost while the attempt began. */
+  /** Whether the replica lost leadership, possibly while the attempt began. */
   get isLeaderLost(): boolean {
     return this.#ballot <= 0 || this.shard.ballot !== this.#ballot;
   }
@@ -45,12 +45,12 @@ export class ShardReads implements Reads {
     return this.shard.versionOf(keyOf(name), hasExpired);
   }
 
-  /** Resolves when the state has everything that the attempt may read. */
+  /** Resolves when the state contains everything that the attempt may read. */
   whenCommitted(): Promise<void> {
     return this.shard.whenCommitted(this.#reader.version);
   }
 
-  /** Resolves when what was read is committed, and the shard has shown that it leads. */
+  /** Resolves when the reads are committed and the shard has confirmed its leadership. */
   async confirm(): Promise<void> {
     await this.shard.whenReadCommitted(this.keys, this.#reader.version);
     await this.shard.confirm();
@@ -68,7 +68,7 @@ export class ShardReads implements Reads {
     return this.#leads(ballot) && recentWrites.isUnchanged(this.#reader.version, reads);
   }
 
-  /** A shard that has changed its keys since the attempt found it has a ballot below zero. */
+  /** The ballot is negative when the shard's key ranges changed after the attempt found it. */
   #leads(ballot: number): boolean {
     return ballot === this.#ballot && ballot >= 0;
   }

@@ -1,7 +1,7 @@
 /**
- * One run of a transaction's callback. It reads the newest committed values and remembers what it
- * has read; what it writes stays here until the end. All reads are those of one moment: whatever
- * was written behind it, in a key or a range that was read, ends the attempt.
+ * One run of a transaction's callback. It reads the newest committed values, tracks its reads and
+ * buffers its writes. All reads are of one moment: a later write to a key or range that was read
+ * ends the attempt.
  *
  * Within an attempt a read either gives the value of that moment, or throws
  * THEMIS_TRANSACTION_CONFLICT: the callback never sees two versions.
@@ -26,7 +26,7 @@ import { type TransactionOperation, WriteSet } from './write-set.js';
 /** Memory of a key or a range that was read, beside its bytes. */
 const trackedReadBytes = 96;
 
-/** Number of the shard where there is one. */
+/** The shard number in a store with one shard. */
 const onlyShard = 0;
 
 /** The callback may use the attempt only while it is open. */
@@ -37,11 +37,11 @@ type AttemptState =
 
 export interface AttemptOptions {
   readonly protocol: CommitProtocol;
-  /** Places in the lines of writers that its commit takes; none for one behind all that wait. */
+  /** Reserved places in the shards' write queues; without one the commit queues last. */
   readonly places: ReadonlyMap<number, WritePlace>;
   /** Others wait for this attempt. */
   readonly hasTurn: boolean;
-  /** Called when the commit is proposed: others may read what it wrote. */
+  /** Called when the commit is proposed: others may read its writes. */
   readonly proposed: () => void;
 }
 
@@ -56,7 +56,7 @@ export class TransactionAttempt implements Attempt {
   readonly #writes = new WriteSet();
   #cursors: Set<StoreCursor> | null = null;
   #conflict: ThemisError | null = null;
-  /** Resolves when the locks are released that it met. */
+  /** Resolves when the conflicting locks are released. */
   #unlocked: Promise<unknown> | null = null;
   #state: AttemptState = { kind: 'open' };
   #beginning: Map<number, Promise<ShardReads>> | null = null;
@@ -77,7 +77,7 @@ export class TransactionAttempt implements Attempt {
     return this.#conflict;
   }
 
-  /** Resolves when another attempt need not meet the same locks; null for now. */
+  /** Resolves when a retry would not meet the same locks; null when it can start at once. */
   get unlocked(): Promise<unknown> | null {
     return this.#unlocked;
   }
@@ -145,14 +145,14 @@ export class TransactionAttempt implements Attempt {
     return version;
   }
 
-  /** When the value expires that was read or written last; undefined for never. */
+  /** Expiry of the value last read or written; undefined for never. */
   expiryOf(key: Uint8Array): number | undefined {
     const name = nameOf(key);
     const isWritten = this.#writes.get(name) !== undefined;
     return isWritten ? this.#writes.expiryOf(name) : this.#expiries?.get(name);
   }
 
-  /** Entries as of this call, those that the transaction has written among them. */
+  /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor {
     this.#checkCallback();
     const shard = this.#shards.shardOfRange(range);
@@ -189,13 +189,12 @@ export class TransactionAttempt implements Attempt {
     for (const operation of operations) this.#writes.add(operation);
   }
 
-  /** The callback is over: what it still calls is refused, because the commit would miss it. */
   endCallback(): void {
     if (this.#state.kind === 'open') this.#state = { kind: 'committing' };
   }
 
   /**
-   * Commits `operations`: those of `write`, or what hooks made of them. They become one record of
+   * Commits `operations`: those of `write`, possibly changed by hooks. They become one record of
    * the log, or one in each shard, if nothing that was read has changed.
    */
   commit(operations: readonly TransactionOperation[]): Promise<void> {
@@ -229,10 +228,10 @@ export class TransactionAttempt implements Attempt {
     }
   }
 
-  /** Waits for places in the lines of its shards' writers. */
+  /** Waits for a place in the write queue of each shard that was touched. */
   async takePlaces(): Promise<ReadonlyMap<number, WritePlace>> {
     const places = new Map<number, WritePlace>();
-    // In one order for all, so that nobody waits in a circle.
+    // Ascending order prevents deadlock.
     const touched = new Set(this.#begun.map(({ number }) => number));
     for (const number of this.#beginning?.keys() ?? []) touched.add(number);
     for (const number of [...touched].sort((a, b) => a - b)) {
@@ -249,10 +248,9 @@ export class TransactionAttempt implements Attempt {
     return places;
   }
 
-  /** Nothing can be read or written through it any more. */
   end(error = endedError): void {
     if (this.#state.kind !== 'ended') this.#state = { kind: 'ended', error };
-    // A read that is under way gets the error; nobody else waits for the cursor.
+    // A pending read gets the error; no other caller waits for the cursor.
     for (const cursor of this.#cursors ?? []) cursor.close().catch(() => undefined);
     this.#cursors = null;
     for (const reads of this.#begun) reads.end();
@@ -286,7 +284,7 @@ export class TransactionAttempt implements Attempt {
     let isDecided = false;
     const check = (): void => {
       isDecided = true;
-      // Whoever waits proposes at once, so not before this is proposed.
+      // Waiters propose at once, so release them only after this commit is proposed.
       if (this.#options.hasTurn) queueMicrotask(this.#options.proposed);
     };
     const several = this.#several;
@@ -324,21 +322,21 @@ export class TransactionAttempt implements Attempt {
     return this.#options.protocol.isolation === 'serializable';
   }
 
-  /** What has to be in a shard at the commit of these writes as it was when the attempt began. */
+  /** The keys and ranges of a shard that must be unchanged when these writes commit. */
   #guarded(reads: ShardReads, operations: readonly TransactionOperation[]): Reads {
     if (this.#isSerializable) return reads;
     return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
   }
 
-  /** Shows that what was read in these shards is committed, and that all of it was there at once. */
+  /** Confirms that the reads of these shards are committed and of one moment. */
   async #confirm(begun: readonly ShardReads[]): Promise<void> {
-    // Snapshots are shown to be of one moment as they are read.
+    // Under snapshot isolation, each read was already checked for that.
     if (this.#isSerializable && begun.length > 1) this.#checkTogether(begun);
     await this.#read(() => Promise.all(begun.map((reads) => reads.confirm())));
     for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [] });
   }
 
-  /** A value that expires while the attempt runs is there until it ends, for every read. */
+  /** A value that expires while the attempt runs stays visible to all its reads. */
   readonly #hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
     if (expiresMs <= this.#wallMs) return true;
@@ -364,7 +362,9 @@ export class TransactionAttempt implements Attempt {
     if (!begun.isUnchanged(reads)) throw this.#conflicted();
   }
 
-  /** Everything that was read is the newest now, and nobody who writes it is committing. */
+  /**
+   * Throws a conflict unless all reads are still current and none of their keys is write-locked.
+   */
   #checkTogether(begun: Iterable<ShardReads>): void {
     for (const reads of begun) {
       this.#checkUnchanged(reads, reads);
@@ -409,7 +409,7 @@ export class TransactionAttempt implements Attempt {
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {
     this.#checkOpen();
-    // So all reads, here and elsewhere, belong to this moment.
+    // Keeps the reads of all shards consistent with this moment.
     if (this.#begun.length > 0) this.#checkTogether(this.#begun);
     else this.#wallMs = shard.wallMs;
     const reads = new ShardReads(number, shard);
@@ -427,14 +427,14 @@ export class TransactionAttempt implements Attempt {
     }
   }
 
-  /** A leader that is lost while it is read ends the attempt like a write that came between. */
+  /** Leadership lost during a read ends the attempt like a conflicting write. */
   #told(error: unknown): unknown {
     const isLeaderLost =
       isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN') || this.#isLeaderLost(error);
     return isLeaderLost ? this.#conflicted(error) : error;
   }
 
-  /** A replica that leads no more may have failed or closed its state: another one answers. */
+  /** A former leader may have failed or closed its state, so any of its errors counts. */
   #isLeaderLost(error: unknown): boolean {
     if (isThemisError(error, 'THEMIS_NOT_LEADER')) return true;
     if (!isThemisError(error)) return false;
@@ -464,7 +464,7 @@ export function endedError(): ThemisError {
   return new ThemisError('THEMIS_TRANSACTION_ENDED', message);
 }
 
-/** For the locks that the parts would meet now, as would any further attempt; null without any. */
+/** Resolves when the locks that block these parts are released; null without any. */
 function waits(parts: readonly LocalPart[]): Promise<unknown> | null {
   if (parts.every(({ isFree }) => isFree)) return null;
   return Promise.all(parts.map((part) => part.whenFree()));

@@ -1,6 +1,6 @@
 /**
- * A cursor of a transaction: the entries of the store with the transaction's own writes among them,
- * as both were when it was created. What it has read, gaps included, is in its span.
+ * A transaction's cursor: the store's entries merged with the transaction's own writes, both as of
+ * its creation. Its span covers everything that it has read, gaps included.
  */
 import { must } from '../base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
@@ -13,11 +13,11 @@ export interface CursorOptions {
   /** Opens the cursor of the store; called by the first read. */
   readonly open: () => Promise<StoreCursor>;
   readonly range: KeyRange;
-  /** Of the range, in its direction. */
+  /** The transaction's writes in the range, in the range's direction. */
   readonly own: readonly OwnEntry[];
   /** A span that the cursor extends as it reads; it counts as read from then on. */
   readonly track: (span: KeySpan) => void;
-  /** Called behind each read, with what it added; throws when that was written meanwhile. */
+  /** Called after each read with the added span; throws when that span was written meanwhile. */
   readonly check: (span: KeySpan) => void;
   readonly closed: () => void;
 }

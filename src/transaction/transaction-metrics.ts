@@ -1,6 +1,6 @@
 /**
- * Transactions over several shards, counted by the leaders of these. Each is counted at its home.
- * Names of transactions are without bound, so none is a label.
+ * Metrics of cross-shard transactions, counted by the leader of each one's home shard. Transaction
+ * names are unbounded, so they are not labels.
  */
 import { logLinearBounds, type MetricsArena } from '../telemetry/index.js';
 import { definePercolatorMetrics, type PercolatorMeter } from './percolator/metrics.js';
@@ -10,9 +10,9 @@ import { defineVotingMetrics, type VotingMeter } from './three-phase/voting-metr
 export type AbortReason = 'refused' | 'abandoned';
 
 export interface TransactionMeter {
-  /** So many more transactions have locks or a record here. */
+  /** Change in the number of transactions with locks or a record here. */
   active(change: number): void;
-  /** So many more transactions and reads wait for locks. */
+  /** Change in the number of transactions and reads that wait for locks. */
   blocked(change: number): void;
   /** Home has logged the commit; `seconds` since it locked its keys. */
   committed(seconds: number): void;

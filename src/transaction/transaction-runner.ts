@@ -1,11 +1,11 @@
 /**
- * Runs transactions: again when another write came between, until an attempt commits or the budget
- * of attempts is used up.
+ * Runs transactions, retrying after a conflict until an attempt commits or the budget of attempts
+ * is used up.
  *
- *   attempt 1        waits for nobody
+ *   attempt 1        does not wait
  *   from attempt 2   takes a turn on the keys that it has touched (transaction-turns.ts)
- *   from attempt 6   takes a place in the queue of each shard's writers and commits there. Those
- *                    behind it wait, for a bounded time: plain writes take no turns, and ranges
+ *   from attempt 6   takes a place in the queue of each shard's writers and commits there. Later
+ *                    writers wait, for a bounded time: plain writes take no turns, and ranges
  *                    have no keys to take them on.
  */
 import { ThemisError } from '../base/index.js';
@@ -24,7 +24,7 @@ export interface TransactionRunnerOptions {
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
-  /** Called when others end an attempt that reads a snapshot. */
+  /** Called when an attempt under snapshot isolation conflicts. */
   readonly conflicted?: () => void;
 }
 
@@ -36,9 +36,9 @@ interface Turn {
   readonly leave: () => void;
 }
 
-/** Of one transaction, over its attempts. */
+/** State of one transaction across its attempts. */
 interface Pace {
-  /** False once it held a place for too long: it may wait for one of those that it holds up. */
+  /** False once it held a place for too long: it may be waiting for a writer that it blocks. */
   mayHoldOthers: boolean;
 }
 
@@ -48,7 +48,7 @@ const noTurn: Turn = { places: noPlaces, leave: () => undefined };
 export class TransactionRunner implements Transactions {
   readonly #options: TransactionRunnerOptions;
   readonly #turns: TransactionTurns;
-  /** Transactions that wait until others have ended, in order. */
+  /** Transactions that wait for a free slot, in order. */
   readonly #waiting = new Set<() => void>();
   readonly #callbacks: RunningCallbacks;
   #running = 0;
@@ -101,7 +101,7 @@ export class TransactionRunner implements Transactions {
     this.#callbacks.interrupt(this.#closed);
   }
 
-  /** False when others have to end before. */
+  /** False when too many transactions run already. */
   #enter(): boolean {
     if (this.#running >= limits.transactionsAtOnce) return false;
     if (this.#running === 0) this.#release = this.#options.hold();
@@ -119,7 +119,7 @@ export class TransactionRunner implements Transactions {
     });
   }
 
-  /** The first that waits runs in the place of the one that has ended. */
+  /** Hands the slot to the first waiting transaction. */
   #leave(): void {
     const [next] = this.#waiting;
     if (next !== undefined) {

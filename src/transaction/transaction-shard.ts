@@ -9,7 +9,7 @@ import type { TransactionOperation } from './write-set.js';
 
 /** The store of one shard, at the replica that leads it. */
 export interface TransactionShard {
-  /** Under which this replica may propose; another one when somebody else may have proposed. */
+  /** The ballot under which this replica may propose; changes when another may have proposed. */
   readonly ballot: number;
   readonly recentWrites: RecentWrites;
   readonly locks: KeyLocks;
@@ -17,24 +17,24 @@ export interface TransactionShard {
   /** Records writes from now on, until `recentWrites.end`. */
   beginTransaction(): Reader;
   /**
-   * The newest values, proposed or committed. The log keeps the order: what is written after such a
-   * read is committed only if that is, and who does not write has to `confirm`. Keys that a
-   * transaction over several shards writes are read when that has ended.
+   * The newest values, proposed or committed. A write made after such a read commits only if the
+   * values read commit, because the log keeps their order; a read-only caller must `confirm`. A key
+   * locked by a cross-shard transaction is read after that transaction ends.
    */
   getMany(keys: readonly Uint8Array[], hasExpired: HasExpired): Promise<(Buffer | undefined)[]>;
-  /** The value that `getMany` gives, if it is in memory; `far` when that has to be asked. */
+  /** The value that `getMany` gives, if it is in memory; otherwise `far`. */
   getNear(name: string, key: Uint8Array, hasExpired: HasExpired): Buffer | undefined | typeof far;
   /** The time by which values expire, in milliseconds since 1970. */
   readonly wallMs: number;
   /** Resolves when everything up to `version` is committed. */
   whenCommitted(version: number): Promise<void>;
-  /** Resolves when the values are committed that these keys had at `version`. */
+  /** Resolves when the values that these keys had at `version` are committed. */
   whenReadCommitted(names: Iterable<string>, version: number): Promise<void>;
-  /** Resolves when this replica has shown that it leads. */
+  /** Resolves when this replica has confirmed its leadership. */
   confirm(): Promise<unknown>;
   /** Version of the newest value; 0 for none. */
   versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number>;
-  /** Whether something of the range was written behind `version`, or may have been. */
+  /** Whether a key of the range was, or may have been, written after `version`. */
   hasChanged(range: KeyRange, version: number): Promise<boolean>;
   /** The committed state. */
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
@@ -61,17 +61,17 @@ export interface TransactionShards {
   readonly several?: SeveralShards;
 }
 
-/** What a transaction needs that reads or writes several shards. */
+/** The extra services that a cross-shard transaction needs. */
 export interface SeveralShards {
   /** Numbers of all shards that hold keys. */
   all(): readonly number[];
-  /** A name for a transaction whose home is this shard; no other one has it. */
+  /** A unique name for a transaction whose home is this shard. */
   nameAt(home: number, leader: TransactionShard): Promise<string> | string;
   /** The shard at whichever replica leads it. */
   peerOf(shard: number): TransactionPeer;
   /**
-   * Calls `write`, which logs a commit, or a part of one, at the leader of a shard. When that is
-   * lost before it answers, the next one tells whether it was written.
+   * Calls `write`, which logs a commit, or a part of one, at the leader of a shard. When that
+   * leader is lost before it answers, the next leader reports whether it was written.
    */
   decide(
     shard: number,

@@ -1,8 +1,8 @@
 /**
- * Turns of transactions that met a conflict. The first attempt of a transaction waits for nobody.
+ * Turns of transactions that met a conflict. The first attempt of a transaction does not wait.
  * After a conflict it takes a turn on the keys that it has touched: later turns on any of them wait
  * for its end, and so do first attempts before they commit there. A turn enters all of its keys at
- * once, so there is no deadlock, and ends by itself when it takes too long.
+ * once, so there is no deadlock, and expires after a timeout.
  */
 import { KeyOrder } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -16,7 +16,6 @@ export class TransactionTurns {
     this.#timers = timers;
   }
 
-  /** True while nobody has a turn. */
   get isEmpty(): boolean {
     return this.#order.isEmpty;
   }

@@ -1,7 +1,4 @@
-/**
- * Transactions as their callers see them: in this process, or at a leader behind a connection while
- * the callback runs here.
- */
+/** Transactions as their callers see them, in this process or over a connection. */
 import { limits } from '../config/index.js';
 import type { far, KeyRange, StoreCursor } from '../state/index.js';
 import type { ProtocolName } from './commit-protocol.js';
@@ -9,9 +6,9 @@ import type { TransactionOperation } from './write-set.js';
 
 /** One run of a callback. */
 export interface Attempt {
-  /** False once the callback may use it no more. */
+  /** False once the callback may no longer use it. */
   readonly isOpen: boolean;
-  /** What was written, the last operation on each key. */
+  /** The last operation on each written key. */
   readonly operations: TransactionOperation[];
   get(key: Uint8Array): Promise<Buffer | undefined>;
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
@@ -19,22 +16,21 @@ export interface Attempt {
   getNear?(key: Uint8Array): Buffer | undefined | typeof far;
   /** Version of the stored value, 0 for none; this transaction's own writes have none yet. */
   versionOf(key: Uint8Array): Promise<number>;
-  /** When the value expires that was read or written last; undefined for never. */
+  /** Expiry of the value last read or written; undefined for never. */
   expiryOf(key: Uint8Array): number | undefined;
-  /** Entries as of this call, those that the transaction has written among them. */
+  /** Entries as of this call, including the transaction's own writes. */
   iterate(range: KeyRange): StoreCursor;
   write(operations: readonly TransactionOperation[]): void;
-  /** Commits `operations`: those of `write`, or what hooks made of them. */
+  /** Commits `operations`: those of `write`, possibly changed by hooks. */
   commit(operations: readonly TransactionOperation[]): Promise<void>;
 }
 
 export interface TransactionBudget {
-  /** For each attempt, in milliseconds; its turn may have to be waited for. */
+  /** Per attempt, in milliseconds, not counting the wait for its turn. */
   readonly timeoutMs: number;
   readonly attemptsMax: number;
 }
 
-/** Unless the caller says otherwise. */
 export const usualBudget: TransactionBudget = {
   timeoutMs: limits.transactionTimeoutMs,
   attemptsMax: limits.transactionAttemptsMax,
@@ -43,16 +39,16 @@ export const usualBudget: TransactionBudget = {
 export interface TransactionWork<T, A = Attempt> {
   /** Reads and writes; called once for each attempt. */
   readonly run: (attempt: A) => Promise<T>;
-  /** Commits what `run` has written. */
+  /** Commits the writes of `run`. */
   readonly commit: (attempt: A) => Promise<void>;
-  /** How it commits; `defaultProtocol` without. */
+  /** Default: `defaultProtocol`. */
   readonly protocol?: ProtocolName;
 }
 
 export interface Transactions {
   /**
-   * Resolves with what `run` gave in the attempt that was committed. Rejects with what it threw;
-   * with THEMIS_TRANSACTION_CONFLICT when every attempt met another write, and with
+   * Resolves with the result of `run` in the committed attempt. Rejects with the error of `run`;
+   * with THEMIS_TRANSACTION_CONFLICT when every attempt conflicted; and with
    * THEMIS_DEADLINE_EXCEEDED when `run` took too long. Nothing is written then.
    */
   run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T>;

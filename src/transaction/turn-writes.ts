@@ -1,7 +1,6 @@
 /**
- * Writes of transactions in the log of a shard. Those of one turn of the event loop become one
- * command: with hundreds of transactions in flight, an entry for each step of each of them would
- * cost more than the steps.
+ * Writes of transactions in the log of a shard. Those of one tick become one command: with hundreds
+ * of transactions in flight, an entry for each step of each of them would cost more than the steps.
  *
  * Each write is refused or proposed by its own check, at the moment at which the command is
  * proposed. Without room for the command each write goes alone, and waits for room by itself.
@@ -18,9 +17,9 @@ export interface TurnWritesDeps {
 
 export interface TurnWrite extends Pick<WriteCheck, 'check' | 'number' | 'session'> {
   readonly operations: readonly CommandOperation[];
-  /** Called when it is proposed: whoever it lets go on may propose then. */
+  /** Called once it is proposed; waiters that it releases may then propose. */
   readonly proposed?: () => void;
-  /** Called when the write is neither proposed nor refused by its check in this turn. */
+  /** Called when the write is neither proposed nor refused by its check in this tick. */
   readonly delayed?: () => void;
 }
 
@@ -49,7 +48,7 @@ export class TurnWrites {
     });
   }
 
-  /** Proposes what this turn has added. */
+  /** Proposes the writes of this tick. */
   flush(): void {
     const open = this.#open;
     if (open.length === 0) return;
@@ -64,7 +63,7 @@ export class TurnWrites {
     try {
       return this.#deps.hasRoom(command.flatMap(({ write }) => write.operations));
     } catch {
-      // Each write gets the reason, unless that is the size of the command.
+      // Proposed alone, each write gets the error, unless the command's size caused it.
       return false;
     }
   }
@@ -79,12 +78,12 @@ export class TurnWrites {
       try {
         one.write.check();
       } catch (error) {
-        // What was ended before it in this turn is out of its way when that is proposed.
+        // An earlier write of this tick may release the conflicting lock: retry after it.
         if (hasEnded) waiting.push(one);
         else one.reject(error);
         continue;
       }
-      // Numbers rise: the last one stands for all.
+      // Sequence numbers rise, so the last one covers all.
       number = one.write.number?.() ?? number;
       for (const operation of one.write.operations) operations.push(operation);
       proposed.push(one);

@@ -1,52 +1,52 @@
 /**
- * Transactions over several shards that have not ended, put together from what each shard has of
- * them. A shard that is asked later may have news: the list is not of one moment.
+ * Unfinished cross-shard transactions, assembled from each shard's parts. Shards are read at
+ * different times, so the list is not a snapshot.
  */
 import { ThemisError } from '../base/index.js';
 import type { ProtocolName } from './commit-protocol.js';
 
-/** What one shard has of a transaction. */
+/** One shard's part of a transaction. */
 export interface TransactionPart {
   readonly id: string;
-  /** Rises with each part that a leader gets: the next page begins behind the last one. */
+  /** Rises with each part at a leader; the next page begins after the last number. */
   readonly number: number;
   readonly protocol: ProtocolName;
   readonly state: TransactionStatus['state'];
   /** The shard that decides, or the first of several; null for this one. */
   readonly home: number | null;
-  /** Other shards that it writes, as far as this one knows. */
+  /** Other shards that it writes, as far as this shard has recorded them. */
   readonly others: readonly number[];
   readonly ageMs: number;
   readonly waiting: number;
 }
 
-/** A page begins behind a number, or is about one transaction. */
+/** A page begins after a number, or is about one transaction. */
 export type PartsWanted = { readonly after: number } | { readonly id: string };
 
 export interface PartsOfShard {
   /** In the order of their numbers, `unfinishedPageParts` at most. */
   parts(wanted: PartsWanted): Promise<readonly TransactionPart[]>;
   /**
-   * Ends what the shard has of a transaction, as its protocol says. Resolves to whether the
-   * transaction is committed, or null when the shard has nothing of it.
+   * Ends the shard's part of a transaction according to its protocol. Resolves to whether the
+   * transaction is committed, or null when the shard has no part.
    */
   resolve(transaction: string): Promise<boolean | null>;
 }
 
-/** A transaction over several shards as people and callers see it. */
+/** Status of an unfinished cross-shard transaction. */
 export interface TransactionStatus {
   readonly id: string;
   readonly protocol: ProtocolName;
   /**
-   * `preparing`: it has locks, and may still be given up. `prepared`: the same, and the shard that
-   * decides has nothing of it (any more). `committed`: some shards have to write yet.
+   * `preparing`: it holds locks and may still abort. `prepared`: the same, and the deciding shard
+   * has no part of it. `committed`: some shards have yet to write.
    */
   readonly state: 'preparing' | 'prepared' | 'committed';
   /** The shard that decides, or the first of several that do. */
   readonly home: number;
-  /** Those that have a lock or a record of it. */
+  /** Shards that have a lock or a record of it. */
   readonly shards: readonly number[];
-  /** How long the leaders of now have known it, in milliseconds. */
+  /** Milliseconds since the current leaders first saw it. */
   readonly ageMs: number;
   /** Reads and transactions that wait for its keys. */
   readonly waiting: number;
@@ -57,20 +57,20 @@ export type TransactionOutcome = 'committed' | 'aborted';
 export interface UnfinishedTransactions {
   /** The oldest first, `unfinishedListed` at most. */
   list(): Promise<TransactionStatus[]>;
-  /** Undefined for one that never was, or has ended. */
+  /** Undefined for an unknown or ended transaction. */
   get(id: string): Promise<TransactionStatus | undefined>;
   /**
-   * Ends a transaction now, which happens by itself within seconds. The shard that decides says
-   * how: one that is not committed is given up, and its callback runs again if somebody waits for
-   * it. Rejects with THEMIS_TRANSACTION_ENDED when it has ended, and with THEMIS_UNAVAILABLE while
-   * that shard does not answer.
+   * Ends a transaction now; otherwise that happens automatically within seconds. The deciding shard
+   * determines the outcome: an uncommitted transaction is aborted, and its callback runs again if a
+   * caller still waits for it. Rejects with THEMIS_TRANSACTION_ENDED when it has ended, and with
+   * THEMIS_UNAVAILABLE while that shard does not answer.
    */
   resolve(id: string): Promise<TransactionOutcome>;
 }
 
-/** Parts of a page. */
+/** Maximum parts in a page. */
 export const unfinishedPageParts = 1_000;
-/** Transactions of a list. */
+/** Maximum transactions in a list. */
 const unfinishedListed = 10_000;
 
 export function unfinishedOver(
@@ -94,7 +94,7 @@ export function unfinishedOver(
       const answers = await Promise.allSettled(
         Array.from(shards().values(), (shard) => shard.resolve(id)),
       );
-      // All that have something of it give the same answer. Others may be without a leader.
+      // All shards with a part give the same answer. The others may lack a leader.
       for (const answer of answers) {
         if (answer.status === 'fulfilled' && answer.value !== null) {
           return answer.value ? 'committed' : 'aborted';
@@ -117,7 +117,7 @@ async function* allParts(shard: PartsOfShard): AsyncGenerator<TransactionPart> {
   }
 }
 
-/** The shard that decides knows the state first; every shard knows who waits there. */
+/** The deciding shard's state takes precedence; waiters are summed over all shards. */
 function withPart(
   known: TransactionStatus | undefined,
   shard: number,

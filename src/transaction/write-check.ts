@@ -1,6 +1,6 @@
-/** How the write of a transaction takes its place among others. */
+/** Ordering of a transaction's write among other writes. */
 
-/** A place in the line of a shard's writers: those behind it wait until it is used or left. */
+/** A place in a shard's write queue: later writers wait until it is used or left. */
 export interface WritePlace {
   /** Resolves when all writes before it are proposed. */
   readonly reached: Promise<void>;
@@ -9,13 +9,13 @@ export interface WritePlace {
 
 /** How the write of a transaction is proposed. */
 export interface WriteCheck {
-  /** Called right before the write is proposed; what it throws refuses the write. */
+  /** Called right before the write is proposed; throwing refuses the write. */
   readonly check: () => void;
-  /** The place that the write takes; null for one behind all that wait. */
+  /** The write's reserved place; null to queue last. */
   readonly place: WritePlace | null;
-  /** The write ends or begins locks: it comes before all who may wait for them. */
+  /** The write takes or releases locks, so it precedes all writes that may wait for them. */
   readonly isAhead?: boolean;
-  /** Gives the write its number in a session, right behind the check. */
+  /** Gives the write its number in a session, right after the check. */
   readonly number?: () => { readonly client: number; readonly sequence: number };
   /** The session of that number. */
   readonly session?: number;

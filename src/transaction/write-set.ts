@@ -74,12 +74,11 @@ export class WriteSet {
     return operation?.type === 'put' ? operation.expiresMs : undefined;
   }
 
-  /** One operation a key. */
   operations(): TransactionOperation[] {
     return [...this.#operations.values()];
   }
 
-  /** What was written in a range, in its direction. */
+  /** The writes in a range, in the range's direction. */
   entriesIn(range: KeyRange): OwnEntry[] {
     const names = [...this.#operations.keys()].filter((name) => isInRange(name, range)).sort();
     if (range.reverse === true) names.reverse();

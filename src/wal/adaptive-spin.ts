@@ -1,7 +1,7 @@
 /**
- * Whether to spin for something that another thread will soon do. Spinning takes a core; sleeping
- * costs a wake-up. After a spin in vain the next one is left out, then the next three, then seven;
- * one that succeeds resets the count.
+ * Decides whether to spin for work that another thread will soon finish. Spinning takes a core;
+ * sleeping costs a wake-up. A failed spin skips the next spin, then three, then seven; a successful
+ * one resets the count.
  */
 const missesMax = 3;
 

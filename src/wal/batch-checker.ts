@@ -1,9 +1,9 @@
 /**
  * Verifies the records of a batch: header checksums, tag, chain, payload checksums.
  *
- * The length of a record is only worth something once its header is verified, so the walk over
- * the records ends in nonsense behind a damaged header; the checksums of what it found there fail,
- * and `known` counts the records before. A damaged payload hides nothing but itself.
+ * A record's length is valid only once its header is verified, so the walk yields garbage after a
+ * damaged header. The checksums of that garbage fail, and `known` counts the records before it. A
+ * damaged payload affects only its own record.
  */
 import type { Kernel } from '../kernel/index.js';
 import { type BatchHeader, batchHeaderBytes, recordsMaxOf } from './batch.js';
@@ -18,11 +18,11 @@ export class BatchChecker {
   readonly starts: Uint32Array;
   /** 1 when the payload of record i is intact. */
   readonly sound: Uint8Array;
-  /** Records whose headers are verified, from the first on. */
+  /** Number of leading records whose headers are verified. */
   known = 0;
   /** Known records before the first one with a damaged payload. */
   intact = 0;
-  /** The chain value behind the known records. */
+  /** The chain value after the known records. */
   chain = 0;
 
   /** `windowBytes`: length of the windows that batches are checked in. */
@@ -35,7 +35,7 @@ export class BatchChecker {
     this.sound = new Uint8Array(recordsMax);
   }
 
-  /** Checks the unmasked batch at `at` of the window; null when everything holds. */
+  /** Checks the unmasked batch at `at` of the window; null when all checks pass. */
   check(
     window: SegmentWindow,
     at: number,

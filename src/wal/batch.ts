@@ -14,12 +14,12 @@
  *       44    20  zero
  *       64        records (record.ts), back to back; then zeros to the next 4 KiB boundary
  *
- * Torn or rotten? A disk writes a sector of 512 bytes whole or not at all, and a segment is zero
- * before it is used. So a sector of a torn write is either complete or zero, and recovery could
- * tell torn from rotten exactly, were it not for values that are full of zeros. Hence the mask:
- * when a sector of the batch would be all zero, everything behind the batch header is XORed with
- * a 32-bit word that no sector consists of. **No sector of a batch is ever zero on disk**; a zero
- * one was never written. Checksums are those of the unmasked bytes. Sector 0 holds the magic.
+ * Torn or corrupt? A disk writes a 512-byte sector atomically, and a segment is zeroed before use.
+ * So each sector of a torn write is complete or zero, and recovery could distinguish torn from
+ * corrupt exactly, except for values full of zeros. Hence the mask: when a sector of the batch
+ * would be all zero, everything after the batch header is XORed with a 32-bit word that no sector
+ * consists of. **No sector of a batch is ever zero on disk**; a zero sector was never written.
+ * Checksums cover the unmasked bytes. Sector 0 holds the magic.
  *
  * Example: one record with 1000 zeros is 64 + 1048 = 1112 bytes, in 3 sectors. The second would
  * be all zero, so the mask is 0x9e3779b1, and the batch takes one block of 4096 bytes.
@@ -44,7 +44,7 @@ const offsets = {
   mask: 40,
 } as const;
 
-/** What a batch says about its place in the log. */
+/** The header fields that locate a batch in the log. */
 export interface BatchPlace {
   readonly segmentTag: number;
   readonly chain: number;
@@ -79,7 +79,7 @@ export function batchBlockBytes(byteLength: number): number {
   return alignUp(byteLength, limits.blockBytes);
 }
 
-/** Most records of a batch that lies in so many bytes. */
+/** Maximum number of records in a batch of this size. */
 export function recordsMaxOf(bytes: number): number {
   return Math.min(limits.batchRecordsMax, Math.floor(bytes / recordHeaderBytes));
 }
@@ -90,8 +90,8 @@ export function wordsOf(bytes: Uint8Array): Uint32Array {
 }
 
 /**
- * Forms batches in one staging buffer: `begin`, `add` for every piece of records, `finish`. So what
- * comes first can be sealed while the rest is still being written. Allocates nothing for a record.
+ * Builds batches in one staging buffer: `begin`, `add` for each run of records, `finish`. Early
+ * records can be sealed while later ones are still being written. Allocates nothing per record.
  */
 export class BatchSealer {
   readonly #kernel: Kernel;
@@ -122,7 +122,6 @@ export class BatchSealer {
     return this.#chain;
   }
 
-  /** Records in the batch. */
   get records(): number {
     return this.#records;
   }
@@ -132,7 +131,7 @@ export class BatchSealer {
     return this.#byteLength;
   }
 
-  /** Begins a batch; what was in the staging memory is gone. */
+  /** Begins a batch, overwriting the staging memory. */
   begin(place: BatchPlace): void {
     this.#place = place;
     this.#chain = place.chain;
@@ -141,9 +140,9 @@ export class BatchSealer {
   }
 
   /**
-   * Copies the records source[start, end) behind those that are there, fills in what the producer
-   * left open, and notes the last index of every stream in `streams`. Throws THEMIS_ASSERTION when
-   * the records are not well formed or an index does not follow its stream's last one.
+   * Appends the records source[start, end), fills in the fields that the producer left open, and
+   * stores each stream's last index in `streams`. Throws THEMIS_ASSERTION when a record is
+   * malformed or an index does not follow its stream's last one.
    */
   add(source: Uint8Array, start: number, end: number, streams: StreamIndexes): void {
     const from = this.#byteLength;
@@ -249,7 +248,6 @@ export class BatchSealer {
   }
 }
 
-/** Writes a batch header at the start of `bytes`. */
 export function writeBatchHeader(
   bytes: Uint8Array,
   view: DataView,
@@ -317,8 +315,8 @@ export function maskFor(words: Uint32Array, byteLength: number): number {
 }
 
 /**
- * Cuts the unmasked batch in `bytes` to its first `recordCount` records, which end at byteLength,
- * and makes it one that can be written: header, mask, zeros up to the end of `bytes`.
+ * Truncates the unmasked batch in `bytes` to its first `recordCount` records, which end at
+ * byteLength, and reseals it: header, mask, zeros up to the end of `bytes`.
  */
 export function shortenBatch(
   bytes: Uint8Array,
@@ -334,7 +332,7 @@ export function shortenBatch(
   if (mask !== 0) applyMask(words, 0, byteLength, mask);
 }
 
-/** XORs everything behind the header of the batch at byte `at`; twice is the identity. */
+/** XORs everything after the header of the batch at byte `at`; twice is the identity. */
 export function applyMask(words: Uint32Array, at: number, byteLength: number, mask: number): void {
   const end = (at + byteLength) >>> 2;
   for (let i = (at + batchHeaderBytes) >>> 2; i < end; i++) words[i] = (words[i] as number) ^ mask;

@@ -1,9 +1,9 @@
 /**
- * Damage of the log as data, and what of each stream it may have cost.
+ * Describes damage to the log, and which records of each stream may be lost.
  *
- * Where a damaged record still has a good header, it is known by name. Where it has not, what is
- * missing follows from the stream's neighbours: between the last index before the damage and the
- * next one that is seen. Nothing is called lost when the next one follows directly.
+ * A damaged record with a valid header is identified by that header. Otherwise the lost range lies
+ * between the stream's last index before the damage and its first index after it; it is empty when
+ * the two are consecutive.
  */
 
 export interface RecordName {
@@ -25,7 +25,7 @@ export interface Damage {
   readonly file: string;
   readonly offset: number;
   readonly bytes: number;
-  /** What is wrong, for people. */
+  /** Human-readable description. */
   readonly what: string;
   /** Damaged records with a good header. */
   readonly known: readonly RecordName[];
@@ -35,7 +35,7 @@ export interface Damage {
   readonly blind: boolean;
 }
 
-/** What the log holds of a stream: a contiguous run, except where damages say otherwise. */
+/** A stream's records in the log: contiguous, except for the ranges listed in damages. */
 export interface StreamRange {
   readonly firstIndex: number;
   readonly lastIndex: number;
@@ -62,7 +62,7 @@ export class DamageLedger {
     if (stream !== this.#stream) this.#switchTo(stream, index);
     const range = this.#range;
     if (range.blindSeen < this.#blind.length) this.#closeGap(stream, range, index);
-    // The chain is intact here: a jump is one that the writer made (restartStream).
+    // The chain is intact here: the writer made this jump (restartStream).
     else if (index !== range.lastIndex + 1) range.firstIndex = index;
     range.lastIndex = index;
   }
@@ -87,7 +87,7 @@ export class DamageLedger {
     );
   }
 
-  /** All damages; streams that were not seen again may have lost everything behind their last. */
+  /** All damages. A stream that did not reappear may have lost everything after its last index. */
   finish(): Damage[] {
     for (const [stream, range] of this.#streams) {
       for (const damage of this.#blind.slice(range.blindSeen)) {
@@ -102,7 +102,7 @@ export class DamageLedger {
     if (range === undefined) {
       range = { firstIndex: index, lastIndex: index - 1, blindSeen: 0 };
       this.#streams.set(stream, range);
-      // Nothing says where a stream began that damage may have hidden: from 1, to be safe.
+      // Damage may have hidden the start of the stream: assume index 1.
       if (this.#blind.length > 0) range.lastIndex = 0;
     }
     this.#stream = stream;

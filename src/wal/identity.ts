@@ -1,4 +1,4 @@
-/** Whose files these are: compared in every header, so that no file of another node is used. */
+/** Every file header carries the identity, so that a node never uses another node's files. */
 import { bufferOf, ThemisError } from '../base/index.js';
 
 export const identityBytes = 16;

@@ -2,10 +2,10 @@
  * Idle marks: batches with one `mark` record, written when the log falls idle and at close. The
  * position that a mark carries proves everything before it synced.
  *
- * Every byte of a mark follows from its place in the log, and it holds no data. So a damaged one
- * is recognised by what is left of it and rewritten, instead of leaving recovery in doubt about
- * acknowledged records. A batch of data differs from the mark that could stand in its place in at
- * least 13 of 112 bytes: both checksums (8), kind, stream (4), and more.
+ * Every byte of a mark follows from its place in the log, and it holds no data. So recovery
+ * recognises a damaged mark by its remaining bytes and rewrites it, instead of reporting possible
+ * loss of acknowledged records. A data batch differs from the mark for the same place in at least
+ * 13 of 112 bytes: both checksums (8), kind, stream (4), and more.
  */
 
 import { limits } from '../config/index.js';
@@ -15,7 +15,7 @@ import { recordHeaderBytes, recordKinds, writeRecordHeader } from './record.js';
 import { markStream, StreamIndexes } from './stream-indexes.js';
 
 const markBytes = batchHeaderBytes + recordHeaderBytes;
-/** Wrong bytes with which a batch still counts as a mark. */
+/** A batch with up to this many wrong bytes still counts as a mark. */
 const wrongBytesMax = 8;
 
 /** The record of a mark, before it is sealed. */
@@ -31,7 +31,7 @@ export function markRecord(): Uint8Array {
   return bytes;
 }
 
-/** Makes the mark that belongs in a place, as it is on disk. */
+/** Builds the on-disk bytes of the mark for a given place. */
 export class MarkMaker {
   readonly #block = new Uint8Array(limits.blockBytes);
   readonly #record = markRecord();
@@ -42,7 +42,7 @@ export class MarkMaker {
     this.#sealer = new BatchSealer(kernel, this.#block);
   }
 
-  /** The chain value behind the mark made last. */
+  /** The chain value after the last mark built. */
   get chain(): number {
     return this.#sealer.chain;
   }

@@ -8,7 +8,7 @@ import type { LogLoop, StepResult } from './log-loop.js';
 import { afterError, answerRequest } from './log-request.js';
 import type { LogWriter } from './log-writer.js';
 
-/** A request that the system refused for now. */
+/** A request that failed transiently and will be retried. */
 interface Postponed {
   readonly task: string;
   readonly perform: () => unknown;

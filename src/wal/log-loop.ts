@@ -3,16 +3,15 @@
  * code runs in the thread (log-thread.ts) and inline in the simulator (log-inline-driver.ts).
  *
  * A step takes whatever the producer published, up to the caps of a batch, writes and syncs it as
- * one batch, and publishes the durable position. Batches form by themselves: what gathers while
- * one is synced is the next.
+ * one batch, and publishes the durable position. Records that arrive during a sync form the next
+ * batch.
  *
- * While the producer is still appending, what it published so far is sealed already, and the batch
- * waits for the rest: one sync for all of it costs less than two. That holds while the rest comes
- * within the time of a sync. Where it takes longer, batches are written without it, and the
- * producer goes on meanwhile.
+ * While the producer is still appending, the loop seals the published records and waits for the
+ * rest: one sync costs less than two. It waits at most the duration of a sync, then writes the
+ * batch without the rest.
  *
  * After a transient failure (no space, file descriptors or memory) the batch waits, and the next
- * step tries it again. Any other failure ends the loop for good (phase `failed`): nothing is
+ * step tries it again. Any other failure ends the loop permanently (phase `failed`): nothing is
  * published as durable after it.
  */
 import { KiB, MiB } from '../base/index.js';
@@ -22,7 +21,7 @@ import { AdaptiveSpin } from './adaptive-spin.js';
 import type { LogWriter } from './log-writer.js';
 import { logPhases, logRefusals, logWords, RingReader, unitBytes, unitsBetween } from './ring.js';
 
-/** What the loop measured; plain numbers that live in shared memory, for metrics. */
+/** Receives the loop's measurements, which metrics read from shared memory. */
 export interface LogMeter {
   batch(records: number, bytes: number, writeMs: number): void;
 }
@@ -36,8 +35,7 @@ export interface LogLoopOptions {
 }
 
 /**
- * `worked` with how many records and bytes; `idle` when nothing was published; `blocked` when what
- * was published waits for the failure to pass.
+ * `idle`: nothing was published. `blocked`: published records wait for a transient failure to end.
  */
 export type StepResult =
   | {
@@ -52,8 +50,8 @@ export type StepResult =
 
 const idle: StepResult = { kind: 'idle' };
 /**
- * Free space is measured while records are written: again at once where there is little, and later
- * the more there is. Each time costs a dozen system calls, which the next record waits for.
+ * Interval between measurements of free space during writes: the more space, the longer. Each
+ * measurement costs a dozen system calls and delays the next record.
  */
 const spaceMsMin = 10;
 const spaceMsMax = 1_000;
@@ -69,7 +67,7 @@ export class LogLoop {
   readonly #unitsMax: number;
   readonly #spin = new AdaptiveSpin();
   #consumed = 0;
-  /** Where the records end that the writer holds and could not write; null when there are none. */
+  /** End of the records that the writer holds after a failed write; null when there are none. */
   #unwrittenEnd: number | null = null;
   /** How long the last write took. */
   #writeMs = 0;
@@ -90,7 +88,7 @@ export class LogLoop {
     return this.#published !== this.#consumed;
   }
 
-  /** Writes one batch; throws what the writer threw after marking the log as failed. */
+  /** Writes one batch. On a fatal error, marks the log as failed and rethrows. */
   step(): StepResult {
     const published = this.#published;
     if (published === this.#consumed) return idle;
@@ -129,7 +127,7 @@ export class LogLoop {
     return { kind: 'worked', records, bytes, isSpaceLow: this.#isSpaceLow(written) };
   }
 
-  /** Says which new records the producer must refuse. */
+  /** Sets which new records the producer must refuse. */
   refuse(refusal: keyof typeof logRefusals): void {
     Atomics.store(this.#control, logWords.refusal, logRefusals[refusal]);
   }
@@ -139,7 +137,7 @@ export class LogLoop {
     this.refuse(this.#publishSpace() === 0 ? 'growth' : 'none');
   }
 
-  /** Measures free space now and then, because other programs fill the disk, too. */
+  /** Measures free space periodically, because other programs fill the disk, too. */
   #isSpaceLow(nowMs: number): boolean {
     if (nowMs < this.#spaceDueMs) return false;
     const bytes = this.#publishSpace();
@@ -167,7 +165,7 @@ export class LogLoop {
     this.#end(logPhases.failed);
   }
 
-  /** Says that the log has stopped by request. */
+  /** Publishes that the log has stopped on request. */
   stop(): void {
     this.#end(logPhases.stopped);
   }
@@ -224,7 +222,10 @@ export class LogLoop {
     return end;
   }
 
-  /** The published position, as soon as it is no longer `seen` or the producer has left off. */
+  /**
+   * The published position, as soon as it is no longer `seen` or the producer has stopped
+   * appending.
+   */
   #awaitMore(seen: number, untilMs: number): number {
     for (;;) {
       const isAppending = Atomics.load(this.#control, logWords.appending) === 1;

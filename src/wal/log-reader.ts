@@ -1,6 +1,6 @@
 /**
- * Reads records of a log that recovery has found sound, while it is being written or not, batch by
- * batch and in bounded memory: to apply again what the state has not kept.
+ * Reads the records of a recovered log, batch by batch and in bounded memory, to replay those that
+ * the state lacks. The log may be written concurrently.
  *
  * The reader verifies everything again. It is given a limit, the log position up to which the log
  * is written, and never looks past it.
@@ -31,7 +31,7 @@ export interface LogReaderOptions {
   readonly kernel: Kernel;
   /** Default limits.segmentBytes. */
   readonly segmentBytes?: number;
-  /** Memory to read through: at least as long as what the writer had for its batches. */
+  /** Read buffer, at least as large as the writer's staging memory. */
   readonly staging: Uint8Array;
 }
 
@@ -43,8 +43,8 @@ interface OpenSegment {
 }
 
 /**
- * The log position from which a reader meets every record of `stream` from `index` on: the start
- * of the first segment that reaches there. Behind the last record it is the tail's position.
+ * The log position from which a reader finds every record of `stream` from `index` on: the start of
+ * the first segment that reaches that index. Past the last record it is the tail's position.
  */
 export function positionOf(
   tail: LogTail,
@@ -88,23 +88,23 @@ export class LogReader {
   }
 
   /**
-   * Shows the records of the next batch that ends at or before the log position `limit`, marks
-   * excepted; false when there is none. Throws THEMIS_LOG_CORRUPT when a batch is not sound, and
-   * THEMIS_IO when it cannot be read; the position then stays.
+   * Passes to `onRecord` the records of the next batch that ends at or before the log position
+   * `limit`, marks excepted; false when there is none. Throws THEMIS_LOG_CORRUPT when a batch is
+   * corrupt, and THEMIS_IO when it cannot be read; the position then stays.
    */
   next(limit: number, onRecord: (record: LogRecord) => void): boolean {
     try {
       while (this.#position < limit) {
         const sequence = Math.floor(this.#position / this.#segmentBytes);
         const segment = this.#openSegment(sequence);
-        // Behind a batch that fills its segment comes the first one of the next.
+        // A batch that fills its segment is followed by the first batch of the next segment.
         const offset = Math.max(segmentDataOffset, this.#position - sequence * this.#segmentBytes);
         // The limit is the start of a segment that has no batch yet.
         if (sequence * this.#segmentBytes + offset >= limit) return false;
         const end = Math.min(this.#segmentBytes, limit - sequence * this.#segmentBytes);
         const header = this.#load(segment, offset, end);
         if (header === null) {
-          // Behind the last batch of a segment there is nothing up to its end.
+          // The rest of a segment after its last batch is empty.
           if (Math.floor(limit / this.#segmentBytes) === sequence) throw damaged(segment, offset);
           this.#position = (sequence + 1) * this.#segmentBytes + segmentDataOffset;
           continue;
@@ -171,8 +171,8 @@ export class LogReader {
   }
 
   /**
-   * The next segment's header says where the data of this one ends; what lies behind was never
-   * written, whatever it has become.
+   * The next segment's header records where this segment's data ends. Later bytes were never
+   * written, so damage to them is harmless.
    */
   #isBehindData({ sequence }: OpenSegment, offset: number): boolean {
     const { fileSystem, directory, kernel } = this.#options;

@@ -1,11 +1,11 @@
 /**
- * A record as recovery and the reader show it. One object is used for all records of a scan: it
- * and everything it points to is valid during the call that receives it.
+ * A record as recovery and the reader deliver it. One object is reused for a whole scan: it and its
+ * memory are valid only during the callback.
  */
 import { recordHeaderBytes, recordOffsets } from './record.js';
 import type { SegmentWindow } from './segment-window.js';
 
-/** The fields' places in words of 4 bytes. */
+/** Field offsets in 4-byte words. */
 const at = {
   length: recordOffsets.length / 4,
   kind: recordOffsets.kind / 4,
@@ -32,7 +32,6 @@ export class LogRecord {
     this.bytes = bytes;
   }
 
-  /** The payload, a view. */
   get payload(): Uint8Array {
     return this.bytes.subarray(this.payloadStart, this.payloadStart + this.payloadLength);
   }

@@ -9,7 +9,7 @@ export function afterError(task: string, error: unknown): 'repeat' | 'refuse' | 
   return isTransient(error) && task !== 'stop' ? 'repeat' : 'end';
 }
 
-/** Throws THEMIS_ASSERTION for a request that nobody knows, and what the writer throws. */
+/** Throws THEMIS_ASSERTION for an unknown request, and the writer's errors. */
 export function answerRequest(writer: LogWriter, task: string, argument: unknown): unknown {
   switch (task) {
     case 'truncate': {

@@ -1,4 +1,4 @@
-/** What recovery hands to the writer: where the log goes on, and which segments it consists of. */
+/** The result of recovery that the writer needs: where the log continues, and its segments. */
 
 /** A segment, and the last index of every stream that has records in it. */
 export interface SegmentExtent {

@@ -6,7 +6,7 @@ import type { LogDriver } from './log-driver.js';
 import type { Preparation, Prepare } from './preparation.js';
 import { logPhases, logWords } from './ring.js';
 
-/** What the log thread reports by itself: why it ended, or a file that it wants prepared. */
+/** Events from the log thread: why it ended, or a file that it needs prepared. */
 export type LogThreadEvent =
   | { readonly ended: Outcome<never> }
   | { readonly preparation: Preparation };
@@ -46,7 +46,7 @@ export class LogThreadDriver implements LogDriver {
   }
 
   wake(): void {
-    // One that was roused looks at everything that is published before it sleeps again.
+    // A woken thread checks all published records before it sleeps again.
     if (Atomics.compareExchange(this.#words, logWords.sleeping, 1, 0) === 1) this.#rouse();
   }
 
@@ -87,13 +87,13 @@ export class LogThreadDriver implements LogDriver {
     return failure;
   }
 
-  /** Ends the thread, and what is being prepared for it. */
+  /** Ends the thread and waits for the file that is being prepared. */
   async close(): Promise<void> {
     await this.#thread.close();
     await this.#preparing;
   }
 
-  /** The log thread hears of the end, whatever it was; unless it has ended itself. */
+  /** Reports success or failure to the log thread, unless that thread has ended. */
   async #prepareFile(preparation: Preparation): Promise<void> {
     const task = { preparation, control: this.#control };
     const outcome = await outcomeOf(() => this.#prepare(task));

@@ -1,11 +1,11 @@
 /**
- * The loop of a thread that serves logs. Each log writes a batch in its turn. When no record waits,
- * the logs answer requests and do background work; then the thread sleeps until a producer changes
- * the `wake` word, which all logs of the thread share.
+ * The loop of a thread that serves logs. The logs write one batch each, round-robin. When no record
+ * waits, the logs answer requests and do background work; then the thread sleeps until a producer
+ * changes the `wake` word, which all logs of the thread share.
  *
- * After a batch the thread spins for more records before it sleeps: waking a thread costs about
- * 25 us, and what was acknowledged brings the next records soon. Under load it never spins idly,
- * because records wait already. Where several such threads share few cores it does not spin at all.
+ * After a batch the thread spins for more records before it sleeps: waking a thread costs about 25
+ * us, and acknowledged callers soon send more records. Under load it never spins idly, because
+ * records wait already. Where several such threads share few cores it does not spin at all.
  */
 import type { Clock } from '../io/index.js';
 import { AdaptiveSpin } from './adaptive-spin.js';
@@ -16,18 +16,18 @@ const spinMs = 0.2;
 
 /** A log in its thread. After a method has thrown, only `fail` is called. */
 export interface LogInThread {
-  /** Records wait that can be written. */
+  /** Records are ready to be written. */
   readonly isWaiting: boolean;
   readonly isStopped: boolean;
   /** How long the thread may sleep. */
   readonly sleepMs: number;
   /** Writes one batch; false when there was none. */
   step(): boolean;
-  /** Like `rest`, at little cost where there is nothing to do: neighbours keep the thread busy. */
+  /** Like `rest`, but cheap when there is no work; used while other logs keep the thread busy. */
   tend(): boolean;
   /** Answers requests, or else does a piece of background work; false when there was nothing. */
   rest(): boolean;
-  /** Nothing came while the thread slept. */
+  /** Called when no work arrived during the sleep. */
   fallIdle(): void;
   /** Publishes that the log has ended by a fault. */
   fail(): void;
@@ -37,11 +37,11 @@ export interface TurnsOptions<L extends LogInThread> {
   /** The control block, indexed by logWords, that wakes the thread. */
   readonly words: Int32Array;
   readonly clock: Clock;
-  /** A log has left `logs`: it was stopped, or it failed. What this throws ends the loop. */
+  /** Called when a stopped or failed log has left `logs`. An error thrown here ends the loop. */
   readonly left: (log: L, failure: { readonly error: unknown } | null) => void;
 }
 
-/** Serves the logs until none is left. A log may add another one while it takes its turn. */
+/** Serves the logs until none is left. A log may add another one during its step. */
 export function takeTurns<L extends LogInThread>(logs: Set<L>, options: TurnsOptions<L>): void {
   const { words } = options;
   const spin = new AdaptiveSpin();
@@ -93,7 +93,7 @@ function spinForMore<L extends LogInThread>(
   spin: AdaptiveSpin,
   { words, clock }: TurnsOptions<L>,
 ): void {
-  // An array: iterators of the set would be garbage by the million.
+  // An array, because iterating the set would allocate millions of iterators.
   const all = [...logs];
   if (isAnyWaiting(all) || Atomics.load(words, logWords.crowded) === 1 || !spin.isDue()) return;
   const until = clock.monotonicMs() + spinMs;

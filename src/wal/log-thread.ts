@@ -1,13 +1,13 @@
 /**
  * A log in its thread between start and stop: batches first, then requests, then background work
- * (marks, the periodic sync of buffered durability), then sleep. Files that it will need are
- * prepared by another thread; it makes them itself where there is none, and while the disk is full.
+ * (marks, the periodic sync of buffered durability), then sleep. Another thread prepares its files;
+ * it prepares them itself when there is no such thread, and while the disk is full.
  *
  * A call that fails for lack of space, file descriptors or memory is repeated until it works:
  *
- *   what failed          meanwhile
+ *   failed               meanwhile
  *   a batch              it waits in the ring; new records are refused (at once on a full disk)
- *   a spare, the ballast the log goes on in what it has; on a full disk only with deletes
+ *   a spare, the ballast the log continues in its segments; on a full disk only with deletes
  *   a request            its answer waits
  */
 import { isThemisError, MiB, ThemisError } from '../base/index.js';
@@ -27,8 +27,8 @@ const retryMs = 100;
 /** A log that can write nothing for longer refuses new records, also those that delete. */
 const blockedMs = 1_000;
 /**
- * Bytes of log after which the next files are thought of: a store that is opened for a look needs
- * none. Where this thread makes them itself, bytes after which one step is due.
+ * Bytes written before the next files are prepared, so that a briefly opened store prepares none.
+ * When this thread prepares them itself, the bytes between two steps.
  */
 const spareStepBytes = 1 * MiB;
 
@@ -39,13 +39,13 @@ export interface LogThreadOptions {
   readonly clock: Clock;
   readonly port: ThreadPort;
   readonly buffered: boolean;
-  /** Whether somebody hears what the port reports and prepares files; see Preparation. */
+  /** Whether the other end of the port prepares files; see Preparation. */
   readonly prepares: boolean;
   /** The control block that wakes the thread. Default: that of the log. */
   readonly words?: Int32Array;
 }
 
-/** The last refusal by the system. */
+/** The most recent transient failure. */
 interface Shortage {
   readonly code: TransientCode;
   readonly sinceMs: number;
@@ -58,16 +58,16 @@ export class LogThread implements LogInThread {
   #shortage: Shortage | null = null;
   /** A batch waits for the shortage to end. */
   #isBlocked = false;
-  /** Requests that were refused by the system; they are answered when they succeed. */
+  /** Requests that failed transiently; they are answered once a retry succeeds. */
   #postponed: ThreadRequest[] = [];
-  /** Who prepares files: another thread, which is at it or not, or this one. */
+  /** `ready` and `busy`: another thread prepares files. `self`: this thread does. */
   #preparer: 'ready' | 'busy' | 'self';
   #marked = true;
-  /** When no record was found for the first time since the last batch. */
+  /** When the log first became idle after the last batch. */
   #idleSinceMs: number | null = null;
   #spareWanted = false;
   #sequence: number;
-  /** The segment in use when the file was lent that is being prepared. */
+  /** The current segment at the time when the file under preparation was lent. */
   #lentSequence = 0;
   #dirtySinceMs = 0;
   #dirty = false;
@@ -82,7 +82,7 @@ export class LogThread implements LogInThread {
     this.#sequence = options.writer.sequence;
   }
 
-  /** Serves this log alone until a `stop` request; throws when the log fails, after saying so. */
+  /** Serves this log alone until a `stop` request; publishes and throws a failure. */
   run(): void {
     const left = (_log: LogThread, failure: { readonly error: unknown } | null) => {
       if (failure !== null) throw failure.error;
@@ -220,7 +220,7 @@ export class LogThread implements LogInThread {
     return this.#shortage?.code === 'THEMIS_DISK_FULL';
   }
 
-  /** Whether files are made here and now. On a full disk that is also how space is looked for. */
+  /** Whether this thread prepares files now. On a full disk that also probes for space. */
   get #isPreparer(): boolean {
     return this.#preparer === 'self' || (this.#preparer === 'ready' && this.#isFull);
   }
@@ -238,19 +238,19 @@ export class LogThread implements LogInThread {
       }
       return;
     }
-    // Once for a segment: what is asked for is made whole.
+    // Once per segment: one request prepares a whole file.
     this.#bytesSinceSpare = Number.NEGATIVE_INFINITY;
     this.#sequence = sequence;
     this.#wantSpare();
   }
 
-  /** The next file is to be prepared: by the other thread at once, else in the background. */
+  /** Requests the next file: from the other thread at once, else as background work. */
   #wantSpare(): void {
     this.#spareWanted = true;
     if (this.#preparer === 'ready' && this.#shortage === null) this.#lendSpare();
   }
 
-  /** Has the other thread prepare the next file; false when none is missing, or for now. */
+  /** Asks the other thread to prepare the next file; false when none is needed or possible now. */
   #lendSpare(): boolean {
     try {
       const preparation = this.#options.writer.lendPreparation();
@@ -276,7 +276,7 @@ export class LogThread implements LogInThread {
     try {
       outcomeValue(outcome, 'preparation');
     } catch (error) {
-      // Without the other thread this one does its work from here on.
+      // If the other thread is unavailable, this thread takes over its work.
       if (isTransient(error) || isThemisError(error, 'THEMIS_IO')) failure = error;
       else this.#preparer = 'self';
     }
@@ -289,7 +289,7 @@ export class LogThread implements LogInThread {
     this.#wantSpare();
   }
 
-  /** The file that another thread prepares is needed before it would be done at leisure. */
+  /** Asks the preparing thread to stop pacing, because the file is needed soon. */
   #hurry(value: 0 | 1): void {
     const { control } = this.#options;
     if (Atomics.exchange(control, logWords.hurry, value) === value) return;
@@ -328,7 +328,7 @@ export class LogThread implements LogInThread {
     }
   }
 
-  /** Notes that the system refused something for now, and throws any other error. */
+  /** Records a transient failure and rethrows any other error. */
   #fallShort(error: unknown): void {
     if (!isTransient(error)) throw error;
     const { loop } = this.#options;
@@ -342,7 +342,7 @@ export class LogThread implements LogInThread {
     else if (isLasting) loop.refuse('noResources');
   }
 
-  /** Deletes can go on, and puts, too, if only descriptors or memory were missing. */
+  /** Deletes can continue, and puts, too, if only descriptors or memory were missing. */
   #unblocked(): void {
     if (this.#isFull) this.#options.loop.refuse('growth');
     this.#resourcesReturned();

@@ -4,12 +4,12 @@
  * Invariants:
  * - `syncedPosition` never passes what a sync has covered, and only grows.
  * - A transient failure (no space, quota, file descriptors or memory) is thrown as it is, and the
- *   call can be repeated. A batch that was refused, or whose own sync was, stays in the staging
- *   memory and is written again whole, to the same place: the disk holds a part of these bytes or
- *   all of them, never a mixture of two batches, and a later sync covers every one of them.
- * - After any other failure nothing more is written (THEMIS_LOG_FAILED). So it is after a failed
- *   sync of records that were reported written (`buffered`): the kernel may have marked their pages
- *   clean, and a repeated sync could succeed without the data.
+ *   call can be repeated. A batch whose write or sync failed that way stays in the staging memory
+ *   and is written again whole, to the same place: the disk holds a part of these bytes or all of
+ *   them, never a mixture of two batches, and a later sync covers every one of them.
+ * - After any other failure nothing more is written (THEMIS_LOG_FAILED). The same holds after a
+ *   failed sync of records that were reported written (`buffered`): the kernel may have marked
+ *   their pages clean, and a repeated sync could succeed without the data.
  * - A segment is opened only when everything in the one before is synced.
  */
 import { assert, isThemisError, messageOf, ThemisError } from '../base/index.js';
@@ -33,14 +33,14 @@ export interface LogWriterOptions extends SegmentStoreOptions {
    * aligned for `direct`. It belongs to the writer.
    */
   readonly staging: Uint8Array;
-  /** Told of the log's position when a segment is begun, before anything in it is durable. */
+  /** Receives the log's position when a segment begins, before anything in it is durable. */
   readonly reached?: (position: number) => void;
 }
 
 export interface LogWriterStatus {
   readonly state: 'open' | 'failed' | 'closed';
   readonly requestedMode: SyncMode;
-  /** What is in force; `fdatasync` where the file system knows no better. */
+  /** The effective mode; `fdatasync` where the file system lacks the requested one. */
   readonly mode: SyncMode;
   readonly sequence: number;
   readonly position: number;
@@ -49,7 +49,7 @@ export interface LogWriterStatus {
   readonly spares: number;
   readonly ballast: 'kept' | 'released';
   readonly bytesInUse: number;
-  /** Streams for which the oldest segment is kept, where many are. */
+  /** Streams that pin the oldest segment, once several segments are kept. */
   readonly pinning: readonly number[];
 }
 
@@ -76,9 +76,9 @@ export class LogWriter {
   #number: number;
   #syncedPosition: number;
   #marked = true;
-  /** Bytes of the staging memory that were sealed and are not written as a whole yet. */
+  /** Sealed bytes in the staging memory that are not completely written yet. */
   #unwrittenBytes = 0;
-  /** The next segment may have its name: nothing goes into the present one any more. */
+  /** The next segment may already be named, so the current one accepts no more batches. */
   #isRotating = false;
 
   /** `tail` comes from recoverLog. Throws THEMIS_IO when the segment cannot be opened. */
@@ -105,13 +105,13 @@ export class LogWriter {
     }
   }
 
-  /** Most bytes of records that one batch can carry here. */
+  /** Maximum bytes of records in one batch. */
   get batchBytesMax(): number {
     const segment = this.#store.segmentBytes - segmentDataOffset;
     return Math.min(this.#options.staging.length & ~4095, segment) - batchHeaderBytes;
   }
 
-  /** Log position behind everything written. */
+  /** Log position after the last write. */
   get position(): number {
     return this.#sequence * this.#store.segmentBytes + this.#offset;
   }
@@ -136,15 +136,15 @@ export class LogWriter {
     }
   }
 
-  /** Bytes of records that the batch which was begun can still take. */
+  /** Bytes of records that the open batch can still take. */
   get room(): number {
     const segment = this.#fileBytes - this.#offset;
     return Math.min(this.#options.staging.length & ~4095, segment) - this.#sealer.byteLength;
   }
 
   /**
-   * Adds the records source[start, end) to the batch that was begun: laid out as record.ts says,
-   * with what a producer fills in. Nothing is written yet.
+   * Adds the records source[start, end) to the open batch. They have the layout of record.ts, with
+   * the producer's fields filled in. Nothing is written yet.
    */
   add(source: Uint8Array, start: number, end: number): void {
     this.#requireOpen();
@@ -167,7 +167,7 @@ export class LogWriter {
     return this.#sealer.records;
   }
 
-  /** `commit` for the batch that the last one could not write. */
+  /** Repeats a `commit` that failed transiently. */
   retry(): number {
     this.#attempt(() => this.#settle());
     return this.#sealer.records;
@@ -194,8 +194,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes a mark, also where nothing was written since the last one: a copy of the log from before
-   * ends earlier. It is left out when it fails for now.
+   * Writes a mark even when nothing was written since the last one, so that an older copy of the
+   * log ends earlier. Skipped on a transient failure.
    */
   markAnew(): void {
     this.#marked = false;
@@ -208,9 +208,8 @@ export class LogWriter {
   }
 
   /**
-   * Everything of `stream` up to and including `index` is needed no more. Segments that no stream
-   * needs are retired, oldest first; the current one always stays. Can be repeated after a
-   * transient failure.
+   * Releases the records of `stream` up to and including `index`. Segments that no stream needs are
+   * retired, oldest first; the current one always stays. Can be repeated after a transient failure.
    */
   truncate(stream: number, index: number): void {
     this.#attempt(() => {
@@ -222,7 +221,7 @@ export class LogWriter {
     });
   }
 
-  /** `stream` goes on at any index, for instance behind an installed snapshot. */
+  /** Lets `stream` continue at any index, for instance after an installed snapshot. */
   restartStream(stream: number): void {
     this.#requireOpen();
     this.#streams.restart(stream);
@@ -255,7 +254,9 @@ export class LogWriter {
     return this.#attempt(() => this.#store.measureSpace());
   }
 
-  /** Whether the next segment will be needed soon: as long as they grow, none is made in advance. */
+  /**
+   * Whether the next segment will be needed soon. While segments still grow, none is made early.
+   */
   get isSpareDue(): boolean {
     return this.#fileBytes === this.#store.segmentBytes || 2 * this.#offset > this.#fileBytes;
   }
@@ -265,7 +266,7 @@ export class LogWriter {
     return this.#attempt(() => this.#store.lend(), 'prepare');
   }
 
-  /** That work has ended with this error, or well. Throws like prepareSpare. */
+  /** Ends a lent preparation; `error` is null on success. Throws like prepareSpare. */
   preparationReturned(error: unknown): void {
     this.#requireOpen();
     this.#store.returned();
@@ -289,8 +290,8 @@ export class LogWriter {
   }
 
   /**
-   * Writes a mark (unless the log has failed) and closes. A mark that fails for now is left out: it
-   * speeds up the next start and nothing depends on it. Throws THEMIS_LOG_FAILED, THEMIS_IO.
+   * Writes a mark (unless the log has failed) and closes. A mark that fails transiently is skipped:
+   * it only speeds up the next start. Throws THEMIS_LOG_FAILED, THEMIS_IO.
    */
   close(): void {
     if (this.#state.kind === 'closed') return;
@@ -314,7 +315,7 @@ export class LogWriter {
         this.#handle.close();
       }
     } catch (error) {
-      // Everything is synced, and the descriptors are gone: nothing can be repeated.
+      // Everything is synced and the descriptors are closed, so a retry is impossible.
       const message = `Closing the log failed (${messageOf(error)}); check the disk.`;
       throw new ThemisError('THEMIS_IO', message, error);
     }
@@ -360,7 +361,7 @@ export class LogWriter {
     if (this.#mode !== 'buffered') this.#syncedPosition = this.position;
   }
 
-  /** Goes on in a new segment. After a transient failure the next batch repeats what is missing. */
+  /** Starts a new segment. After a transient failure the next batch repeats the missing steps. */
   #rotate(bytes: number): void {
     const { identity } = this.#options;
     const sequence = this.#sequence + 1;
@@ -405,7 +406,7 @@ export class LogWriter {
     }
   }
 
-  /** Syncs records that were reported written: when that fails, whatever the reason, all is over. */
+  /** Syncs records that were reported written. Any failure here ends the log. */
   #syncFile(): void {
     if (this.#mode !== 'buffered' || this.#syncedPosition === this.position) return;
     try {
@@ -447,12 +448,12 @@ export class LogWriter {
     return failure;
   }
 
-  /** Space for deletes, where overwriting needs some, and for the state. */
+  /** Frees space for the state, and for deletes where overwriting needs new blocks. */
   #refused(): void {
     try {
       this.#store.refused();
     } catch (error) {
-      // It stays, and is released at the next refusal.
+      // The ballast stays and is released at the next refusal.
       if (!isTransient(systemFailure('Releasing the ballast', error))) throw this.#end(error);
     }
   }

@@ -1,8 +1,7 @@
 /**
- * The log as its producer sees it: reserve room in the ring, write a payload there, append; later
- * hear how far everything is durable. No message and no promise per record: appends of one turn of
- * the event loop are published together (a long turn in parts, so that the log thread can begin),
- * and durability is reported as a watermark per batch.
+ * The producer's side of the log: reserve room in the ring, write a payload there, append. There is
+ * no message or promise per record: the appends of one tick are published together (a long tick in
+ * parts, so that the log thread can begin), and durability is reported as a watermark per batch.
  *
  * Invariants: records become durable in the order of append; nothing is reported durable before its
  * sync returned (with `sync` durability); after `failed` nothing is reported durable any more.
@@ -18,11 +17,11 @@ import { logPhases, logRefusals, logWords, RingWriter, unitsBetween } from './ri
 export interface LogListener {
   /** Records of `stream` up to `index` are durable; they end at ring position `position`. */
   durable(stream: number, index: number, position: number): void;
-  /** The log has ended by a fault; nothing that was not durable will ever be. */
+  /** The log has failed; pending records will never become durable. */
   failed(error: unknown): void;
 }
 
-/** Records after which a turn that still appends publishes what it has. */
+/** A long tick publishes its appends after this many records. */
 const publishRecords = 32;
 
 /** Records that are in flight, in order: a circular buffer of numbers. */
@@ -46,7 +45,9 @@ class InFlight {
     this.#indexes[at] = index;
   }
 
-  /** Takes what ends within `units` of `from`; one call of `taken` per run of one stream. */
+  /**
+   * Removes the records that end within `units` of `from`; calls `taken` once per run of a stream.
+   */
   take(from: number, units: number, taken: LogListener['durable']): void {
     let stream = -1;
     let index = 0;
@@ -94,7 +95,7 @@ export class Log {
   #reserved = 0;
   #unappliedBytesMax = Number.POSITIVE_INFINITY;
   #appendedBytes = 0;
-  /** Records behind the published position. */
+  /** Records appended after the published position. */
   #unpublished = 0;
   #durable = 0;
   #publishing = false;
@@ -110,7 +111,7 @@ export class Log {
     this.#driver = driver;
   }
 
-  /** Called when records come while the disk has no space for others than deletes. */
+  /** Called when records arrive while the disk has space for deletes only. */
   onFull: () => void = () => undefined;
 
   /** Whether the state waits for space: then deletes alone are accepted. */
@@ -136,7 +137,7 @@ export class Log {
     return this.#appendedBytes;
   }
 
-  /** Bytes that may be written before the log accepts deletes only; infinite until it looked. */
+  /** Bytes that may be written before the log accepts deletes only; infinite until measured. */
   get spaceLeft(): number {
     const word = Atomics.load(this.#control, logWords.spaceLeft);
     return word === 0 ? Number.POSITIVE_INFINITY : (word - 1) * KiB;
@@ -148,15 +149,15 @@ export class Log {
   }
 
   /**
-   * Offset in `memory` for a payload of this size, or -1 while the ring has no room, and while it
-   * is not known yet why the log failed: `failed` tells. Throws THEMIS_DISK_FULL when the disk has
-   * no space for the record, or for applying all that is in the ring; records that only delete
-   * (`isDelete`) are taken longer.
+   * Offset in `memory` for a payload of this size. Returns -1 while the ring is full, and while the
+   * cause of a failure is pending (`failed` will report it). Throws THEMIS_DISK_FULL when the disk
+   * has no space for the record or for applying the ring's contents; deletes (`isDelete`) are
+   * accepted longer.
    */
   reserve(payloadBytes: number, isDelete = false): number {
     if (this.#failing !== null) return -1;
     if (this.#ended) throw new ThemisError('THEMIS_CLOSED', 'The log is closed; open it again.');
-    // Once in a turn: what follows in it was begun before anybody could know.
+    // Checks for a refusal once per tick.
     if (!this.#publishing) {
       this.#checkRefusal(isDelete);
       // LevelDB writes each record to its log and then to a table.
@@ -224,25 +225,28 @@ export class Log {
     return this.#driver.request('truncate', { stream, index });
   }
 
-  /** The state was refused space: gives up the reserve, and accepts deletes only until it is back. */
+  /**
+   * Called when the state runs out of space: releases the reserve and accepts only deletes until
+   * the reserve is restored.
+   */
   makeRoom(): Promise<void> {
     this.#refuseGrowth();
     return this.#driver.request('make-room', null);
   }
 
-  /** Makes everything that was reported durable survive a power cut: news with `buffered` only. */
+  /** Syncs everything that was reported durable; has an effect with `buffered` only. */
   sync(): Promise<void> {
     return this.#driver.request('sync', null);
   }
 
-  /** The stream goes on at any index: behind a gap that something else accounts for. */
+  /** Lets the stream continue at any index, after a gap that the caller accounts for. */
   restart(stream: number): Promise<void> {
     return this.#driver.request('restart', { stream });
   }
 
   /**
-   * Ballots below this may be promised once it answers, with the ceiling that is durable then. It
-   * answers between batches; an error ends the log.
+   * Resolves with the durable ceiling; ballots below it may then be promised. The request runs
+   * between batches, and an error ends the log.
    */
   raiseBallotCeiling(ballotCeiling: number): Promise<number> {
     return this.#driver.request('promise-ceiling', { ballotCeiling });
@@ -253,11 +257,11 @@ export class Log {
   }
 
   /**
-   * Writes what was appended, proves it synced, and ends the log. What finds no space is told to
-   * the listener as THEMIS_DISK_FULL: none of it was written.
+   * Writes the appended records, proves them synced, and ends the log. Records that find no space
+   * are not written at all; the listener receives THEMIS_DISK_FULL.
    */
   async close(): Promise<void> {
-    // A fault that nothing waited on is heard of here.
+    // Surfaces a failure that no watch has seen.
     if (this.#hasFailed) this.#fail();
     try {
       if (!this.#ended) await this.#stop();

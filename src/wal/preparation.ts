@@ -1,9 +1,9 @@
 /**
- * Files that the log will need, made in a thread of their own: zeros for 64 MiB of spare segment
- * would stand in the way of the log's writes.
+ * Prepares the log's future files in a separate thread: zeroing a 64 MiB spare segment would block
+ * the log's writes.
  *
- * The log thread lends a file by its number and does not touch it until it is told that the work
- * has ended, whether it came to its end or not; so nothing is ever zeroed that is in use.
+ * The log thread lends a file by number and does not touch it until the work has succeeded or
+ * failed, so a file in use is never zeroed.
  */
 import { isThemisError, KiB, ThemisError } from '../base/index.js';
 import {
@@ -20,7 +20,7 @@ import { logPhases, logWords } from './ring.js';
 import { SpareMaker, stepBytes } from './spare-maker.js';
 import { spaceOf } from './state-space.js';
 
-/** Plain data: travels from thread to thread. */
+/** Plain data, sent between threads. */
 export type Preparation =
   | {
       readonly kind: 'spare';
@@ -33,9 +33,9 @@ export type Preparation =
 
 export interface PreparationTask {
   readonly preparation: Preparation;
-  /** The log's control block: the work is left undone when the log has ended. */
+  /** The log's control block: the work stops when the log has ended. */
   readonly control: Int32Array;
-  /** Fills a spare in small pieces with rests between them, until the log is in a hurry. */
+  /** Fills a spare in small pieces with pauses, until the log sets `hurry`. */
   readonly isPaced: boolean;
 }
 
@@ -49,7 +49,7 @@ export interface PreparationPool {
 
 /** A sync of the log waits behind one piece at most. */
 const pacedStepBytes = 64 * KiB;
-/** A piece is followed by a rest of so many times its own time, and no more than that. */
+/** The pause after a piece: a multiple of the piece's duration, with a cap. */
 const restShare = 9;
 const restMsMax = 20;
 
@@ -67,7 +67,7 @@ const preparationThreads = createThreadPool({
   queueMax: 1_024,
 });
 
-/** Files that are being prepared. Beside others, a file is filled without rests. */
+/** Number of files being prepared. A file is paced only when it is the only one. */
 let underWay = 0;
 
 /** One log's use of the threads: one file at a time. */
@@ -75,7 +75,7 @@ export function createPreparationPool(): PreparationPool {
   const pool = new PoolShare(preparationThreads, 1);
   return {
     prepare: async (task) => {
-      // The thread would keep those that the log needs now, and gives back.
+      // A new thread would hold descriptors that the log needs.
       if (!hasDescriptors(nodeFileSystem(), threadDescriptors)) throw noDescriptors();
       const isPaced = underWay === 0;
       underWay++;
@@ -131,18 +131,18 @@ export function prepareFile(fileSystem: FileSystem, task: PreparationTask): void
   }
 }
 
-/** Takes the space that is kept back; leaves no file when there is not enough. */
+/** Allocates the reserved space; leaves no file when there is not enough. */
 export function makeBallast(fileSystem: FileSystem, path: string, bytes: number): void {
   if (fillIfSpace(fileSystem, path, bytes)) return;
   // Another process took the space meanwhile; the ballast is tried again later.
   fileSystem.removeTree(path);
 }
 
-/** Takes the space that is kept back or, when there is less, what is left. */
+/** Allocates the reserved space, or all that is left when there is less. */
 export function makeShortBallast(fileSystem: FileSystem, path: string, bytes: number): void {
   const isWhole = fillIfSpace(fileSystem, path, bytes);
   if (isWhole || spaceOf(fileSystem, path)?.copiesOnWrite !== true) return;
-  // Overwriting takes some there before an open comes to the ballast.
+  // A copy-on-write file system needs some free space before an open can release the ballast.
   const taken = fileSystem.stat(path)?.bytes ?? 0;
   fileSystem.unlink(path);
   makeBallast(fileSystem, path, taken - Math.ceil(taken / 8));
@@ -159,7 +159,7 @@ function incompressible(): Uint8Array {
   return incompressibleBytes;
 }
 
-/** False when there is not enough; then the file has what there was. */
+/** False when space runs out; the file then holds all that was free. */
 function fillIfSpace(fileSystem: FileSystem, path: string, bytes: number): boolean {
   try {
     fillBallast(fileSystem, path, bytes);

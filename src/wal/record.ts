@@ -4,7 +4,7 @@
  *   offset  size  field
  *        0     4  headerCrc    CRC32C of bytes [4, 48)
  *        4     4  length       payload bytes, without padding
- *        8     2  kind         what the payload is (recordKinds)
+ *        8     2  kind         type of the payload (recordKinds)
  *       10     2  flags        0
  *       12     4  stream       logical log that the record belongs to
  *       16     8  index        position in its stream, contiguous from 1
@@ -71,7 +71,7 @@ export function readRecordHeader(view: DataView, offset: number): RecordHeader {
   };
 }
 
-/** Writes what a producer knows; sealing fills the rest. */
+/** Writes the producer's fields; sealing fills the rest. */
 export function writeRecordHeader(
   view: DataView,
   offset: number,
@@ -85,7 +85,7 @@ export function writeRecordHeader(
 }
 
 /**
- * The chain value after a record: mixes the payload's checksum and index into what came before
+ * The chain value after a record: mixes the payload's checksum and index into the previous value
  * (murmur3's finalizer), so that a dropped, repeated or misplaced record breaks the chain.
  */
 export function nextChain(chain: number, payloadCrc: number, index: number): number {

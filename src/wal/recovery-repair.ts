@@ -1,11 +1,11 @@
 /**
- * What recovery writes, after it has read everything: each step can be interrupted and repeated.
+ * The writes of recovery, made after the scan. Each step can be interrupted and repeated.
  *
  * - Blocks whose content is known (a copy of a segment header, an idle mark) are rewritten.
- * - What goes is saved in `<directory>/aside` first, synced under a synced name.
+ * - Removed data is first saved in `<directory>/aside`, synced under a synced name.
  * - A torn region is zeroed. Interrupted, it is still torn: the sector that was missing stays zero.
  * - The tail that is not proved synced is written again, byte for byte, and synced: after a sync
- *   that failed, the page cache may hold what the disk does not, and call it clean.
+ *   that failed, the page cache may hold clean pages that never reached the disk.
  */
 import { alignUp } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -16,7 +16,7 @@ import { SegmentWindow } from './segment-window.js';
 
 const chunkBytes = 1 << 20;
 
-/** Memory for a chunk of so many bytes: recovery of a small log is quick. */
+/** Sized to the work, so that a small log recovers quickly. */
 function chunkFor(bytes: number): Uint8Array {
   return new Uint8Array(Math.min(chunkBytes, alignUp(bytes, limits.blockBytes)));
 }
@@ -58,7 +58,6 @@ export function saveAside(
   return path;
 }
 
-/** Moves a whole segment aside. */
 export function moveAside(
   fileSystem: FileSystem,
   directory: string,
@@ -88,7 +87,7 @@ export function zeroRegion(
   });
 }
 
-/** Gives a file that was cut short its size again, with zeros. */
+/** Extends a truncated file to its full size with zeros. */
 export function fullSize(fileSystem: FileSystem, path: string, fileBytes: number): void {
   if (fileSystem.stat(path)?.bytes === fileBytes) return;
   withFile(fileSystem, path, (handle) => handle.truncate(fileBytes));
@@ -127,7 +126,7 @@ function asideDirectory(directory: string): string {
   return `${directory}/aside`;
 }
 
-/** A path that is free, in a folder that is there. */
+/** An unused path; creates its folder if needed. */
 function asidePath(fileSystem: FileSystem, directory: string, name: string): string {
   const folder = asideDirectory(directory);
   if (fileSystem.stat(folder) === null) fileSystem.makeDirectory(folder);

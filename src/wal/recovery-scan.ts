@@ -1,10 +1,10 @@
 /**
- * Reads a log from its oldest segment to its end without changing it, shows every intact record,
+ * Reads a log from its oldest segment to its end without changing it, delivers every intact record,
  * and decides at each bad place by the table of recovery-table.ts.
  *
- * Damage does not stop the scan: it goes on behind the damaged batch, or at the next batch of the
- * segment when even the batch header is bad. Records behind damage are shown too; what is missing
- * in between is in the damages.
+ * Damage does not stop the scan: it continues after the damaged batch, or at the segment's next
+ * batch when the batch header is bad too. Records after damage are delivered; the damages list the
+ * gaps.
  */
 import { alignUp, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -48,7 +48,7 @@ export interface BlockRepair {
   readonly bytes: Uint8Array;
 }
 
-/** How the log ends; `dataEnd` is behind the last byte that must go. */
+/** How the log ends; `dataEnd` is the end of the bytes to remove. */
 export type ScanEnd =
   | { readonly kind: 'clean' }
   | { readonly kind: 'torn'; readonly dataEnd: number }
@@ -88,7 +88,7 @@ export class RecoveryScan {
   bytes = 0;
   /** Everything before this log position is proved synced. */
   syncedPosition = 0;
-  /** Chain and number behind the last batch. */
+  /** Chain and number after the last batch. */
   chain = 0;
   number = 0;
   readonly #options: ScanOptions;
@@ -96,7 +96,7 @@ export class RecoveryScan {
   readonly #checker: BatchChecker;
   readonly #marks: MarkMaker;
   readonly #record: LogRecord;
-  /** Is the chain up to here known? Not at the start of a log, and not behind damage. */
+  /** Whether the chain value is known: not at the start of a log, and not after damage. */
   #linked = false;
   #lastIndexes = new Map<number, number>();
   #survey: SegmentSurvey | null = null;
@@ -109,7 +109,7 @@ export class RecoveryScan {
     this.#record = new LogRecord(this.#window.bytes);
   }
 
-  /** Scans one segment; null when the log goes on in the next one. */
+  /** Scans one segment; null when the log continues in the next one. */
   scanSegment(
     segment: FoundSegment,
     handle: FileHandle,
@@ -132,14 +132,14 @@ export class RecoveryScan {
     this.extents.push({ sequence: segment.sequence, lastIndexes: this.#lastIndexes });
     if (stop === null && next !== null) return null;
     if (stop === null && this.#survey === null && this.#window.isUnreadable(0, limit)) {
-      // Full, and its last padding is missing: with it, later segments may be.
+      // The segment is full but its last padding is missing, so later segments may be missing too.
       this.#addDamage('unknown', segment.path, limit, 0, 'the file is shorter than a segment');
       if (this.#options.acceptLoss) stop = { kind: 'cut', dataEnd: limit, salvage: null };
     }
     return { segment, offset, end: stop ?? { kind: 'clean' } };
   }
 
-  /** A segment that should be between two others is not there. */
+  /** Records a gap in the sequence of segments. */
   missSegments(folder: string, sequence: number): void {
     this.#linked = false;
     this.#addDamage(
@@ -151,7 +151,7 @@ export class RecoveryScan {
     );
   }
 
-  /** Returns where the batches of the segment end at the latest. */
+  /** Returns the upper bound for the end of the segment's batches. */
   #begin(segment: FoundSegment, handle: FileHandle, next: FoundSegment | null): number {
     const { segmentBytes } = this.#options;
     const { fileBytes } = segment;
@@ -208,7 +208,7 @@ export class RecoveryScan {
     return { at, header, bad, missing, unreadable: unreadable && bad !== null };
   }
 
-  /** Decides what the bad batch at `offset` is, records it, and says where to go on. */
+  /** Classifies and records the bad batch at `offset`; returns where to continue. */
   #judge(place: Place, loaded: Loaded): Verdict {
     const { segment, offset, limit, handle } = place;
     const { kernel } = this.#options;
@@ -217,7 +217,7 @@ export class RecoveryScan {
     const inputs = this.#inputs(place, loaded, survey);
     const decision = decideRecovery(inputs);
     const { dataEnd } = survey;
-    // A segment whose successor lost its header does not know where its data ends.
+    // When the next segment lost its header, the end of this segment's data is unknown.
     const open = place.next !== null && place.next.header === null && dataEnd <= offset;
     if (open && inputs.unreadable === 'no') return { next: limit };
     switch (decision) {
@@ -353,7 +353,7 @@ export class RecoveryScan {
     return names;
   }
 
-  /** Shows the intact ones of the first `count` records, and moves the chain behind them. */
+  /** Delivers the intact ones of the first `count` records and advances the chain past them. */
   #showBatch(segment: FoundSegment, offset: number, header: BatchHeader, count: number): void {
     const linked = header.number === this.number + 1 && header.chain === this.chain;
     if (this.#linked && !linked) {

@@ -1,17 +1,17 @@
 /**
- * What recovery does about the first bad place X of a log: a table, so that it can be read and
- * proved complete (every combination of inputs matches exactly one row).
+ * Recovery's decision at the first bad place X of a log. It is a table so that it can be proved
+ * complete: every combination of inputs matches exactly one row.
  *
  *   place       is X in the last segment, or in one that a later segment follows?
  *   proof       does a later valid batch or segment header say "synced past X"?
- *   unreadable  did reading X, or anything behind it in the last segment, fail (EIO, short file)?
+ *   unreadable  did reading X, or anything after it in the last segment, fail (EIO, short file)?
  *   rest        is everything from X to the end of the segment zero?
  *   missing     is a 512-byte sector of the batch at X zero? No batch contains one (batch.ts), so
  *               it was never written: the write was torn, and was never reported durable.
  *   bad         which part of the batch fails its checks; `mark` when it can only be an idle mark
  *
  *   end      nothing was written at X: the clean end of the log
- *   torn     a write that never completed: saved aside, zeroed, and the log goes on at X
+ *   torn     a write that never completed: saved aside, zeroed, and the log continues at X
  *   repair   an idle mark, whose content is known: rewritten in place
  *   corrupt  synced data is damaged
  *   unknown  damaged, and it may have held acknowledged records

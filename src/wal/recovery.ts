@@ -1,5 +1,5 @@
 /**
- * Recovery: reads the log, repairs what can be repaired, and says where it goes on.
+ * Recovery: reads the log, repairs it where possible, and returns where it continues.
  *
  * 1. Segment headers are read and checked (segment-files.ts).
  * 2. Everything is scanned without a change (recovery-scan.ts, recovery-table.ts).
@@ -7,8 +7,8 @@
  *    (recovery-repair.ts). Nothing else is ever changed: damage stays where it is, as evidence
  *    and as data, until the segment is truncated or `acceptLoss` cuts the log before it.
  *
- * Damage is returned, not thrown: only the engine can know that the state holds already what the
- * damaged records said. It must not use the log unless that is proved.
+ * Damage is returned, not thrown: only the engine can check whether the state already contains the
+ * damaged records. It must not use the log unless that is proved.
  */
 import { ThemisError } from '../base/index.js';
 import { type FileHandle, systemFailure } from '../io/index.js';
@@ -30,9 +30,9 @@ import { logDirectory, SegmentStore, type SegmentStoreOptions } from './segment-
 
 export interface RecoverLogOptions extends SegmentStoreOptions {
   readonly identity: LogIdentity;
-  /** Memory to read through: at least as long as what the writer had for its batches. */
+  /** Read buffer, at least as large as the writer's staging memory. */
   readonly staging: Uint8Array;
-  /** Ends the log before its first damage; what follows goes aside. Default false. */
+  /** Ends the log before its first damage and moves the rest aside. Default false. */
   readonly acceptLoss?: boolean;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
   readonly reachedPosition?: number;
@@ -40,7 +40,7 @@ export interface RecoverLogOptions extends SegmentStoreOptions {
   readonly onRecord: (record: LogRecord) => void;
 }
 
-/** What was removed from the log: a write that never completed, or what acceptLoss gave up. */
+/** Bytes removed from the log: an incomplete write, or the part that acceptLoss dropped. */
 export interface RemovedTail {
   readonly file: string;
   readonly offset: number;
@@ -54,7 +54,7 @@ export interface RecoveredLog {
   readonly streams: ReadonlyMap<number, StreamRange>;
   readonly damages: readonly Damage[];
   readonly torn: RemovedTail | null;
-  /** With acceptLoss: what was cut off. */
+  /** The part that acceptLoss dropped. */
   readonly cut: RemovedTail | null;
   /** Blocks that were rewritten because their content was known. */
   readonly repaired: readonly { readonly file: string; readonly offset: number }[];
@@ -66,7 +66,7 @@ export interface RecoveredLog {
 /**
  * Recovers the log in `<directory>/log`, or makes a new one. Throws THEMIS_FOLDER_FOREIGN,
  * THEMIS_FORMAT_NEWER, THEMIS_INCARNATION_STALE, THEMIS_CONFIG_INVALID (other segment size),
- * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and what onRecord throws.
+ * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord.
  */
 export function recoverLog(options: RecoverLogOptions): RecoveredLog {
   try {
@@ -86,7 +86,7 @@ function recover(options: RecoverLogOptions): RecoveredLog {
 }
 
 function recoverFrom(store: SegmentStore, options: RecoverLogOptions): RecoveredLog {
-  // A process that was killed may have left names unsynced; what is built on them must stay.
+  // A killed process may have left names unsynced, and later writes depend on them.
   options.fileSystem.syncDirectory(logDirectory(options.directory));
   const segments = findSegments(store, options);
   if (segments.length === 0) return newLog(store, options);
@@ -116,7 +116,7 @@ function newLog(store: SegmentStore, options: RecoverLogOptions): RecoveredLog {
   return { tail, ...nothing, records: 0, bytes: 0 };
 }
 
-/** The tail of a log that goes on at the start of a segment. */
+/** The tail of a log that continues at the start of a segment. */
 function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) {
   return {
     sequence,
@@ -128,12 +128,12 @@ function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) 
   };
 }
 
-/** Of the first segment behind the position that the log had reached. */
+/** The sequence of the first segment after the position that the log had reached. */
 function sequenceBehind(store: SegmentStore, { reachedPosition = 0 }: RecoverLogOptions): number {
   return Math.floor(reachedPosition / store.segmentBytes) + 1;
 }
 
-/** With acceptLoss the log may end wherever it does. */
+/** With acceptLoss the log may end anywhere. */
 function isShort(end: number, { acceptLoss, reachedPosition = 0 }: RecoverLogOptions): boolean {
   return end < reachedPosition && acceptLoss !== true;
 }
@@ -223,8 +223,8 @@ function repairAll(
 }
 
 /**
- * The log goes on in a segment behind everything that it ever had, so that every later start sees,
- * too, that something is missing between.
+ * Continues the log in a segment after any that it ever had, so that every later start also detects
+ * the gap.
  */
 function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLogOptions): LogTail {
   const { identity, reachedPosition = 0 } = options;
@@ -235,7 +235,7 @@ function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLog
   return { ...startOf(sequence, segmentBytes, identity), ...place, sealed: scan.extents };
 }
 
-/** Saves aside and removes what is behind the end of the log. Null when nothing is there. */
+/** Saves aside and removes the bytes after the end of the log. Null when there are none. */
 function removeTail(
   stop: ScanStop,
   segments: readonly FoundSegment[],
@@ -245,7 +245,7 @@ function removeTail(
   const { segment, offset, end } = stop;
   if (end.kind === 'clean') return null;
   const aside = [saveAside(fileSystem, directory, segment, offset, end.dataEnd)];
-  // Newest first: interrupted, the sequences still have no hole.
+  // Newest first, so that an interruption leaves no hole in the sequences.
   for (const later of [...segments].reverse()) {
     if (later.sequence <= segment.sequence) break;
     aside.push(moveAside(fileSystem, directory, logDirectory(directory), later));

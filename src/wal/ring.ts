@@ -6,21 +6,21 @@
  *   memory    ringBytes, a power of two. Records are contiguous and 8-aligned and never wrap: where
  *             the rest is too short for the next record a header of kind `skip` covers it (a rest
  *             shorter than a header is left as it is).
- *   positions count 8-byte units from the start of time, modulo 2^32; unit u lies at
+ *   positions count 8-byte units from the ring's creation, modulo 2^32; unit u lies at
  *             (u mod ringBytes / 8) * 8.
  *   control   32-bit words in shared memory, far enough apart not to share a cache line.
  *
  * One producer. A consumer that finds nothing sets its `sleeping` word and waits on its `wake`
- * word; the producer changes `wake` only when somebody sleeps, so a busy ring costs no system call.
- * (The order store-published, load-sleeping against store-sleeping, load-published is sequentially
- * consistent: one of the two sees the other.)
+ * word; the producer changes `wake` only when a consumer sleeps, so a busy ring costs no system
+ * call. (The order store-published, load-sleeping against store-sleeping, load-published is
+ * sequentially consistent: one of the two sees the other.)
  */
 import { assert } from '../base/index.js';
 import { recordHeaderBytes, recordOffsets } from './record.js';
 
 /** Kind of a header that only fills the end of the ring. */
 export const skipKind = 0xffff;
-/** What positions count. */
+/** The unit of positions. */
 export const unitBytes = 8;
 
 /** Words of the log's control block. */
@@ -35,15 +35,15 @@ export const logWords = {
   durable: 48,
   /** A phase of logPhases. */
   phase: 64,
-  /** 1 while the producer appends further records, which it will publish in the same turn. */
+  /** 1 while the producer appends further records, which it will publish in the same tick. */
   appending: 1,
-  /** Requests that were sent to the log thread; changed behind the message. */
+  /** Count of requests sent to the log thread; incremented after the message is posted. */
   requests: 17,
-  /** Changed whenever `durable` or `phase` changed; what the producer waits on. */
+  /** Changed whenever `durable` or `phase` changed; the producer waits on it. */
   signal: 80,
   /** Which new records are refused: a value of logRefusals. */
   refusal: 81,
-  /** KiB that may be written before only deletes are accepted, plus 1; 0 before the first look. */
+  /** KiB that may be written before only deletes are accepted, plus 1; 0 until measured. */
   spaceLeft: 83,
   /** 1 when the log may soon need the file that is prepared for it. */
   hurry: 84,
@@ -53,18 +53,17 @@ export const logWords = {
 export const logControlWords = 96;
 export const logPhases = { running: 0, failed: 1, stopped: 2 } as const;
 /**
- * `growth`: no space is left for another segment; what free space there is in the log is kept for
- * records that delete. `noSpace`: that is used up as well. `noResources`: the system has had no
- * file descriptors or memory for a while.
+ * `growth`: no space for another segment; the log's remaining space is kept for deletes. `noSpace`:
+ * that is used up too. `noResources`: the system has had no file descriptors or memory for a while.
  */
 export const logRefusals = { none: 0, growth: 1, noSpace: 2, noResources: 3 } as const;
 
-/** The units between two positions; `to` is not behind `from`. */
+/** The units between two positions; `to` does not precede `from`. */
 export function unitsBetween(from: number, to: number): number {
   return (to - from) >>> 0;
 }
 
-/** What a consumer finds at `position`: a record to take, or a position to go on from. */
+/** The consumer's end of the ring. */
 export class RingReader {
   readonly memory: Uint8Array;
   readonly #words: Uint32Array;
@@ -131,7 +130,7 @@ export class RingWriter {
     return this.#head;
   }
 
-  /** Bytes in use, without what was skipped. */
+  /** Bytes in use, excluding skipped bytes. */
   get used(): number {
     const { units, end } = this.#skipped;
     const between = unitsBetween(this.#tail, this.#head);
@@ -168,7 +167,7 @@ export class RingWriter {
     this.#head = (this.#head + ((recordHeaderBytes + payloadBytes + 7) >>> 3)) >>> 0;
   }
 
-  /** Takes back what was advanced over behind `position`, which no consumer was told of. */
+  /** Discards the unpublished records after `position`. */
   rewind(position: number): void {
     assert(unitsBetween(this.#tail, position) <= unitsBetween(this.#tail, this.#head), 'rewind');
     this.#head = position >>> 0;

@@ -1,7 +1,7 @@
 /** The segments before the current one, and which streams still need them. */
 import type { SegmentExtent } from './log-tail.js';
 
-/** While fewer are kept, no stream is asked to truncate. */
+/** With fewer sealed segments, no stream is asked to truncate. */
 const unaskedMax = 2;
 
 export class SealedSegments {
@@ -35,7 +35,7 @@ export class SealedSegments {
     this.#segments.shift();
   }
 
-  /** Streams for which the oldest segment is kept, where many are. */
+  /** Streams that pin the oldest segment, once several segments are kept. */
   pinning(): number[] {
     const oldest = this.#segments[0];
     return oldest === undefined || this.count < unaskedMax ? [] : this.#needing(oldest);

@@ -24,10 +24,10 @@ export interface FoundSegment {
   readonly path: string;
   /** Null when both copies are damaged. */
   readonly header: SegmentHeader | null;
-  /** Size that the file should have, as far as it is known. */
+  /** Expected size of the file, as far as it is known. */
   readonly fileBytes: number;
   readonly tag: number;
-  /** Both blocks as they should be, when one of them is not. */
+  /** The correct content of both header blocks, when one is damaged. */
   readonly headerRepair: Uint8Array | null;
 }
 
@@ -86,7 +86,7 @@ function readHeader(
     actualBytes = handle.size();
     for (const offset of [0, limits.blockBytes]) {
       const block = blocks.subarray(offset, offset + limits.blockBytes);
-      // A copy that cannot be read is as good as a damaged one.
+      // An unreadable copy counts as damaged.
       if (!readDamaged(handle, block, block.length, offset)) block.fill(0);
     }
   } finally {
@@ -104,8 +104,8 @@ function readHeader(
 }
 
 /**
- * A drive that lost the write of one block shows what was there: the header of an earlier
- * incarnation, or of the node whose place this one took.
+ * A drive that lost the write of one block returns the old content: the header of an earlier
+ * incarnation, or of the node that this one replaced.
  */
 function currentOf(
   copies: readonly (SegmentHeader | null)[],

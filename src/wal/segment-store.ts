@@ -9,11 +9,11 @@
  *   short, sizes start again from the first.
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
- * - The ballast is space kept back. It is given up when the disk is full, so that what frees space
- *   (snapshots, truncation, closing) still finds some, and is made again when there is enough.
- *   Spares are given up before.
- * - A quota may allow less than the file system reports as free. Once that showed, what is free is
- *   found out by taking it: only deletes are accepted while there is no ballast.
+ * - The ballast is reserved space. It is released when the disk is full, so that work which frees
+ *   space (snapshots, truncation, closing) can run, and is recreated when there is enough. Spares
+ *   are released first.
+ * - A quota may allow less than the file system reports as free. Once that is detected, free space
+ *   is probed by allocating it: only deletes are accepted while there is no ballast.
  */
 import { alignUp, isThemisError, KiB, MiB, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -45,31 +45,30 @@ export interface SegmentStoreOptions {
 
 /** Size of the first segment of a log. */
 const firstBytes = 256 * KiB;
-/** How much longer the next one is. */
+/** Size ratio of consecutive segments. */
 const growth = 4;
 /** Segments up to this size are filled in a few milliseconds, so none is prepared in advance. */
 const quickBytes = 4 * MiB;
 /** Free space for a state that is hardly larger than LevelDB's memtables. */
 const smallStateBytes = 32 * MiB;
-/** Looks for space, ten in a second, between two attempts to make the ballast at most. */
+/** Maximum space checks (ten a second) between two attempts to create the ballast. */
 const looksBetweenMax = 64;
-/** What LevelDB may need to open a state: it writes out the memtables that it finds in its logs. */
+/** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
 const openBytes = 2 * limits.stateWriteBufferBytes;
 
-/** The folder of the segments. */
 export function logDirectory(directory: string): string {
   return `${directory}/log`;
 }
 
 /**
- * Gives up files that the log keeps in reserve, the ballast first, until the folder can be opened.
- * The caller holds the lock of the folder, and its log is not open.
+ * Deletes the log's reserve files, the ballast first, until the folder can be opened. The caller
+ * holds the lock of the folder, and its log is not open.
  */
 export function releaseReserve(fileSystem: FileSystem, directory: string): void {
   release(fileSystem, directory, openBytes);
 }
 
-/** Gives up all of them, whatever the system reports as free; false when there are none. */
+/** Deletes all reserve files, whatever the system reports as free; false when there are none. */
 export function releaseWholeReserve(fileSystem: FileSystem, directory: string): boolean {
   return release(fileSystem, directory, Number.POSITIVE_INFINITY);
 }
@@ -104,11 +103,11 @@ export class SegmentStore {
   #newest: number;
   #isSpaceLow = false;
   #ballast: 'kept' | 'released' = 'released';
-  /** While another thread makes the ballast: whether it is to be given up as soon as it is made. */
+  /** While another thread creates the ballast: whether to release it as soon as it is complete. */
   #lentBallast: 'none' | 'wanted' | 'unwanted' = 'none';
   /** Less can be written than the system reports as free. */
   #isLimited = false;
-  /** Looks for space until the ballast is tried again, and after it failed again. */
+  /** Backoff for the ballast: space checks until the next attempt, and the next interval. */
   #looksLeft = 0;
   #looksBetween = 1;
 
@@ -146,11 +145,11 @@ export class SegmentStore {
   }
 
   /**
-   * Returns how many bytes may be written before only deletes are accepted; 0 when that is so.
+   * Returns how many bytes may be written before only deletes are accepted; 0 once that holds.
    *
-   * Deletes spares when space is short, and the ballast when half of what the state needs is gone:
-   * the state still has to write what the log has accepted. Writing resumes at a quarter more than
-   * where it stopped, so that it does not stop again at once.
+   * Deletes spares when space is short, and the ballast when half of the space that the state needs
+   * is gone: the state still has to write the records that the log accepted. Writing resumes at a
+   * quarter more than where it stopped, so that it does not stop again at once.
    */
   measureSpace(): number {
     const space = spaceOf(this.#fileSystem, this.#folder);
@@ -169,7 +168,7 @@ export class SegmentStore {
     return `${this.#folder}/${segmentName(sequence)}`;
   }
 
-  /** Sequences of the segments that are there, ascending. */
+  /** Sequences of the existing segments, ascending. */
   sequences(): number[] {
     return this.#fileSystem
       .list(this.#folder)
@@ -232,8 +231,8 @@ export class SegmentStore {
   }
 
   /**
-   * The oldest segment is needed no more: it becomes a spare, or goes when it is short or when
-   * there are enough. A call that threw can be repeated.
+   * Turns the oldest segment into a spare, or deletes it when it is short or there are enough
+   * spares. A call that threw can be repeated.
    */
   retire(sequence: number): void {
     const path = this.path(sequence);
@@ -269,7 +268,7 @@ export class SegmentStore {
     return false;
   }
 
-  /** Keeps space back for the next open: what is wanted, or all that a full disk has left. */
+  /** Reserves space for the next open: the target size, or all that a full disk has left. */
   keepBallast(): void {
     if (this.#ballast === 'kept' || this.#ballastBytes === 0) return;
     makeShortBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
@@ -277,7 +276,7 @@ export class SegmentStore {
 
   /**
    * The next work of `prepare`, for another thread to do as a whole; null when there is none, or
-   * when some is being done. The files that it names are left alone until `returned`. Throws like
+   * when work is already lent. The files that it names are left alone until `returned`. Throws like
    * `prepare`.
    */
   lend(): Preparation | null {
@@ -295,7 +294,7 @@ export class SegmentStore {
     return { kind: 'ballast', path: this.#ballastPath, bytes: this.#ballastWanted };
   }
 
-  /** The other thread has ended its work, or will not do it. */
+  /** Ends the loan, whether or not the other thread did the work. */
   returned(): void {
     this.#spares.returned();
     this.#lookForBallast();
@@ -304,13 +303,13 @@ export class SegmentStore {
     if (isUnwanted) this.releaseBallast();
   }
 
-  /** The state was refused space: gives up all that is kept in reserve, unless enough is free. */
+  /** Called when the state runs out of space: releases the whole reserve, unless enough is free. */
   makeRoom(): void {
     this.refused();
     this.measureSpace();
   }
 
-  /** The system refused a write for lack of space: gives up the ballast. */
+  /** The system refused a write for lack of space: releases the ballast. */
   refused(): void {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const isHidden = space !== null && space.freeBytes > this.#neededBytes(space);
@@ -318,13 +317,13 @@ export class SegmentStore {
     this.releaseBallast();
   }
 
-  /** Gives the ballast's space back, for what must still be done on a full disk. */
+  /** Frees the ballast's space for work that must still run on a full disk. */
   releaseBallast(): void {
     if (this.#lentBallast !== 'none') {
       this.#lentBallast = 'unwanted';
       return;
     }
-    // One that is shorter than what is wanted by now counts as released.
+    // A ballast shorter than the current target counts as released.
     if (this.#fileSystem.stat(this.#ballastPath) === null) return;
     this.#fileSystem.unlink(this.#ballastPath);
     this.#ballast = 'released';
@@ -335,13 +334,13 @@ export class SegmentStore {
     this.#spares.close();
   }
 
-  /** Several are kept of the longest segments alone. */
+  /** Several spares are kept only at full segment size. */
   get #missingSpares(): number {
     const wanted = this.#nextBytes === this.#segmentBytes ? this.#sparesWanted : 1;
     return Math.min(wanted, this.#sparesWanted) - this.spares();
   }
 
-  /** Size of the segment behind one of this size. */
+  /** Size of the segment after one of this size. */
   #behind(bytes: number): number {
     return Math.min(growth * Math.max(bytes, firstBytes), this.#segmentBytes);
   }
@@ -395,7 +394,7 @@ export class SegmentStore {
     return this.#isLimited && this.#ballast === 'released';
   }
 
-  /** Looks for space by taking it, and seldom, because the state may need it meanwhile. */
+  /** Probes for space by allocating it; rarely, because the state may need it meanwhile. */
   #tryBallast(): void {
     if (--this.#looksLeft > 0) return;
     makeBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
@@ -408,18 +407,18 @@ export class SegmentStore {
   get #ballastWanted(): number {
     const space = spaceOf(this.#fileSystem, this.#folder);
     if (this.#isLimited && space !== null) {
-      // Other stores may share the disk, and need what is free there.
+      // Other stores may share the disk, and need its free space.
       const most = Math.ceil(space.totalBytes / 16);
       return Math.min(smallStateBytes, this.#neededBytes(space), most);
     }
     const most = space === null ? this.#ballastBytes : Math.ceil(stateSpaceOf(space) / 4);
     const bytes = Math.min(this.#ballastBytes, this.#writtenBytesMax, most);
-    // Spares are holes there, and keep no space back.
+    // On a copy-on-write file system spares are sparse and reserve no space.
     const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.#segmentBytes;
     return areSparesHoles ? bytes + this.#sparesWanted * this.#segmentBytes : bytes;
   }
 
-  /** Upper bound of what was ever written, and so of the state: small for a new store. */
+  /** Upper bound of all bytes ever written, and so of the state: small for a new store. */
   get #writtenBytesMax(): number {
     return firstBytes * growth ** Math.max(0, this.#newest - 1);
   }

@@ -1,10 +1,10 @@
 /**
- * What lies behind the first bad place of a segment: where the last nonzero byte is, which blocks
- * look like batches, what cannot be read. One pass, made only where a scan stops.
+ * Surveys a segment after its first bad place: the last nonzero byte, blocks that look like
+ * batches, and unreadable ranges. One pass, made only where a scan stops.
  *
- * A value may contain a copy of a batch of this very segment (somebody stores the log in the
- * database). Such a copy is older than what holds it, so a candidate counts only when its number
- * is above the last one seen.
+ * A value may contain a copy of a batch of this very segment (if a user stores the log in the
+ * database). Such a copy is older than the batch that holds it, so a candidate counts only when its
+ * number is above the last one seen.
  */
 import { alignUp, KiB } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -23,10 +23,10 @@ interface Candidate {
 export class SegmentSurvey {
   readonly #candidates: Candidate[] = [];
   #unreadableEnd = 0;
-  /** Behind the last byte that is not zero, or cannot be read. */
+  /** End of the last nonzero or unreadable byte. */
   dataEnd: number;
 
-  /** Looks at file[offset, limit), for batches with this tag. */
+  /** Searches file[offset, limit) for batches with this tag. */
   constructor(handle: FileHandle, offset: number, limit: number, tag: number, kernel: Kernel) {
     const window = new SegmentWindow(memoryFor(limit - offset));
     window.attach(handle);
@@ -48,12 +48,12 @@ export class SegmentSurvey {
     }
   }
 
-  /** Is something at or behind `offset` impossible to read? */
+  /** Whether any byte at or after `offset` is unreadable. */
   unreadableFrom(offset: number): boolean {
     return this.#unreadableEnd > offset;
   }
 
-  /** The first batch at or behind `offset` with a number above `number`, or null. */
+  /** The first batch at or after `offset` with a number above `number`, or null. */
   batchFrom(offset: number, number: number): number | null {
     const found = this.#candidates.find(
       (candidate) => candidate.offset >= offset && candidate.header.number > number,
@@ -61,7 +61,7 @@ export class SegmentSurvey {
     return found?.offset ?? null;
   }
 
-  /** The highest log position that a later batch calls synced; 0 when there is none. */
+  /** The highest log position that a later batch proves synced; 0 when there is none. */
   syncedBehind(offset: number, number: number): number {
     let synced = 0;
     for (const candidate of this.#candidates) {

@@ -2,8 +2,8 @@
  * A window over a segment file that slides forward, so that a scan needs bounded memory and reads
  * every byte about once.
  *
- * What cannot be read (EIO, or the file is shorter than a segment) is zero in the window and known
- * as unreadable: a short file has lost data, because segments have their full size before use.
+ * Unreadable bytes (EIO, or a file shorter than a segment) are zero in the window and tracked as
+ * unreadable. A short file has lost data, because segments have their full size before use.
  */
 import { assert, codeOf, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -29,7 +29,7 @@ export class SegmentWindow {
     this.words = wordsOf(this.bytes);
   }
 
-  /** Looks at another file from now on; the caller closes it. */
+  /** Switches to another file; the caller closes it. */
   attach(handle: FileHandle): void {
     this.#handle = handle;
     this.#fileBytes = handle.size();
@@ -40,7 +40,7 @@ export class SegmentWindow {
 
   /**
    * Makes file[offset, offset + length) available and returns where in `bytes` it starts. Reads
-   * ahead, never past `limit`. `offset` is a multiple of 4 KiB. What was returned before is moved.
+   * ahead, never past `limit`. `offset` is a multiple of 4 KiB. Invalidates earlier results.
    */
   load(offset: number, length: number, limit: number): number {
     assert(
@@ -84,7 +84,7 @@ export class SegmentWindow {
     }
   }
 
-  /** Block by block, so that only what is really unreadable counts as such. */
+  /** Reads block by block, so that only the failing blocks count as unreadable. */
   #readBlocks(at: number, offset: number, length: number): void {
     for (let done = 0; done < length; done += limits.blockBytes) {
       const part = Math.min(limits.blockBytes, length - done);

@@ -45,9 +45,8 @@ const crc32cId = 1;
 const crcOffset = 88;
 const fileCrcOffset = 96;
 
-/** Who writes the log. */
 export interface LogIdentity extends Identity {
-  /** How often the node came up under new promises; see the superblock. */
+  /** Grows at every start of the node; see the superblock. */
   readonly incarnation: number;
 }
 

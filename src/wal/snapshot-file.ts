@@ -16,7 +16,7 @@
  *       48     8  index            the state holds everything up to this record, nothing after
  *       56     8  ballot           of that record
  *       64     8  membershipEpoch
- *       72     8  createdMs        wall clock, for people
+ *       72     8  createdMs        wall clock, informational
  *       80  4012  zero
  *     4092     4  CRC32C of bytes [0, 4092)
  *
@@ -31,10 +31,10 @@
  *       20     4  zero
  *       24        entries: keyBytes u32 | valueBytes u32 | version u56 | kind u8 | key | value
  *
- * The kind of a value is the state's business (metadata/state-record.ts); format 1 knew only 0, and
- * format 2 only 0 and 1.
+ * The state defines the kinds (state/state-record.ts); format 1 has only 0, and format 2 only 0 and
+ * 1.
  *
- * A chunk that is sound but of another file or place does not continue the chain.
+ * A valid chunk from another file or position does not continue the chain.
  *
  * Footer, the manifest:
  *
@@ -89,7 +89,7 @@ export interface SnapshotHeader extends Identity {
   readonly mayExpire?: boolean;
 }
 
-/** What a snapshot holds: its header, and what its footer counts. */
+/** A snapshot's header and the totals from its footer. */
 export interface SnapshotManifest extends SnapshotHeader {
   readonly chunks: number;
   readonly entries: number;
@@ -115,7 +115,7 @@ export interface ChunkHeader {
   readonly length: number;
 }
 
-/** What a block of the file holds, when its checksum holds. */
+/** The result of decoding a block. */
 export type Decoded<T> =
   | { readonly kind: 'valid'; readonly value: T; readonly crc: number }
   | { readonly kind: 'newer'; readonly version: number }

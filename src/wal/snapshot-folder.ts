@@ -1,11 +1,11 @@
 /**
- * The folder of snapshots: which there are, which are sound, which are kept.
+ * Lists, verifies and prunes the folder of snapshots.
  *
  *   <dir>/snapshots/<16 hex digits of index>.snapshot
  *   <dir>/snapshots/<...>.snapshot.partial     one being written, or the leftover of a crash
- *   <dir>/aside/<16 hex digits>.snapshot[.n]   a damaged one, kept for people to look at
+ *   <dir>/aside/<16 hex digits>.snapshot[.n]   a damaged one, kept for inspection
  *
- * A damaged snapshot is never deleted and never taken for absent: it is moved aside, and reported.
+ * A damaged snapshot is never deleted and never treated as absent: it is moved aside, and reported.
  * Names that are none of these are left alone.
  */
 import { codeOf, messageOf } from '../base/index.js';
@@ -23,7 +23,7 @@ export interface SnapshotFile {
 }
 
 export interface SnapshotSetAside {
-  /** Where it lies now. */
+  /** Its new path. */
   readonly path: string;
   readonly why: string;
 }
@@ -37,7 +37,7 @@ export interface SnapshotList {
 export interface ListOptions {
   /** `full` reads every byte of every snapshot; `ends` headers, footers and sizes. */
   readonly verify?: 'full' | 'ends';
-  /** Whose snapshots these must be. */
+  /** The expected owner of the snapshots. */
   readonly identity?: Identity;
 }
 
@@ -47,8 +47,8 @@ export function snapshotPath(dir: string, index: number): string {
 }
 
 /**
- * Takes in a snapshot that came from a peer and lies complete under its partial name: durable,
- * checked at its ends (openSnapshot says what that throws), and only then named.
+ * Adopts a complete snapshot from a peer: syncs it under its partial name, checks its header and
+ * footer (throws like openSnapshot), and only then renames it.
  */
 export function adoptSnapshot(
   fs: FileSystem,
@@ -71,7 +71,7 @@ export function adoptSnapshot(
 }
 
 /**
- * Creates the folder when it is absent, and removes what a crash left half-written. To be called
+ * Creates the folder when it is absent, and removes partial files left by a crash. To be called
  * once at open, when nothing is writing a snapshot. Returns how many leftovers it removed.
  */
 export function prepareSnapshots(fs: FileSystem, dir: string): number {

@@ -1,7 +1,7 @@
 /**
  * Reads a snapshot, one chunk in memory at a time. Each chunk is verified, also for the order of
- * its keys, before any of its entries is handed out; what the footer counts is compared when the
- * last one has been. A consumer must not use what it has installed before the generator ends.
+ * its keys, before any of its entries is handed out; the footer's totals are checked after the last
+ * chunk. A consumer must not use the installed entries before the generator ends.
  */
 import { assert, codeOf, compareBytes, ThemisError, viewOf } from '../base/index.js';
 import {
@@ -45,8 +45,8 @@ export interface SnapshotReader {
   /** True when one copy of the header was damaged and was written again from the other. */
   readonly repaired: boolean;
   /**
-   * All entries in the order of their keys. Each call reads the file anew and closes it when
-   * the loop over it ends. Throws THEMIS_SNAPSHOT_CORRUPT, and the system's errors.
+   * All entries in the order of their keys. Each call reopens the file and closes it when the loop
+   * over it ends. Throws THEMIS_SNAPSHOT_CORRUPT, and the system's errors.
    */
   entries(): Generator<SnapshotEntry, void, undefined>;
 }
@@ -54,7 +54,7 @@ export interface SnapshotReader {
 /** The entries of one verified chunk. */
 interface Chunk {
   readonly payload: Uint8Array;
-  /** As indexEntries makes it. */
+  /** The result of indexEntries. */
   readonly index: Uint32Array;
 }
 
@@ -74,7 +74,7 @@ export function openSnapshot(
   return { manifest, repaired, entries: () => entriesOf(fs, path, kernel, footer) };
 }
 
-/** Reads the whole file and checks all of it; the manifest when everything holds. */
+/** Verifies the whole file and returns its manifest. */
 export function verifySnapshot(
   fs: FileSystem,
   path: string,
@@ -88,7 +88,7 @@ export function verifySnapshot(
   return manifest;
 }
 
-/** Header, footer and what they say together. */
+/** Reads the header and footer and combines them into the manifest. */
 function load(fs: FileSystem, path: string, kernel: Kernel, expected: Identity | undefined) {
   const { header, crc, repaired } = readHeader(fs, path, kernel);
   if (expected !== undefined) {
@@ -124,7 +124,7 @@ function* entriesOf(
   }
 }
 
-/** All chunks, each verified, then what the footer counts. */
+/** Yields each chunk after verifying it, then checks the footer's totals. */
 function* chunksOf(
   fs: FileSystem,
   path: string,
@@ -258,7 +258,7 @@ function readFooter(
   }
 }
 
-/** What cannot be read at the second attempt either is damaged. */
+/** A range that fails to read twice counts as damaged. */
 function readExactly(file: FileHandle, path: string, target: Uint8Array, position: number): void {
   for (let attempt = 1; ; attempt++) {
     try {

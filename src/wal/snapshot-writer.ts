@@ -69,7 +69,7 @@ export class SnapshotWriter {
     this.#headerBlock = encodeHeader(kernel, header);
     this.#chain = sealOf(this.#headerBlock);
     if (fs.stat(this.#partial) !== null) fs.unlink(this.#partial);
-    // Nothing may fail behind this: only a writer that was made can be aborted.
+    // Must come last: a writer whose constructor threw cannot be aborted.
     this.#file = fs.open(this.#partial, { access: 'read-write', create: true });
   }
 
@@ -100,8 +100,8 @@ export class SnapshotWriter {
   }
 
   /**
-   * Ends the snapshot and makes it durable under its name. Throws THEMIS_SNAPSHOT_CORRUPT when
-   * what was read back is not what was written, and the system's errors.
+   * Ends the snapshot and makes it durable under its name. Throws THEMIS_SNAPSHOT_CORRUPT when the
+   * bytes read back differ from those written, and the system's errors.
    */
   finish(): SnapshotManifest {
     if (this.#used > 0) this.#flush();
@@ -128,7 +128,7 @@ export class SnapshotWriter {
     return { ...this.#header, ...counts };
   }
 
-  /** Gives up: closes and removes what was written. Nothing happens after a `finish`. */
+  /** Closes and removes the partial file. Does nothing after `finish`. */
   abort(): void {
     this.#close();
     if (this.#fs.stat(this.#partial) !== null) this.#fs.unlink(this.#partial);

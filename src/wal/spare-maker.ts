@@ -5,13 +5,13 @@
  *   spare-<n>.zero   full size, zero and synced; a crash while it was taken can leave a segment
  *                    header in its first two blocks, which the next take overwrites
  *
- * Zeros are written, not punched: writing to blocks that the file system already knows as written
- * changes no metadata, so the syncs of the log stay short. Where every write takes new blocks, a
- * hole of the same length is as good, and takes no space beside them.
+ * Zeros are written, not punched: writing to blocks that are already marked as written changes no
+ * metadata, so the syncs of the log stay short. Where every write takes new blocks, a hole of the
+ * same length is as good, and takes no space beside them.
  *
  * A file gets its `.zero` name only after its zeros are synced. Retired segments are filled first;
- * that takes no new space. When there is no space, one file that was begun gives way to another:
- * two halves would keep a full disk full.
+ * that takes no new space. When there is no space, one partial file is deleted in favour of
+ * another: two halves would keep a full disk full.
  */
 import { isThemisError, MiB } from '../base/index.js';
 import {
@@ -27,7 +27,7 @@ import { openSynced } from './sync-mode.js';
 
 /** Bytes written and synced by one step. */
 export const stepBytes = 1 * MiB;
-/** Aligned for O_DIRECT; one for all that a thread fills. */
+/** Aligned for O_DIRECT; shared by all files that a thread fills. */
 const zeros = alignedBytes(stepBytes);
 
 export interface SpareMakerOptions {
@@ -84,7 +84,7 @@ export class SpareMaker {
     return `${this.#options.directory}/spare-${String(number).padStart(8, '0')}.${ending}`;
   }
 
-  /** A path for a file that shall become a spare. */
+  /** An unused path for a new spare. */
   nextRawPath(): string {
     return this.path(this.#freeNumber(), 'raw');
   }
@@ -100,7 +100,7 @@ export class SpareMaker {
     return this.#lent;
   }
 
-  /** Gives the space of all files back, except the one that is lent; false when there is none. */
+  /** Deletes all files except the lent one; false when there is none. */
   discard(): boolean {
     this.close();
     const { fileSystem } = this.#options;
@@ -115,15 +115,15 @@ export class SpareMaker {
     return this.#lent !== null;
   }
 
-  /** The other thread has done with the file that was lent. */
+  /** Ends the loan of the file. */
   returned(): void {
     this.#lent = null;
   }
 
   /**
    * One step towards one more spare, out of the file `number` if given; returns whether that spare
-   * is complete. After a transient failure what was filled stays, and a later step goes on. With a
-   * number no other file is touched: the caller may not be alone with this folder.
+   * is complete. After a transient failure a later step resumes where this one stopped. With a
+   * number no other file is touched: another thread may use this folder.
    */
   step(number?: number): boolean {
     try {
@@ -151,7 +151,7 @@ export class SpareMaker {
     if (fileSystem.stat(path) === null) {
       fileSystem.open(path, { access: 'read-write', create: true }).close();
     }
-    // Past the cache: a third of the time, and no pages of zeros in memory.
+    // Bypasses the cache: a third of the time, and no pages of zeros in memory.
     const { handle, mode } = openSynced(fileSystem, path, 'direct');
     return { number, handle, isDirect: mode === 'direct', offset: 0 };
   }
@@ -165,7 +165,7 @@ export class SpareMaker {
       filling.handle.sync();
       filling.offset = segmentBytes;
     }
-    // Nothing is left to fill in a file that shall be shorter than it is.
+    // A file that is already longer than the target needs no filling.
     const most = this.#options.stepBytes ?? stepBytes;
     const length = Math.max(0, Math.min(most, segmentBytes - filling.offset));
     writeWhole(filling.handle, zeros, length, filling.offset);
@@ -182,7 +182,7 @@ export class SpareMaker {
     return true;
   }
 
-  /** Gives up another file that is not complete; false when there is none. */
+  /** Deletes another incomplete file; false when there is none. */
   #giveWay(): boolean {
     const filling = this.#filling;
     if (filling === null) return false;

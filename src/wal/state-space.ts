@@ -9,18 +9,21 @@ import type { FileSystem, Space } from '../io/index.js';
 const compactionBytes = 256 * MiB;
 /** A small file system is used up to this part; the state keeps its tables small there. */
 const smallestPart = 1 / 8;
-/** With small tables a compaction still takes the first level whole (10 MiB), and what is above. */
+/**
+ * With small tables a compaction still takes the first level whole (10 MiB), and the tables above
+ * it.
+ */
 const smallCompactionBytes = 32 * MiB;
-/** Less than that is left to the state of a tiny file system. */
+/** On a tiny file system the state gets this fraction instead. */
 const tinyPart = 1 / 3;
 
-/** Below so much free space nothing more is written that takes some. */
+/** Below this much free space, writes that need space are refused. */
 export function stateSpaceOf({ totalBytes }: Space): number {
   const small = Math.min(smallCompactionBytes, totalBytes * tinyPart);
   return Math.min(compactionBytes, Math.floor(Math.max(small, totalBytes * smallestPart)));
 }
 
-/** Null where the system does not say: then a full disk shows when it refuses a write. */
+/** Null where the system does not report space: then a full disk shows when it refuses a write. */
 export function spaceOf(fileSystem: FileSystem, folder: string): Space | null {
   try {
     return fileSystem.space(folder);

@@ -1,13 +1,13 @@
 /**
- * The last index of every stream, kept while records are written: over the whole log, to refuse
- * an index that does not follow, and for the current segment, to know later when it can go.
+ * The last index of every stream, kept while records are written: over the whole log, to refuse an
+ * index that does not follow, and for the current segment, to decide later when it can be retired.
  *
  * Neighbouring records mostly belong to one stream, so its index is kept aside and only goes to
  * the maps when the stream changes or the batch ends.
  */
 import { assert } from '../base/index.js';
 
-/** The stream of idle marks: it belongs to nobody and has no indexes. */
+/** The stream of idle marks: it has no owner and no indexes. */
 export const markStream = 0xffff_ffff;
 
 export class StreamIndexes {
@@ -44,7 +44,7 @@ export class StreamIndexes {
     this.#stream = markStream;
   }
 
-  /** The stream goes on at any index, for instance behind a snapshot that was installed. */
+  /** Lets the stream continue at any index, for instance after an installed snapshot. */
   restart(stream: number): void {
     this.flush();
     this.#log.delete(stream);

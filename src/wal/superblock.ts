@@ -1,5 +1,5 @@
 /**
- * The superblock: what a node has promised, in four copies of one 4 KiB block.
+ * The superblock: a node's durable promises, in four copies of one 4 KiB block.
  *
  *   offset  size  field
  *        0     8  magic            "THEMISSB"
@@ -23,18 +23,18 @@
  *
  * A write puts copies 0 and 1, syncs, puts copies 2 and 3, syncs:
  *
- *   crash while          copies 0 1        copies 2 3        what is read
+ *   crash while          copies 0 1        copies 2 3        result
  *   0 1 are written      old or new each   old old           old, or new if any copy has it
  *   2 3 are written      new new           old or new each   new
  *   the sync returned    new new           new new           new
  *
  * The reader takes the valid copy with the highest sequence. That is never too old: once a write
- * has returned, all four copies carry it. It is never too new: all that is ever written is what
- * the node was about to promise, and a promise kept without need harms nobody. Two more rules
- * refuse what no crash explains. Fewer than two valid copies: the lost ones may have been newer.
- * Equal sequences with different contents, or a highest sequence that stands alone and is not the
- * successor of the next one: some writes went astray. So flipped bits in any one or two copies
- * are repaired, after a crash as well.
+ * has returned, all four copies carry it. It is never too new: the node writes only values that it
+ * is about to promise, and keeping an unneeded promise is harmless. Two more rules refuse states
+ * that no crash explains. Fewer than two valid copies: the lost ones may have been newer. Equal
+ * sequences with different contents, or a highest sequence that stands alone and is not the
+ * successor of the next one: some writes were lost or misdirected. So flipped bits in any one or
+ * two copies are repaired, after a crash as well.
  */
 import { bufferOf, isZero, must, readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -54,7 +54,7 @@ export interface Superblock extends Identity {
   readonly sequence: number;
   readonly ballot: number;
   readonly membershipEpoch: number;
-  /** Raised in steps before a ballot at or above it is promised; consensus says by how much. */
+  /** Raised in steps before a ballot at or above it is promised; consensus chooses the step. */
   readonly ballotCeiling: number;
   /** Everything before this position of the log was durable: a log that ends earlier lost its end. */
   readonly logPosition: number;
@@ -65,15 +65,15 @@ export type SuperblockRead =
   /** `repaired`: copies that were damaged or left behind by a crash, and were written again. */
   | { readonly kind: 'valid'; readonly superblock: Superblock; readonly repaired: number };
 
-/** What one copy holds. */
+/** The result of decoding one copy. */
 type Copy =
   | { readonly kind: 'valid'; readonly superblock: Superblock }
   | { readonly kind: 'newer'; readonly version: number }
   | { readonly kind: 'invalid' };
 
 /**
- * Reads the superblock and makes all four copies equal again, so that the next write starts from
- * a whole one. `expected` is whose superblock it must be.
+ * Reads the superblock and makes all four copies equal again, so that the next write starts from a
+ * whole one. `expected` is the required owner.
  *
  * Throws THEMIS_SUPERBLOCK_CORRUPT when no promise can be trusted, THEMIS_FOLDER_FOREIGN,
  * THEMIS_FORMAT_NEWER, and the system's error when a repair fails.
@@ -96,7 +96,7 @@ export function readSuperblock(
 
 /**
  * Makes `next` durable; its sequence must be one more than that of the superblock in the file,
- * which readSuperblock has read (and healed) since this process started. The first write of all
+ * which readSuperblock has read (and repaired) since this process started. The first write of all
  * goes to a file aside that is renamed when it is whole.
  *
  * An error of a write or sync leaves open which superblock a restart will find: the process must
@@ -121,14 +121,13 @@ export function writeSuperblock(
   fs.syncDirectory(path.slice(0, path.lastIndexOf('/')) || '/');
 }
 
-/** Where the superblock of a data folder lies. */
 export function superblockPath(directory: string): string {
   return `${directory}/superblock`;
 }
 
 /**
- * Raises the ballot ceiling of the superblock in `directory`, or leaves a higher one; returns what
- * is durable then. Errors are those of writeSuperblock, THEMIS_SUPERBLOCK_CORRUPT included.
+ * Raises the ballot ceiling of the superblock in `directory`, or leaves a higher one; returns the
+ * durable ceiling. Errors are those of writeSuperblock, THEMIS_SUPERBLOCK_CORRUPT included.
  */
 export function raiseBallotCeiling(
   fs: FileSystem,
@@ -206,8 +205,8 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): Copy {
 }
 
 /**
- * A copy that lies behind the end of the file, or cannot be read, is an invalid one. Those that
- * equal the first byte for byte are the same object.
+ * A copy that lies past the end of the file, or cannot be read, is an invalid one. Those that equal
+ * the first byte for byte are the same object.
  */
 function readCopies(fs: FileSystem, path: string, kernel: Kernel): Copy[] {
   const file = fs.open(path, { access: 'read' });

@@ -4,11 +4,12 @@
  *   direct     O_DIRECT | O_DSYNC: every write is on the disk when it returns, without the cache
  *   dsync      O_DSYNC: the same, through the cache
  *   fdatasync  one write, then one fdatasync
- *   buffered   writes reach the cache; sync() is called now and then
+ *   buffered   writes reach the cache; sync() is called periodically
  *
- * Where the file system does not know O_DIRECT or O_DSYNC (EINVAL), `fdatasync` takes their place:
- * it promises the same, and the status of the log names both. Some open a file with O_DIRECT and
- * then refuse a write of 4 KiB: XFS with larger sectors, shares over SMB or 9P. So one is tried.
+ * Where the file system does not support O_DIRECT or O_DSYNC (EINVAL), `fdatasync` takes their
+ * place: it promises the same, and the status of the log names both. Some open a file with O_DIRECT
+ * and then refuse a write of 4 KiB: XFS with larger sectors, shares over SMB or 9P. So the open
+ * tries one such write.
  */
 import { codeOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -24,7 +25,7 @@ export type SyncMode = 'direct' | 'dsync' | 'fdatasync' | 'buffered';
 
 export interface SyncedFile {
   readonly handle: FileHandle;
-  /** The mode that is in force. */
+  /** The effective mode. */
   readonly mode: SyncMode;
 }
 
@@ -43,7 +44,7 @@ export function openSynced(fileSystem: FileSystem, path: string, mode: SyncMode)
   }
 }
 
-/** Writes what is there; closes the file when that fails. */
+/** Rewrites the existing bytes; closes the file when that fails. */
 function rewriteFirstBlock(handle: FileHandle): void {
   const block = alignedBytes(limits.blockBytes);
   try {

@@ -2,13 +2,13 @@
  * Commits a transaction that writes several shards after one round of their logs:
  *
  *   1  all shards lock the keys that it writes, in memory
- *   2  shards that were only read show that what was read is committed
+ *   2  shards that were only read confirm that the reads are committed
  *   3  all shards log their parts                     it is committed when all of them have
- *   4  all shards write, in one turn of the loop      the caller has its answer
+ *   4  all shards write, in one tick                  the caller has its answer
  *   5  their records are deleted when all of that is committed
  *
  * No shard logs its part before all have locked their keys. So a shard that has neither lock nor
- * record of a transaction never will log a part, and needs no note of that.
+ * record of a transaction never will log a part, and needs no abort record.
  */
 import {
   type Commit,
@@ -23,7 +23,7 @@ export async function commitInOneRound(commit: Commit): Promise<void> {
   const { name, home, others, confirmReads } = commit;
   const shards = [home, ...others];
   try {
-    // In one order for all, so that one of two transactions goes on.
+    // The same order for all, so that one of two conflicting transactions proceeds.
     for (const shard of shards) {
       const locked = shard.lock(name);
       if (locked !== null) await locked;
@@ -45,7 +45,7 @@ export async function commitInOneRound(commit: Commit): Promise<void> {
     giveUp(commit);
     throw refusal;
   }
-  // A part may be logged, or not: nobody guesses, and the shards find out.
+  // The outcome is unknown, because a part may be logged. Orphan recovery resolves it.
   if (failures.length > 0) throw failures[0];
   finishAll(shards, name, () => {
     for (const shard of shards) shard.forget(name).catch(leave);

@@ -2,7 +2,7 @@
 import type { MetricsArena } from '../../telemetry/index.js';
 
 export interface PercolatorMeter {
-  /** So many more keys are logged for transactions that have not ended. */
+  /** Change in the number of keys logged for unfinished transactions. */
   intents(change: number): void;
   /** A shard has logged its part, `seconds` after it locked the keys. */
   staged(seconds: number): void;
@@ -14,7 +14,7 @@ export interface PercolatorMeter {
   readonly conflicted: () => void;
 }
 
-/** Counts attempts that others ended, where their callbacks run. */
+/** Counts conflicts in the process where the callback runs. */
 export function defineConflicts(arena: MetricsArena): () => void {
   const conflicts = arena.counter(
     'themis_percolator_conflicts_total',

@@ -2,13 +2,13 @@
  * Commits a transaction that writes three shards or more, so that none of them is needed to end it:
  *
  *   1  all shards lock their keys in memory, then durably     each can write from then on
- *   2  shards that were only read show that nothing has changed
+ *   2  shards that were only read confirm that nothing has changed
  *   3  all log that it will be committed                      it is, when a majority has
- *   4  all write, in one turn of the loop                     the caller has its answer
+ *   4  all write, in one tick                                 the caller has its answer
  *   5  their records are deleted when all of that is committed
  *
- * No shard prepares before all have locked. So one that has no lock any more never prepares, and
- * needs no note of a transaction that was given up.
+ * No shard prepares before all have locked. So one that has lost its lock never prepares, and needs
+ * no abort record.
  */
 import { ThemisError } from '../../base/index.js';
 import {
@@ -22,9 +22,9 @@ import {
 import { coordinatorNumber, type VotingMessage } from './messages.js';
 import { answersOf, elect, isLogged, type Voters } from './recovery.js';
 
-/** With fewer, each is needed for a majority, and two phases do. */
+/** With fewer shards a majority needs all of them, so two-phase commit is used. */
 const shardsMin = 3;
-/** Elections that the coordinator holds when it does not know how its transaction ended. */
+/** Maximum elections that the coordinator holds to learn an unknown outcome. */
 const electionsMax = 5;
 
 export async function commitByMajority(commit: Commit): Promise<void> {
@@ -54,7 +54,7 @@ export async function commitByMajority(commit: Commit): Promise<void> {
 }
 
 async function prepare({ name, home, others, confirmReads }: Commit, { shards }: Voters) {
-  // First, so that one of two transactions with the same home goes on.
+  // First, so that one of two transactions with the same home proceeds.
   await home.lock(name);
   await allEnded(others.map(async (shard) => shard.lock(name)));
   const prepared = [home, ...others].map((shard, place) => {
@@ -65,7 +65,7 @@ async function prepare({ name, home, others, confirmReads }: Commit, { shards }:
   await confirmReads?.();
 }
 
-/** Resolves when the transaction is committed, whoever ends it. */
+/** Learns the outcome through elections; resolves when it is a commit. */
 async function findOut(voters: Voters): Promise<void> {
   let number = coordinatorNumber;
   for (let elections = 0; elections < electionsMax; elections++) {

@@ -3,10 +3,10 @@
  * has one vote, and keeps it in its log.
  *
  *   absent -> locked -> prepared -> written -> absent
- *                           `---------------> absent, when the transaction was given up
+ *                           `---------------> absent, when the transaction aborted
  *
- * Attempts to end a transaction are numbered. The coordinator has the number 1. Whoever takes over
- * needs a higher one, on which a majority agrees: see recovery.ts.
+ * Attempts to end a transaction are numbered. The coordinator has the number 1. A shard that takes
+ * over needs a higher one, on which a majority agrees: see recovery.ts.
  */
 
 /** The number of the only attempt that needs no election. */
@@ -14,22 +14,22 @@ export const coordinatorNumber = 1;
 
 export type Verdict = 'commit' | 'abort';
 
-/** What the log of a shard says about a transaction that is prepared there. */
+/** A shard's logged vote on a prepared transaction. */
 export interface Vote {
-  /** Highest number that the shard has agreed to; it takes no attempt below. */
+  /** Highest number that the shard has agreed to; it rejects lower attempts. */
   readonly elected: number;
   /** The last attempt that the shard has logged, or null. */
   readonly attempt: { readonly number: number; readonly verdict: Verdict } | null;
 }
 
-/** The shards that a transaction writes, and the place of one among them. */
+/** The shards that a transaction writes, and this shard's index among them. */
 export interface Seat {
   readonly shards: readonly number[];
   readonly place: number;
 }
 
 export type PartState =
-  /** It never had a part, has given it up, or has written it as all others have. */
+  /** The shard never had a part, has aborted it, or has deleted it after all shards wrote. */
   | { readonly kind: 'absent' }
   /** In memory: a shard that loses its leader becomes absent. */
   | { readonly kind: 'locked' }
@@ -40,14 +40,14 @@ export type VotingMessage =
   /** Sent when all shards have locked their keys. */
   | { readonly kind: 'prepare'; readonly seat: Seat }
   | { readonly kind: 'elect'; readonly number: number }
-  /** The pre-commit of the coordinator, or what an election has found. */
+  /** The coordinator's pre-commit, or the verdict of an election. */
   | { readonly kind: 'attempt'; readonly number: number; readonly verdict: Verdict }
   | { readonly kind: 'finish'; readonly verdict: Verdict }
   /** All shards have written. */
   | { readonly kind: 'forget' };
 
 export type VotingAnswer =
-  /** The shard did what the message says, durably. */
+  /** The shard applied the message durably. */
   | { readonly kind: 'done' }
   /** It agreed to an election; this was its vote. */
   | { readonly kind: 'agreed'; readonly vote: Vote }

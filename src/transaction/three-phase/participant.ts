@@ -1,7 +1,4 @@
-/**
- * How a shard changes with a message of three-phase commit. It answers when its new state is
- * durable.
- */
+/** A shard's transitions in three-phase commit. It answers once its new state is durable. */
 import { unreachable } from '../../base/index.js';
 import {
   coordinatorNumber,
@@ -55,7 +52,7 @@ export function step(state: PartState, message: VotingMessage): Step {
   }
 }
 
-/** The shard says where it stands instead of doing what the message asks for. */
+/** Leaves the state unchanged and reports it instead of applying the message. */
 function keep(state: PartState): Step {
   if (state.kind === 'prepared') {
     return { state, answer: { kind: 'refused', elected: state.vote.elected } };

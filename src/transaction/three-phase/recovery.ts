@@ -1,8 +1,8 @@
 /**
- * Ends a transaction without its coordinator. A shard asks all of them to agree to a number that is
- * higher than any before, and lets a majority log what the last attempt before it said. Without one
- * the majority logs that the transaction is given up: an attempt that only others have logged is
- * over then. Time plays no part in what is decided.
+ * Ends a transaction without its coordinator. A shard asks all participants to agree to a number
+ * higher than any before, then has a majority log the verdict of the latest earlier attempt. If
+ * there is none, the majority logs an abort, which supersedes any attempt that only a minority
+ * logged. The decision does not depend on time.
  */
 import { isThemisError, unreachable } from '../../base/index.js';
 import type { Verdict, VotingAnswer, VotingMessage } from './messages.js';
@@ -25,18 +25,17 @@ export type Finding =
 
 type Answers = ReadonlyMap<number, VotingAnswer>;
 
-/** Whether so many of the shards are enough for an attempt. */
 export function isMajority(count: number, shards: number): boolean {
   return 2 * count > shards;
 }
 
-/** Whether enough shards have logged an attempt: the transaction ends as it says. */
+/** Whether a majority has logged an attempt, which fixes its verdict. */
 export function isLogged(answers: Answers, shards: number): boolean {
   const logged = [...answers.values()].filter(({ kind }) => kind === 'done');
   return isMajority(logged.length, shards);
 }
 
-/** What the answers to an election say, by shard. */
+/** Evaluates the shards' answers to an election. */
 export function findingOf(answers: Answers, shards: number): Finding {
   let agreed = 0;
   let elected = 0;
@@ -81,7 +80,7 @@ export async function elect(voters: Voters, number: number): Promise<Ending> {
   return { kind: 'ended', verdict: finding.verdict };
 }
 
-/** What an election says to a shard that is prepared: null for nothing yet. */
+/** The verdict for a prepared shard after an election; null while it is open. */
 export function verdictOf(ending: Ending): Verdict | null {
   switch (ending.kind) {
     case 'ended':
@@ -89,7 +88,7 @@ export function verdictOf(ending: Ending): Verdict | null {
     case 'written':
       return 'commit';
     case 'absent':
-      // Nobody forgets what is committed before this shard has written.
+      // Commit records stay until this shard has written, so absence means abort.
       return 'abort';
     case 'open':
       return null;

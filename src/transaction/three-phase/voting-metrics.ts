@@ -2,10 +2,10 @@
 import type { MetricsArena } from '../../telemetry/index.js';
 
 export interface VotingMeter {
-  /** The shard has learned that a majority logged the pre-commit, `seconds` after it prepared. */
+  /** The shard has received the commit, `seconds` after it prepared. */
   committed(seconds: number): void;
   aborted(): void;
-  /** Nobody ended the transaction, and a shard takes over: before or after it logged an attempt. */
+  /** A shard takes over an abandoned transaction, before or after it logged an attempt. */
   takenOver(phase: 'prepare' | 'pre-commit'): void;
 }
 

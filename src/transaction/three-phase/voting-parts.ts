@@ -1,9 +1,9 @@
 /**
- * What the leader of a shard has of transactions that end by majority: see participant.ts for the
- * steps. All of it is in the log, so the next leader goes on where this one stopped.
+ * A shard leader's parts of three-phase transactions; see participant.ts for the steps. All of it
+ * is in the log, so the next leader continues where this one stopped.
  *
- * The coordinator ends what it has begun. What it leaves behind is ended from here: the first shard
- * of a transaction tries first, so that elections seldom meet.
+ * Normally the coordinator ends a transaction. This class ends abandoned ones: the transaction's
+ * first shard tries first, so that elections rarely collide.
  */
 import { inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
 import { pause, type TimerHandle, type Timers } from '../../io/index.js';
@@ -26,17 +26,17 @@ import { absent, step } from './participant.js';
 import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
 import type { VotingMeter } from './voting-metrics.js';
 
-/** Asks a shard, whoever leads it. */
+/** Sends a message to a shard's current leader. */
 export type AskShard = (
   shard: number,
   transaction: string,
   message: VotingMessage,
 ) => Promise<VotingAnswer>;
 
-/** Keys that are locked in memory, for a coordinator that has not said yet how it will commit. */
+/** Parts that are locked in memory, before the coordinator's next call selects the protocol. */
 export interface LockedParts {
   get(transaction: string): LockedPart | undefined;
-  /** The keys stay locked. */
+  /** Transfers the part to three-phase commit; its keys stay locked. */
   handOver(transaction: string): void;
   giveUp(transaction: string): void;
 }
@@ -54,14 +54,14 @@ export interface VotingPartsDeps {
   readonly forget: (transaction: string) => void;
   /** Index that the next write gets. */
   readonly nextIndex: () => number;
-  /** Resolves when all that was proposed is committed, and this replica has led all the while. */
+  /** Resolves when all that was proposed is committed, and this replica has remained leader. */
   readonly confirm: () => Promise<void>;
   readonly timers: Timers;
   readonly nowMs: () => number;
   readonly meter: VotingMeter;
   /** Rises with each part, of whichever protocol. */
   readonly nextNumber: () => number;
-  /** So many more transactions have a record here. */
+  /** Change in the number of transactions with a record here. */
   readonly active: (change: number) => void;
 }
 
@@ -71,26 +71,26 @@ interface Part {
   state: PartState;
   /** Not written yet. */
   operations: readonly CommandOperation[];
-  /** Its shards end it one by one, not in one turn of the loop. */
+  /** Its shards end it one by one, not in one tick. */
   isOrphan: boolean;
-  /** How often it is seen before this shard takes over. */
+  /** Sweeps until this shard takes over. */
   looksLeft: number;
-  /** Highest number of an election that was named. */
+  /** Highest election number seen. */
   elected: number;
   readonly sinceMs: number;
 }
 
-/** How often a leader looks for transactions that nobody ends, in milliseconds. */
+/** Interval of the sweep for abandoned transactions, in milliseconds. */
 const lookMs = 500;
-/** How often the first shard sees a transaction before it takes over: its own ... */
+/** Sweeps before the first shard takes over a transaction. */
 const looksMax = 4;
-/** ... one that an earlier leader or coordinator has left ... */
+/** The same for a restored transaction, or after a failed takeover. */
 const looksLeftBehind = 1;
-/** ... and one that another shard has not written because it has no leader. */
+/** The same while another shard has no leader and has not written. */
 const looksAway = 20;
-/** Transactions that are ended at once. */
+/** Maximum transactions ended concurrently. */
 const endedAtOnce = 256;
-/** Elections that `resolve` holds, and the pause between them for each place, in milliseconds. */
+/** Maximum elections of `resolve`, and the pause between them per place, in milliseconds. */
 const electionsMax = 5;
 const electionPauseMs = 50;
 
@@ -105,7 +105,7 @@ export class VotingParts {
   readonly #parts = new Map<string, Part>();
   #ask: AskShard | null = null;
   #looks: TimerHandle | null = null;
-  /** What is being ended, by its state. */
+  /** The states for which a sweep is running. */
   #ending = new Set<PartState['kind']>();
 
   constructor(deps: VotingPartsDeps) {
@@ -123,7 +123,7 @@ export class VotingParts {
     return true;
   }
 
-  /** Takes a record that an earlier leader has left. */
+  /** Restores a record of an earlier leader. */
   restore(transaction: string, record: VotingRecord): void {
     if (record.kind === 'vote') {
       const part = must(this.#parts.get(transaction), 'the record before it says on what it is');
@@ -143,13 +143,13 @@ export class VotingParts {
     part.looksLeft = looksLeftBehind + seat.place;
   }
 
-  /** This replica serves from now on. */
+  /** Called when this replica starts serving as leader. */
   start(ask: AskShard): void {
     this.#ask = ask;
     if (this.#parts.size > 0) this.#keepLooking();
   }
 
-  /** This replica leads no more. */
+  /** Called when this replica loses leadership. */
   stop(): void {
     this.#ask = null;
     this.#ending = new Set();
@@ -160,8 +160,8 @@ export class VotingParts {
   }
 
   /**
-   * Does what a message asks for, and answers when that is durable. The end of a transaction is
-   * proposed before this returns, if the log has room.
+   * Applies a message, and answers when the change is durable. The end of a transaction is proposed
+   * before this returns, if the log has room.
    */
   async answer(transaction: string, message: VotingMessage): Promise<VotingAnswer> {
     for (;;) {
@@ -180,7 +180,7 @@ export class VotingParts {
     }
   }
 
-  /** Up to `count` parts with numbers behind `after`. */
+  /** Up to `count` parts with numbers greater than `after`. */
   shown(after: number, count: number): TransactionPart[] {
     const page: TransactionPart[] = [];
     for (const [transaction, { number }] of this.#parts) {
@@ -211,8 +211,8 @@ export class VotingParts {
   }
 
   /**
-   * Ends a transaction now; resolves to whether it is committed, or null when there is nothing of
-   * it. Rejects with THEMIS_UNAVAILABLE while too few of its shards answer.
+   * Ends a transaction now; resolves to whether it is committed, or null when this shard has no
+   * part. Rejects with THEMIS_UNAVAILABLE while too few of its shards answer.
    */
   async resolve(transaction: string): Promise<boolean | null> {
     const part = this.#parts.get(transaction);
@@ -223,7 +223,7 @@ export class VotingParts {
       if (kind !== 'prepared') return kind === 'written';
       const verdict = await this.#takeOver(transaction, part);
       if (verdict !== null) return verdict === 'commit';
-      // Other shards are asked to end it, too; the first one tries again at once.
+      // Staggers competing shards; the first one retries at once.
       await pause(this.#deps.timers, part.seat.place * electionPauseMs);
     }
     const message = 'Too few shards of the transaction answer to end it; it goes on when they do.';
@@ -234,7 +234,7 @@ export class VotingParts {
     return this.#deps.locked.get(transaction) === undefined ? absent : locked;
   }
 
-  /** False when the lock is another one before the change is proposed. */
+  /** False when the lock was replaced before the change was proposed. */
   async #changeLocked(transaction: string, message: VotingMessage): Promise<boolean> {
     const part = must(this.#deps.locked.get(transaction), 'an absent part does not change');
     if (message.kind !== 'prepare') {
@@ -306,7 +306,7 @@ export class VotingParts {
     return true;
   }
 
-  /** Proposes a write unless `propose` returns false; resolves with what that has returned. */
+  /** Proposes a write unless `propose` returns false; resolves with its result. */
   async #write(
     operations: readonly CommandOperation[],
     propose: () => boolean,
@@ -355,14 +355,14 @@ export class VotingParts {
     this.#looks ??= this.#deps.timers.every(lookMs, () => this.#look());
   }
 
-  /** Looks for transactions that nobody ends; without any, it looks no more. */
+  /** Ends abandoned transactions; stops the timer when no parts are left. */
   #look(): void {
     if (this.#parts.size === 0) {
       this.#looks?.cancel();
       this.#looks = null;
     }
     for (const part of this.#parts.values()) part.looksLeft--;
-    // Those that hold locks do not wait for those that only wait for a shard without a leader.
+    // Separately, so that parts with locks do not wait behind those that need a leaderless shard.
     void this.#endAll('prepared', (transaction, part) => this.#takeOver(transaction, part));
     void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
   }
@@ -383,7 +383,7 @@ export class VotingParts {
       try {
         await end(transaction, part);
       } catch (error) {
-        // This replica leads no more.
+        // This replica lost leadership.
         if (!isThemisError(error)) throw error;
       }
     });
@@ -418,7 +418,7 @@ export class VotingParts {
     const answers = await answersOf(voters, finish, () => false);
     if (answers.size === seat.shards.length)
       await answersOf(voters, { kind: 'forget' }, () => false);
-    // A shard without a leader shows nothing; its next one knows that it has to write first.
+    // A leaderless shard serves no reads, and its next leader restores the locks first.
     else part.isOrphan = false;
   }
 

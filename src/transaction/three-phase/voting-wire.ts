@@ -1,4 +1,4 @@
-/** How messages of three-phase commit, the answers to them, and votes are written. */
+/** Encoding of three-phase messages, answers and votes. */
 import { ThemisError } from '../../base/index.js';
 import { type Codec, fields, kindsOf, listOf, varint } from '../../frames/index.js';
 import type { Seat, Verdict, Vote, VotingAnswer, VotingMessage } from './messages.js';

@@ -1,8 +1,7 @@
 /**
- * What transactions have committed and not written yet, in shards that are read at one moment.
- * Their records say it: one that is prepared in a shard is committed if home has logged that, and
- * one that is staged if all of its shards have staged it. Those that end by majority: see
- * three-phase/voted-commits.ts.
+ * The committed but unapplied writes in shards that are read at one moment, derived from their
+ * records. A prepared part is committed if home has logged the commit; a staged part if all of its
+ * shards have staged it. For three-phase commit see three-phase/voted-commits.ts.
  */
 import { must } from '../../base/index.js';
 import type { StoreEntry } from '../../state/index.js';
@@ -11,7 +10,6 @@ import { decodeRecord, isVotingRecord, transactionOf } from '../record.js';
 import { VotedCommits } from '../three-phase/voted-commits.js';
 
 interface FoundTransaction {
-  /** A record says that it is committed. */
   isCommitted: boolean;
   /** The other shards, as home has staged them; null without that record. */
   staged: readonly number[] | null;

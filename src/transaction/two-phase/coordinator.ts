@@ -2,56 +2,56 @@
  * Commits a transaction that writes several shards. The first of them is its home, which decides:
  *
  *   1  home locks its keys in memory, then the others lock theirs durably
- *   2  shards that were only read show that nothing has changed
+ *   2  shards that were only read confirm that nothing has changed
  *   3  home logs the commit                                            it is committed then
- *   4  all shards write, in one turn of the loop                       the caller has its answer
+ *   4  all shards write, in one tick                                   the caller has its answer
  *   5  home's record is deleted when all of that is committed
  *
- * Whatever fails before 3 ends the attempt, and the shards let go of the keys.
+ * A failure before step 3 ends the attempt, and the shards release the keys.
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import type { VotingAnswer, VotingMessage } from '../three-phase/messages.js';
 
-/** A shard that a transaction writes, here or behind a connection. */
+/** A local or remote shard that a transaction writes. */
 export interface CommittingShard {
   readonly number: number;
   /**
-   * Checks that nothing has changed that was read there, and locks the keys in memory. Null when
-   * that is done. Throws, or rejects with, THEMIS_TRANSACTION_CONFLICT.
+   * Validates the reads and locks the keys in memory. Null when that completed synchronously.
+   * Throws, or rejects with, THEMIS_TRANSACTION_CONFLICT.
    */
   lock(transaction: string): Promise<void> | null;
   /** The same, durably. Rejects with THEMIS_TRANSACTION_CONFLICT. */
   prepare(transaction: string, home: number): Promise<void>;
-  /** Asked of home. */
+  /** Logs the commit; called on home only. */
   decide(transaction: string, others: readonly number[]): Promise<void>;
   /**
-   * Logs a part whose keys are locked: see percolator/coordinator.ts. Only home is told about the
-   * others. What is no refusal leaves open whether the part is logged.
+   * Logs a part whose keys are locked: see percolator/coordinator.ts. Only home receives `others`.
+   * Any error but a refusal leaves open whether the part is logged.
    */
   stage(transaction: string, home: number, others: readonly number[]): Promise<void>;
   finish(transaction: string, isCommitted: boolean): Promise<void>;
-  /** Asked when all shards have written. */
+  /** Called when all shards have written. */
   forget(transaction: string): Promise<void>;
   /** See TransactionPeer. */
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;
 }
 
 export interface Commit {
-  /** No other transaction has it. */
+  /** Unique among all transactions. */
   readonly name: string;
   readonly home: CommittingShard;
   readonly others: readonly CommittingShard[];
-  /** Resolves when the shards that were only read have shown what they have to; null without any. */
+  /** Validates the shards that were only read; null without any. */
   readonly confirmReads: (() => Promise<void>) | null;
 }
 
 export async function commitOverShards(commit: Commit): Promise<void> {
   const { name, home, others, confirmReads } = commit;
   try {
-    // First, so that one of two transactions with the same home goes on.
+    // First, so that one of two transactions with the same home proceeds.
     const locked = home.lock(name);
     if (locked !== null) await locked;
-    // What is under way can be taken back only when it has ended.
+    // A prepare in flight can be aborted only after it has settled.
     await allEnded(others.map((shard) => shard.prepare(name, home.number)));
     if (confirmReads !== null) await confirmReads();
   } catch (error) {
@@ -64,14 +64,14 @@ export async function commitOverShards(commit: Commit): Promise<void> {
       others.map(({ number }) => number),
     );
   } catch (error) {
-    // Whatever is no refusal leaves the outcome open, and nobody guesses: the shards ask home.
+    // Any error but a refusal leaves the outcome unknown; the shards then ask home.
     if (isRefused(error)) giveUp(commit);
     throw error;
   }
   finishAll([home, ...others], name, () => home.forget(name).catch(leave));
 }
 
-/** All shards write in one turn of the loop; `written` is called when that is committed. */
+/** All shards write in one tick; `written` is called when that is committed. */
 export function finishAll(
   shards: readonly CommittingShard[],
   name: string,
@@ -85,7 +85,7 @@ export function finishAll(
   for (const shard of shards) shard.finish(name, true).then(ended, leave);
 }
 
-/** Results of calls when all of them have ended; rejects then with the first failure. */
+/** Waits for all calls to settle, then returns their results or rejects with the first failure. */
 export function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   if (calls.length === 1) return Promise.all(calls);
   return Promise.allSettled(calls).then((results) => {
@@ -96,7 +96,6 @@ export function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   });
 }
 
-/** The transaction never commits. */
 export function giveUp({ name, home, others }: Commit): void {
   for (const shard of [home, ...others]) shard.finish(name, false).catch(leave);
 }
@@ -108,14 +107,14 @@ export function isRefused(error: unknown): error is ThemisError {
   );
 }
 
-/** What a failure before the commit means for the caller. */
+/** Before the decision, an unknown outcome means that nothing was written. */
 export function nothingWritten(cause: unknown): unknown {
   if (!isThemisError(cause, 'THEMIS_OUTCOME_UNKNOWN')) return cause;
   const message = 'A shard lost its leader before the transaction was committed.';
   return new ThemisError('THEMIS_NOT_LEADER', `${message} Nothing was written.`, cause);
 }
 
-/** The shards end by themselves what is left: see Participant. */
+/** The shards end the remaining parts themselves: see Participant. */
 export function leave(error: unknown): void {
   if (!isThemisError(error)) throw error;
 }

@@ -1,4 +1,4 @@
-/** What the end of a transaction writes in a shard. */
+/** The write that ends a transaction in a shard. */
 import type { CommandOperation } from '../command-operations.js';
 import { encodeRecord, recordKey } from '../record.js';
 import { type EndedState, type LoggedState, type Part, stateAfter } from './part-state.js';
@@ -7,9 +7,9 @@ export interface EndWrite {
   readonly transaction: string;
   readonly part: Part;
   readonly isCommitted: boolean;
-  /** What the part had to write when its end was planned. */
+  /** The part's operations when its end was planned. */
   readonly operations: readonly CommandOperation[];
-  /** What the shard keeps of it; null for nothing. */
+  /** The part's state afterwards; null when it is deleted. */
   readonly ended: EndedState | null;
   readonly command: readonly CommandOperation[];
 }
@@ -32,7 +32,7 @@ export function endWriteOf(
   return { transaction, part, isCommitted, operations, ended, command };
 }
 
-/** Its operations are written with it. */
+/** The record omits the operations, because the same command applies them. */
 function recordOf(ended: EndedState): Uint8Array {
   return encodeRecord(ended.kind === 'written' ? ended : { ...ended, operations: [] });
 }

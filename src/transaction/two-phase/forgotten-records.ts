@@ -1,10 +1,10 @@
-/** Records of transactions that every shard has written: they are deleted soon, many in one write. */
+/** Deletes, in batches, the records of transactions that every shard has written. */
 import { isThemisError } from '../../base/index.js';
 import type { TimerHandle, Timers } from '../../io/index.js';
 import type { CommandOperation } from '../command-operations.js';
 import { recordKey } from '../record.js';
 
-/** Records that one write deletes. */
+/** Maximum records deleted by one write. */
 const deletedMax = 1_000;
 /** How long the first one waits for others, in milliseconds. */
 const gatherMs = 20;
@@ -31,7 +31,7 @@ export class ForgottenRecords {
     });
   }
 
-  /** Another leader deletes them. */
+  /** Drops the queue when leadership is lost; the next leader deletes the records. */
   clear(): void {
     this.#names = [];
     this.#gathering?.cancel();
@@ -45,7 +45,7 @@ export class ForgottenRecords {
         await this.#deps.write(names.map((name) => ({ type: 'del', key: recordKey(name) })));
       }
     } catch (error) {
-      // The next leader finds the records, and that they can go.
+      // The next leader finds the records and deletes them.
       if (!isThemisError(error)) throw error;
     }
   }

@@ -1,14 +1,14 @@
 /**
- * Transactions that their coordinators have left, in batches of one state that need the same
- * shards. One batch of each kind ends at a time: a hundred thousand transactions at once would hold
- * up everything else, and a shard without a leader holds up only those that need it.
+ * Queues abandoned transactions in batches that share a state and need the same shards. One batch
+ * of each kind runs at a time: a hundred thousand transactions at once would block everything else,
+ * and a leaderless shard blocks only those that need it.
  */
 import { isThemisError } from '../../base/index.js';
 import { isStagedAtHome, type Part } from './part-state.js';
 
 /** Transactions in one state that need the same shards for their next step. */
 interface Line {
-  /** One of them. */
+  /** A representative part. */
   readonly sample: Pick<Part, 'state' | 'operations'>;
   readonly batches: string[][];
   isRunning: boolean;
@@ -16,11 +16,11 @@ interface Line {
 
 export interface OrphanQueueDeps {
   readonly partOf: (transaction: string) => Part | undefined;
-  /** Takes transactions one step on that need the same shards for it, as this part does. */
+  /** Advances by one step transactions that are in the same state as `part`. */
   readonly end: (transactions: readonly string[], part: Part) => Promise<void>;
 }
 
-/** Transactions that are ended together. */
+/** Maximum transactions in a batch. */
 const endedAtOnce = 1_024;
 
 export class OrphanQueue {
@@ -44,12 +44,12 @@ export class OrphanQueue {
     if (!line.isRunning) void this.#run(line);
   }
 
-  /** Tries those again whose shards did not answer. */
+  /** Retries the batches whose shards did not answer. */
   retry(): void {
     for (const line of this.#lines) if (!line.isRunning) void this.#run(line);
   }
 
-  /** This replica leads no more. */
+  /** Called when this replica loses leadership. */
   clear(): void {
     for (const { batches } of this.#lines) batches.length = 0;
     this.#lines = [];
@@ -68,7 +68,7 @@ export class OrphanQueue {
     const { batches, sample } = line;
     const added = this.#added;
     line.isRunning = true;
-    // What is added in this turn belongs to the first batch.
+    // Lets the first batch collect the additions of this tick.
     await Promise.resolve();
     for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
       const isDone = await this.#end(sample, batch);
@@ -80,7 +80,7 @@ export class OrphanQueue {
       }
       for (const transaction of batch) {
         added.delete(transaction);
-        // Some end in steps; what has not moved on waits for the next look.
+        // Some end in several steps; a part that has not advanced waits for the next sweep.
         const part = this.#deps.partOf(transaction);
         if (part !== undefined && !isAlike(sample, part)) this.add(transaction);
       }
@@ -114,7 +114,7 @@ function isAlike(a: Line['sample'], b: Line['sample']): boolean {
   if (a.state.kind !== b.state.kind) return false;
   const isHome = a.state.kind === 'committed' || isStagedAtHome(a.state);
   if (!isHome) return !isStagedAtHome(b.state) && homeOf(a.state) === homeOf(b.state);
-  // Home writes its own part without anybody, and releases its keys.
+  // Home writes its own part and releases its keys without other shards.
   const isWriting = a.state.kind === 'committed' && a.operations.length > 0;
   if (a.state.kind === 'committed' && isWriting !== b.operations.length > 0) return false;
   return isWriting || areEqual(othersOf(a.state), othersOf(b.state));

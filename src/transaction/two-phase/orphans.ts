@@ -1,6 +1,6 @@
 /**
- * Ends transactions without their coordinators, many in each question and write. A shard that has
- * something prepared asks home, and home tells the others.
+ * Ends abandoned transactions, in batches. A shard with a prepared part asks home for the outcome,
+ * and home sends it to the other shards.
  */
 import { must } from '../../base/index.js';
 import { OrphanQueue } from './orphan-queue.js';
@@ -9,13 +9,13 @@ import type { TransactionPeer } from './peer.js';
 
 export interface OrphansDeps {
   readonly partOf: (transaction: string) => Part | undefined;
-  /** Reaches other shards; another function each time that this replica begins to serve. */
+  /** Reaches other shards. The function's identity changes with each term as leader. */
   readonly reach: () => ((shard: number) => TransactionPeer) | null;
-  /** Releases what is only locked: the transaction never commits. */
+  /** Aborts a part that is only locked: the transaction never commits. */
   readonly giveUp: (transaction: string) => void;
   readonly finishAll: (ends: readonly PartEnd[]) => Promise<void>;
   readonly forget: (transaction: string) => void;
-  /** Resolves when this replica has led all the while. */
+  /** Resolves if this replica has remained leader. */
   readonly confirm: () => Promise<void>;
 }
 
@@ -36,12 +36,12 @@ export class Orphans {
     this.#queue.add(transaction);
   }
 
-  /** Tries those again whose shards did not answer. */
+  /** Retries the transactions whose shards did not answer. */
   retry(): void {
     this.#queue.retry();
   }
 
-  /** This replica leads no more. */
+  /** Called when this replica loses leadership. */
   clear(): void {
     this.#queue.clear();
   }
@@ -83,7 +83,7 @@ export class Orphans {
     return answers;
   }
 
-  /** Ends staged parts at home: those are committed that all of their shards have staged. */
+  /** Ends staged parts at home: a transaction commits if all of its shards have staged it. */
   async #settle(transactions: readonly string[]): Promise<void> {
     const reach = this.#deps.reach();
     const asked = new Map<number, string[]>();
@@ -106,7 +106,7 @@ export class Orphans {
     const ends: PartEnd[] = [];
     for (const transaction of transactions) {
       const part = this.#deps.partOf(transaction);
-      // The coordinator may have ended it meanwhile, and the others have forgotten it then.
+      // The coordinator may have ended it meanwhile, and the other shards deleted their records.
       if (part?.state.kind !== 'staged') continue;
       part.isOrphan = true;
       ends.push({ transaction, isCommitted: !missing.has(transaction) });
@@ -114,7 +114,7 @@ export class Orphans {
     await this.#deps.finishAll(ends);
   }
 
-  /** Takes transactions one step on that their coordinators have left: all are as this part is. */
+  /** Advances abandoned transactions by one step; all are in the state of this part. */
   async #endAll(transactions: readonly string[], { state, operations }: Part): Promise<void> {
     const reach = this.#deps.reach();
     if (reach === null || state.kind === 'deciding') return;
@@ -139,7 +139,7 @@ export class Orphans {
       });
       if (state.kind !== 'written') return this.#deps.finishAll(ends);
     }
-    // Home knows what it needs, and asks no more.
+    // No shard will ask about these transactions again.
     if (reach === this.#deps.reach())
       for (const transaction of transactions) this.#deps.forget(transaction);
   }

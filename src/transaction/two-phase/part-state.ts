@@ -1,13 +1,10 @@
-/**
- * States of the part that a shard has in a transaction over several shards, and what their ends
- * leave there. See participant.ts for the order in which they come.
- */
+/** States of a shard's part in a cross-shard transaction. See participant.ts for their order. */
 
 import type { CommandOperation } from '../command-operations.js';
 import type { LockedPart } from '../three-phase/voting-parts.js';
 import type { TransactionPart } from '../unfinished-transactions.js';
 
-/** Under percolator, a part is staged when it is logged. Only home knows the other shards. */
+/** Under percolator, a part is staged when it is logged. Only home records the other shards. */
 export type PartState =
   | { readonly kind: 'locked'; readonly part: LockedPart }
   | { readonly kind: 'deciding'; readonly written: Promise<void> }
@@ -27,11 +24,11 @@ export interface Part {
   state: PartState;
   /** Not written yet. */
   operations: readonly CommandOperation[];
-  /** Its shards end it one by one, not in one turn of the loop. */
+  /** Its shards end it one by one, not in one tick. */
   isOrphan: boolean;
-  /** Times that it was seen by `#look`. */
+  /** Sweeps that have seen it. */
   looks: number;
-  /** When it came to its state. */
+  /** When it entered its state. */
   sinceMs: number;
   /** Null until it is known here whether the transaction is committed. */
   isCommitted: boolean | null;
@@ -43,12 +40,12 @@ export interface PartEnd {
   readonly isCommitted: boolean;
 }
 
-/** The staged part that tells whether the transaction is committed. */
+/** Whether this is home's staged part, which determines the outcome. */
 export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
 }
 
-/** What a shard keeps of a transaction that it has ended; null for nothing. */
+/** The state of a part after its end; null when it is deleted. */
 export function stateAfter(state: LoggedState, isCommitted: boolean): EndedState | null {
   if (state.kind === 'committed' || state.kind === 'written') return state;
   if (state.kind === 'prepared' || !isCommitted) return null;

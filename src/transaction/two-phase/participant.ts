@@ -1,18 +1,17 @@
 /**
- * What the leader of a shard has of transactions over several shards. The shard that decides about
- * one is its home; the others do what home says.
+ * A shard leader's parts of cross-shard transactions. The shard that decides a transaction is its
+ * home; the others follow home's decision.
  *
  *   at home     locked -> deciding -> committed -> written -> forgotten
- *   elsewhere   prepared -> written, or given up
- *   percolator  locked -> staged -> written -> forgotten, or given up
+ *   elsewhere   prepared -> written, or aborted
+ *   percolator  locked -> staged -> written -> forgotten, or aborted
  *
- * Keys are locked in memory. Behind `prepared` and `committed` there is a record in the log, too:
- * the next leader locks them again before it serves. A transaction commits only under a lock that
- * the leader of now gave: where home has neither lock nor record, it never will, and no note of
- * that is needed.
+ * Keys are locked in memory. `prepared` and `committed` parts also have a log record, from which
+ * the next leader restores the locks before it serves. A transaction commits only under a lock
+ * granted by the current leader: if home has neither lock nor record it never commits, so no abort
+ * record is needed.
  *
- * The coordinator ends what it has begun. What it leaves behind is ended from here: whoever has
- * something prepared asks home, and home tells the others.
+ * Normally the coordinator ends a transaction; see orphans.ts for abandoned ones.
  */
 import { ThemisError } from '../../base/index.js';
 import type { TimerHandle, Timers } from '../../io/index.js';
@@ -54,7 +53,10 @@ export interface ParticipantDeps extends TurnWritesDeps {
   readonly locks: KeyLocks;
   /** Index that the next write gets. */
   readonly nextIndex: () => number;
-  /** Resolves when all that was proposed is committed, and this replica has shown that it leads. */
+  /**
+   * Resolves when all that was proposed is committed, and this replica has confirmed its
+   * leadership.
+   */
   readonly confirm: () => Promise<unknown>;
   readonly timers: Timers;
   readonly meter: TransactionMeter;
@@ -68,9 +70,9 @@ export interface PreparedPart {
   readonly operations: readonly CommandOperation[];
 }
 
-/** How often a leader looks for transactions that nobody ends, in milliseconds ... */
+/** Interval of the sweep for abandoned transactions, in milliseconds. */
 const lookMs = 500;
-/** ... and how often it finds one before it ends that itself. */
+/** Sweeps that a part survives before it counts as abandoned. */
 const looksMax = 4;
 
 const done = Promise.resolve();
@@ -80,7 +82,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   readonly #parts = new Map<string, Part>();
   readonly #voting: VotingParts;
   readonly #writes: TurnWrites;
-  /** Reaches other shards; another function each time that this replica begins to serve. */
+  /** Reaches other shards. The function's identity changes with each term as leader. */
   #reach: ((shard: number) => TransactionPeer) | null = null;
   #looks: TimerHandle | null = null;
   readonly #orphans: Orphans;
@@ -128,8 +130,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /**
-   * Proposes what this turn has ended. True when everything that is committed was written here in
-   * the same turn of the loop as in the other shards of this process, or will be.
+   * Proposes the pending writes of this tick. True when every committed transaction is written here
+   * in the same tick as in the other shards of this process.
    */
   settle(): boolean {
     this.#writes.flush();
@@ -137,14 +139,14 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return this.#voting.isSettled;
   }
 
-  /** Takes a record that an earlier leader has left, before this replica serves. */
+  /** Restores a record of an earlier leader, before this replica serves. */
   restore(key: Uint8Array, value: Buffer): void {
     const record = decodeRecord(value);
     if (isVotingRecord(record)) this.#voting.restore(transactionOf(key), record);
     else this.#restore(transactionOf(key), record);
   }
 
-  /** This replica serves from now on. */
+  /** Called when this replica starts serving as leader. */
   start(reach: (shard: number) => TransactionPeer): void {
     this.#reach = (shard) => reach(shard);
     this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
@@ -152,7 +154,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (this.#parts.size > 0) this.#keepLooking();
   }
 
-  /** This replica leads no more. */
+  /** Called when this replica loses leadership. */
   stop(): void {
     this.#reach = null;
     const { meter } = this.#deps;
@@ -173,7 +175,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
     const { locks } = this.#deps;
     if (!locks.take(transaction, keys)) {
-      // What this turn has ended may be all that is in the way.
+      // A pending write of this tick may release the conflicting lock.
       this.#writes.flush();
       if (!locks.take(transaction, keys)) throw keysLocked();
     }
@@ -201,7 +203,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     meter.answered('prepare', (nowMs() - startMs) / 1000);
   }
 
-  /** Commits a transaction at home: from then on nobody can give it up. */
+  /** Commits a transaction at home; after that it cannot be aborted. */
   async decide(transaction: string, others: readonly number[], options: WriteCheck): Promise<void> {
     const part = this.#parts.get(transaction);
     if (part?.state.kind !== 'locked') throw keysLocked();
@@ -217,7 +219,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       meter.committed((nowMs() - part.sinceMs) / 1000);
       part.sinceMs = nowMs();
     } catch (error) {
-      // Refused; or in doubt, and the next leader has the part.
+      // Either refused, or in doubt and left to the next leader.
       part.state = before;
       throw error;
     }
@@ -244,7 +246,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     meter.percolator.staged((nowMs() - part.sinceMs) / 1000);
   }
 
-  /** Logs the record of a part whose keys are locked, unless others gave it up meanwhile. */
+  /** Logs the record of a part whose keys are locked, unless it was aborted meanwhile. */
   #log(transaction: string, part: Part, value: Uint8Array, options: WriteCheck): Promise<void> {
     const check = (): void => {
       if (this.#parts.get(transaction) !== part) throw keysLocked();
@@ -254,7 +256,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return this.#writes.add({ ...options, operations, check });
   }
 
-  /** Resolves when the end is committed. It is proposed in this turn, if the log has room. */
+  /** Resolves when the end is committed. It is proposed in this tick, if the log has room. */
   finish(transaction: string, isCommitted: boolean): Promise<void> {
     return this.#end(transaction, isCommitted) ?? this.#confirm();
   }
@@ -265,7 +267,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (written.includes(null)) await this.#confirm();
   }
 
-  /** Null for a part that is ended already: who has written that may have done so in this turn. */
+  /** Null for a part that has ended already; that write may still be uncommitted. */
   #end(transaction: string, isCommitted: boolean): Promise<void> | null {
     const part = this.#parts.get(transaction);
     if (part === undefined) return isCommitted ? null : done;
@@ -299,9 +301,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
     try {
       await this.#writes.add({ operations: write.command, check, proposed, delayed });
     } catch (error) {
-      // Somebody else has ended it meanwhile.
+      // Another call ended it meanwhile.
       if (endsAt === 0 && reach === this.#reach && !isOpen()) return this.#confirm();
-      // The next look ends it.
+      // The next sweep ends it.
       part.looks = looksMax;
       throw error;
     }
@@ -313,7 +315,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     meter.answered('commit', (nowMs() - startMs) / 1000);
   }
 
-  /** Every shard has written what it prepared: home's record is deleted, soon. */
+  /** Queues the record for deletion, once every shard has written its part. */
   forget(transaction: string): void {
     const part = this.#drop(transaction);
     if (part === undefined) return;
@@ -359,7 +361,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     try {
       await this.#orphans.endNow(transaction);
     } catch (error) {
-      // Somebody else ended it meanwhile.
+      // Another call ended it meanwhile.
       if (part?.isCommitted == null) throw error;
     }
     const voted = part === undefined ? await this.#voting.resolve(transaction) : null;
@@ -368,8 +370,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /**
-   * Resolves when this replica has led all the while: what it does not have is not there, and what
-   * it has ended will not come back.
+   * Resolves if this replica has remained leader: then a missing part does not exist, and an ended
+   * part cannot return.
    */
   async #confirm(): Promise<void> {
     const reach = this.#reach;
@@ -392,7 +394,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     };
     this.#parts.set(transaction, part);
     this.#deps.meter.active(1);
-    // What is restored is ended when this replica serves.
+    // `start` handles restored parts.
     if (this.#reach !== null) this.#keepLooking();
     return part;
   }
@@ -414,7 +416,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return part;
   }
 
-  /** Home lets go of the keys: the transaction never commits. */
+  /** Releases the keys of a part that is only locked: the transaction never commits. */
   #giveUp(transaction: string, reason: AbortReason): void {
     const part = this.#drop(transaction);
     if (part !== undefined) part.isCommitted = false;
@@ -442,7 +444,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#looks ??= this.#deps.timers.every(lookMs, () => this.#look());
   }
 
-  /** Looks for transactions that nobody ends; without any, it looks no more. */
+  /** Ends abandoned transactions; stops the timer when no parts are left. */
   #look(): void {
     if (this.#parts.size === 0) {
       this.#looks?.cancel();

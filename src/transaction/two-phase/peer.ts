@@ -1,14 +1,14 @@
-/** A shard as others call it to end transactions that their coordinators have left. */
+/** The calls between shards that end abandoned transactions. */
 import type { VotingAnswer, VotingMessage } from '../three-phase/messages.js';
 import type { PartEnd } from './part-state.js';
 
 export interface TransactionPeer {
-  /** Asked of home. A transaction that is not committed then never will be. */
+  /** Called on home. A transaction that is not committed then never will be. */
   areCommitted(transactions: readonly string[]): Promise<readonly boolean[]>;
-  /** Asked by home: whether the parts are logged. One that is not then never will be. */
+  /** Called by home: whether the parts are logged. One that is not then never will be. */
   areStaged(transactions: readonly string[]): Promise<readonly boolean[]>;
-  /** Ends what the shard has of transactions, if there is anything left. */
+  /** Ends the shard's remaining parts of these transactions. */
   finishAll(ends: readonly PartEnd[]): Promise<void>;
-  /** Of a transaction that ends by majority: see three-phase/messages.ts. */
+  /** A three-phase message: see three-phase/messages.ts. */
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;
 }

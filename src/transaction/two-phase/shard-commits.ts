@@ -1,4 +1,4 @@
-/** Commits over several shards as a shard takes part in them for a coordinator elsewhere. */
+/** A shard's interface for the remote coordinator of a cross-shard commit. */
 import type { CommandOperation } from '../command-operations.js';
 import type { KeySpan } from '../key-span.js';
 import type { PartsOfShard } from '../unfinished-transactions.js';
@@ -10,7 +10,7 @@ export interface VersionRead {
   readonly version: number;
 }
 
-/** A key as a transaction reads it: of one moment with those that were read in the same call. */
+/** A value read by a transaction; all values of one call are of one moment. */
 export interface ValueRead extends VersionRead {
   readonly value: Buffer | undefined;
   readonly expiresMs: number | undefined;
@@ -22,7 +22,7 @@ export interface RangeRead {
   readonly version: number;
 }
 
-/** What a transaction has read of a shard. */
+/** A transaction's reads of one shard. */
 export interface VersionedReads {
   readonly keys: readonly VersionRead[];
   readonly ranges: readonly RangeRead[];
@@ -36,9 +36,9 @@ export interface CommitRequest {
 }
 
 export interface ShardCommits extends TransactionPeer, PartsOfShard {
-  /** Committed values. Whether the replica led while they were read shows at the commit. */
+  /** Committed values. The commit validates that the replica was leader during the read. */
   read(keys: readonly Uint8Array[]): Promise<readonly ValueRead[]>;
-  /** Rejects with THEMIS_TRANSACTION_CONFLICT if something of it was written since. */
+  /** Rejects with THEMIS_TRANSACTION_CONFLICT if any of the reads has changed. */
   checkReads(reads: VersionedReads): Promise<void>;
   /** The same, and locks the keys. Without `home`, a refusal comes when the keys are free again. */
   prepare(transaction: string, request: CommitRequest): Promise<void>;
