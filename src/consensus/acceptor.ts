@@ -1,7 +1,7 @@
 /**
- * What every replica does when it is asked (docs/CONSENSUS.md): promises, hands out entries, and
- * accepts what the leader of the highest ballot sends. Every answer is durable before it leaves
- * (group-journal.ts). Lower ballots are answered with a nack that names the promise.
+ * The acceptor role of every replica (docs/CONSENSUS.md): promises, serves entries, and accepts
+ * entries from the leader of the highest ballot. Every answer is durable before it is sent
+ * (group-journal.ts). Lower ballots get a nack that names the promise.
  */
 import { limits } from '../config/index.js';
 import type { Ballot } from './ballot.js';
@@ -15,13 +15,13 @@ type Installed = Extract<GroupEvent, { type: 'snapshotInstalled' }>;
 
 export class Acceptor {
   readonly #state: GroupState;
-  /** Of the leader that is followed: everything up to `matched` is what its log has. */
+  /** The followed leader's ballot; this log matches the leader's up to `matched`. */
   #ballot: Ballot = 0;
   #matched = 0;
   #round = 0;
-  /** The record of the snapshot that was installed last: the log begins behind it. */
+  /** Journal sequence of the last installed snapshot; the log begins after it. */
   #baseSequence = 0;
-  /** What was answered last; the leader waits for more. */
+  /** The last answer sent to the leader. */
   #answered = { index: 0, round: 0 };
   #owes = false;
 
@@ -29,12 +29,12 @@ export class Acceptor {
     this.#state = state;
   }
 
-  /** A question of a candidate or a leader. */
+  /** Handles a request of a candidate or a leader. */
   question(from: MemberName, message: GroupMessage): void {
     const state = this.#state;
     const { group, ballot } = message;
     if (ballot < state.promised) {
-      // A promise that is not durable yet could be forgotten, and refusing forgets nothing.
+      // Sent at once: a nack is safe even if the promise is not durable yet.
       state.send(from.node, { group, ballot, type: 'nack', promised: state.promised });
       return;
     }
@@ -52,12 +52,12 @@ export class Acceptor {
     else if (message.type === 'snapshot') this.#snapshot(from, message);
   }
 
-  /** The journal went on: what is durable now is told to the leader. */
+  /** Reports newly durable entries to the leader. */
   durable(): void {
     if (this.#owes) this.#answer();
   }
 
-  /** A snapshot of the leader is in use here. */
+  /** Continues after a snapshot from the leader has been installed. */
   installed(event: Installed): void {
     const { index, entryBallot: ballot, chain, membership, sessions } = event;
     if (index <= this.#state.wholeCommit) return;
@@ -122,7 +122,7 @@ export class Acceptor {
     this.#owes = false;
   }
 
-  /** Is this entry here, or certainly what is here (what is left behind is committed)? */
+  /** Whether the log has this entry. Discarded entries count, because they are committed. */
   #has({ index, ballot, chain }: EntryName): boolean {
     const { log, commitIndex } = this.#state;
     if (index < log.base.index && index <= commitIndex) return true;

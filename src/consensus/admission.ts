@@ -1,21 +1,21 @@
 /**
- * Whose messages a replica listens to. An acceptor that lost its disk has forgotten what it
- * promised, and a removed one does not know what was decided since: neither may be heard under its
- * old name (docs/CONSENSUS.md, Membership).
+ * Decides whose messages a replica accepts. An acceptor that lost its disk has lost its promises,
+ * and a removed one lacks later decisions: messages under the old name of either are dropped
+ * (docs/CONSENSUS.md, Membership).
  */
 import type { MemberName, Membership } from './membership.js';
 import type { GroupMessage, Message, StateHashMessage } from './message.js';
 
 /**
- * What is asked, and not answered: it binds the one who hears it, and counts for nobody. Whoever
- * asks counts the answers by the membership that he knows.
+ * Requests bind only the receiver and count towards no quorum. The sender counts the answers by its
+ * own membership.
  */
 const requests: ReadonlySet<Message['type']> = new Set(['prepare', 'fetch', 'accept', 'snapshot']);
 
 /**
- * A member may speak; a former one, removed or replaced, may not. Somebody that this replica does
- * not know yet may lead it, or stand for it, because its log may end before the entry that made him
- * a member, or have a hole there.
+ * Members are admitted; removed or replaced ones are not. An unknown node may be a leader or a
+ * candidate, because this replica's log may end before the entry that added that node, or have a
+ * hole there.
  */
 export function mayEnter(
   from: MemberName,

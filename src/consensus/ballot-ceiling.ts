@@ -1,8 +1,8 @@
 /**
  * The ballot ceiling (docs/CONSENSUS.md, Durability). No replica of a node promises a ballot at or
  * above the ceiling before a higher one is durable in the superblock; so a replica whose journal
- * lost records promises the ceiling, and breaks no promise that it forgot. It is raised in steps,
- * so that few elections wait for the superblock.
+ * lost records promises the ceiling, and breaks no lost promise. It is raised in steps, so that few
+ * elections wait for the superblock.
  */
 import { assert } from '../base/index.js';
 import { type Ballot, ballotOf, epochMax, epochOf } from './ballot.js';

@@ -38,12 +38,12 @@ export class Candidacy {
     return Math.min(this.#deadlineMs, this.#askAgainMs);
   }
 
-  /** Nothing came of it for too long. */
+  /** The candidacy has passed its deadline. */
   get isLate(): boolean {
     return this.#state.nowMs >= this.#deadlineMs;
   }
 
-  /** How the logs of those ended that promised. */
+  /** The log ends of the nodes that promised. */
   get ends(): ReadonlyMap<number, LogEnd> {
     return this.#phase.promises;
   }
@@ -122,7 +122,9 @@ export class Candidacy {
     }
   }
 
-  /** The best log holds another membership: asks its members, too. False if this is no voter. */
+  /**
+   * The best log holds another membership: prepares its members, too. False if this is no voter.
+   */
   #adopt(): boolean {
     const { membership, self } = this.#state;
     this.#phase.adopt(membership, this.#state.logEnd());
@@ -155,7 +157,7 @@ export class Candidacy {
     return index < log.base.index || log.nameAt(index)?.chain === chain;
   }
 
-  /** Entries that may be those of the first hole: what lies behind it tells. */
+  /** Tries entries for the first hole; the block after the hole validates them. */
   #fill(node: number, last: number, blocks: Entries['blocks']): void {
     const end = blocks.at(-1)?.lastIndex ?? 0;
     if (end === 0) {

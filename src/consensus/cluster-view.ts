@@ -1,20 +1,22 @@
 /**
- * What a node knows of the others at one moment; connectivity.ts keeps it from heartbeats. All
- * groups of a node share it, so that an idle group costs nothing.
+ * A node's current view of the others; connectivity.ts maintains it from heartbeats. All groups of
+ * a node share it, so that an idle group costs nothing.
  */
 export interface ClusterView {
   /** This node's own log makes progress: it may lead. */
   readonly fit: boolean;
-  /** Does this node hear that one (itself always)? */
+  /** Whether this node receives heartbeats from that one; always true for itself. */
   hears(node: number): boolean;
-  /** Nodes that `node` said it hears, itself included; empty when nothing fresh is known of it. */
+  /**
+   * Nodes whose heartbeats `node` reports receiving, itself included; empty without a fresh report.
+   */
   heardBy(node: number): ReadonlySet<number>;
-  /** Did that node say that it may lead? */
+  /** Whether that node reported that it may lead. */
   isFit(node: number): boolean;
   /** Changes with each start of that node; 0 while unknown. */
   bootOf(node: number): number;
   /** Groups of this node that have no leader now. */
   readonly leaderless: number;
-  /** Goes up whenever any of this changed, but for the number of groups. */
+  /** Rises whenever any field but `leaderless` changes. */
   readonly version: number;
 }

@@ -1,10 +1,11 @@
 /**
- * Who hears whom (Omni-Paxos, EuroSys '23, quorum-connected ballots): heartbeats in, the view of
- * the cluster out. Pure: time is given, nothing is sent from here.
+ * Tracks connectivity between nodes (Omni-Paxos, EuroSys '23, quorum-connected ballots): heartbeats
+ * in, the view of the cluster out. Pure: time is injected, and nothing is sent from here.
  *
- * A node counts as heard for a time-out after its last heartbeat. What it says of others holds as
- * long; links may work one way only, so that who hears this node is what others say, not what it
- * hears. Heartbeats that were overtaken, or come from before the sender's last start, say nothing.
+ * A node counts as *heard* for a timeout after its last heartbeat, and its report about others
+ * holds as long. Links may work one way only, so only the reports of others show whether they
+ * receive this node. Reordered heartbeats, and those from before the sender's last start, are
+ * ignored.
  */
 import { limits } from '../config/index.js';
 import type { ClusterView } from './cluster-view.js';
@@ -30,7 +31,7 @@ export interface ConnectivityOptions {
 
 interface Peer {
   readonly node: number;
-  /** Heard within the time-out. */
+  /** A heartbeat arrived within the timeout. */
   fresh: boolean;
   heardAtMs: number;
   boot: number;
@@ -52,7 +53,7 @@ export class Connectivity implements ClusterView {
   readonly #peers = new Map<number, Peer>();
   readonly #changed = new Set<number>();
   #heardHere: ReadonlySet<number>;
-  /** The same in order, as heartbeats have it. */
+  /** The same nodes, sorted as heartbeats carry them. */
   #heardList: readonly number[];
   #fit = true;
   #version = 0;
@@ -107,7 +108,7 @@ export class Connectivity implements ClusterView {
     return wakeAtMs;
   }
 
-  /** This node's log makes progress or not; others hear of it at once. */
+  /** Sets whether this node's log makes progress; a change triggers a heartbeat at once. */
   setFit(fit: boolean): void {
     if (fit === this.#fit) return;
     this.#fit = fit;
@@ -115,7 +116,7 @@ export class Connectivity implements ClusterView {
     this.#change(this.#self);
   }
 
-  /** The nodes that share a group with this one: the only ones that are talked to. */
+  /** The nodes that share a group with this one; only they receive heartbeats. */
   setPeers(nodes: ReadonlySet<number>): void {
     for (const [node, peer] of this.#peers) {
       if (nodes.has(node)) continue;
@@ -158,7 +159,7 @@ export class Connectivity implements ClusterView {
     for (const node of before) if (!heard.has(node)) this.#change(node);
   }
 
-  /** Notices who fell silent. */
+  /** Expires peers whose heartbeats have stopped. */
   tick(nowMs: number): void {
     this.#pass(nowMs);
     for (const peer of this.#peers.values()) {
@@ -182,7 +183,7 @@ export class Connectivity implements ClusterView {
     ]);
   }
 
-  /** Nodes of which something changed since the last call: who they are heard by, fitness, boot. */
+  /** Nodes whose connectivity, fitness or boot changed since the last call. */
   takeChanged(): readonly number[] {
     if (this.#changed.size === 0) return noNodes;
     const changed = [...this.#changed];
@@ -194,7 +195,7 @@ export class Connectivity implements ClusterView {
     return peer.heardAtMs + this.#timing.heartbeatTimeoutMs;
   }
 
-  /** Whom the sender hears. That it hears this node must be of this start: the echo says so. */
+  /** The nodes that the sender reports. This node counts only if the echo is of this start. */
   #heardOf(from: number, { heard, echo }: Heartbeat): ReadonlySet<number> {
     const nodes = new Set(heard).add(from);
     if (echo < 1 || echo > this.#sequence) nodes.delete(this.#self);
@@ -202,8 +203,8 @@ export class Connectivity implements ClusterView {
   }
 
   /**
-   * While this node stood still it heard nobody, and that is not the fault of the others: what
-   * they sent may yet wait to be read.
+   * Discounts time during which this node was stalled: heartbeats of its peers may still wait to be
+   * read.
    */
   #pass(nowMs: number): void {
     const stillMs = nowMs - this.#lastMs;
@@ -236,8 +237,8 @@ export class Connectivity implements ClusterView {
 }
 
 /**
- * Overtaken, repeated, or from before the sender's last start, as long as that one is heard. A node
- * that lost its folder counts its starts and heartbeats from the beginning.
+ * Whether a heartbeat is reordered, repeated, or from before the sender's last start. Applies only
+ * while the peer is fresh, because a node that lost its folder restarts both counters.
  */
 function isOld({ boot, sequence }: Heartbeat, peer: Peer): boolean {
   if (!peer.fresh) return false;

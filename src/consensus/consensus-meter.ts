@@ -1,6 +1,6 @@
 /**
- * Turns steps of replicas into the instruments of consensus-metrics.ts. The cost is one of events
- * and effects: nothing is done for each entry.
+ * Turns steps of replicas into the instruments of consensus-metrics.ts. The cost is per event and
+ * effect, not per entry.
  */
 import { type Ballot, epochOf } from './ballot.js';
 import {
@@ -15,7 +15,7 @@ import type { GroupObserver } from './group-observer.js';
 import type { GroupReplica } from './group-replica.js';
 import type { GroupMessage } from './message.js';
 
-/** Blocks, and turns of proposals, whose time is taken at once; more are not timed. */
+/** Maximum blocks, and batches of proposals, timed at once; more are not timed. */
 const timedMax = 1_024;
 
 const roleLabels = {
@@ -53,7 +53,7 @@ export class ConsensusMeter implements GroupObserver {
   }
 }
 
-/** When something up to an index began; told when that index is committed. */
+/** Start times by index, reported when that index commits. */
 class Timed {
   readonly #waiting: { readonly index: number; readonly atMs: number }[] = [];
 
@@ -61,7 +61,7 @@ class Timed {
     if (this.#waiting.length < timedMax) this.#waiting.push({ index, atMs });
   }
 
-  /** Milliseconds since the start of each that ends with `index`. */
+  /** Elapsed milliseconds of all items up to `index`. */
   take(index: number, nowMs: number): number[] {
     const open = this.#waiting.findIndex((timed) => timed.index > index);
     const ended = this.#waiting.splice(0, open < 0 ? this.#waiting.length : open);
@@ -82,7 +82,7 @@ class GroupMeter {
   #highest: Ballot = 0;
   #round = 0;
   #committed: number;
-  /** What was proposed here up to this index has been counted. */
+  /** Local proposals up to this index have been counted. */
   #counted = 0;
   #proposed = 0;
   /** Since when there is no leader; NaN while there is one. */
@@ -232,7 +232,7 @@ class GroupMeter {
   }
 }
 
-/** Does the replica know a leader that can work? */
+/** Whether the replica has a leader that can serve. */
 function hasLeader(role: GroupRole): boolean {
   switch (role.kind) {
     case 'leader':

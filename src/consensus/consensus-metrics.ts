@@ -1,7 +1,7 @@
 /**
- * The thirteen `themis_paxos_*` instruments, with the names and labels of the first system. All
- * have the label `shard_id`; it is bounded: shards beyond limits.measuredShardsMax share `other`,
- * which has no gauges, since they would overwrite each other.
+ * The thirteen `themis_paxos_*` instruments. All have the label `shard_id`; it is bounded: shards
+ * beyond limits.measuredShardsMax share `other`, which has no gauges, since they would overwrite
+ * each other.
  */
 import { limits } from '../config/index.js';
 import {
@@ -12,7 +12,7 @@ import {
   type MetricsArena,
 } from '../telemetry/index.js';
 
-/** The label `role`, and what the gauge shows while a replica has it. */
+/** The label `role`, and the gauge's value while a replica has it. */
 export const roleValues = { LEADER: 3, PROPOSER: 2, ACCEPTOR: 1, LEARNER: 0.5 } as const;
 export type RoleLabel = keyof typeof roleValues;
 

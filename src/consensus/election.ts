@@ -1,6 +1,6 @@
 /**
- * Who may lead, and when a replica tries to (Omni-Paxos, EuroSys '23: only a node that is connected
- * to a quorum is a candidate; docs/CONSENSUS.md, Who leads). Functions over what the node hears.
+ * Eligibility and timing of elections (Omni-Paxos, EuroSys '23: only a node that is connected to a
+ * quorum is a candidate; docs/CONSENSUS.md, Who leads). Pure functions of the cluster view.
  */
 import { limits } from '../config/index.js';
 import type { RandomStream } from '../io/index.js';
@@ -13,17 +13,17 @@ export interface ConsensusTiming {
   /** A replica that lost its leader tries to lead after a random delay between these. */
   readonly electionMinMs: number;
   readonly electionMaxMs: number;
-  /** How much longer a replica that started again waits to hear of a leader. */
+  /** Extra wait of a restarted replica for a message from a leader. */
   readonly firstElectionMs: number;
-  /** A candidate that learns nothing more gives up after this. */
+  /** A candidate without progress gives up after this. */
   readonly phaseOneMs: number;
-  /** What was not answered is sent again after this. */
+  /** An unanswered message is resent after this. */
   readonly retryMs: number;
-  /** A leader that hears no quorum steps down after this. */
+  /** A leader without a connected quorum steps down after this. */
   readonly quorumLossMs: number;
-  /** Followers hear of a commit at the latest after this. */
+  /** Maximum delay until followers are notified of a commit. */
   readonly commitNoticeMs: number;
-  /** A transfer of leadership that is not done is given up after this. */
+  /** An unfinished transfer of leadership is abandoned after this. */
   readonly transferMs: number;
 }
 
@@ -39,9 +39,9 @@ export const consensusTiming: ConsensusTiming = {
 };
 
 /**
- * The factor by which times of an election are longer after so many that found no leader. A
- * candidate needs two syncs, its own and those of others. Where disks take longer than usual times
- * allow, each election would be ended by the next one, for ever.
+ * Backoff factor for election timeouts after this many failed elections. A candidate needs two
+ * syncs, its own and those of others. Without backoff, on slow disks each election would be ended
+ * by the next one, forever.
  */
 export function patienceAfter(elections: number): number {
   const failed = Math.max(0, elections - limits.usualElections);
@@ -50,7 +50,7 @@ export function patienceAfter(elections: number): number {
 
 /**
  * A random delay, in milliseconds. Where many groups have no leader it is longer by one for each:
- * thousands of candidates at once would take so long that all of them are late, again and again.
+ * thousands of candidates at once would repeatedly all miss their deadlines.
  */
 export function electionDelay(
   timing: ConsensusTiming,
@@ -63,7 +63,7 @@ export function electionDelay(
   return electionMinMs + random.below(Math.max(1, rangeMs));
 }
 
-/** Do this node and that one hear each other? One direction alone carries no answers. */
+/** Whether heartbeats flow both ways; one direction alone carries no answers. */
 export function areConnected(view: ClusterView, self: number, node: number): boolean {
   return node === self || (view.hears(node) && view.heardBy(node).has(self));
 }
@@ -81,17 +81,17 @@ export function mayLead(view: ClusterView, membership: Membership, self: MemberN
   return isVoter(membership, self) && view.fit && hasQuorum(view, membership, self.node);
 }
 
-/** What a follower knows of its leader. */
+/** A follower's record of its leader. */
 export interface KnownLeader {
   readonly ballot: number;
-  /** Its start, when it was first heard as the leader; 0 for not known. */
+  /** The leader's boot number when it was first followed; 0 if unknown. */
   readonly boot: number;
 }
 
 /**
- * A leader is lost when it is connected to fewer than a quorum of the voters, when it started
- * again, when it may not lead, or is no voter. That this node does not hear it is not enough: in a
- * partial partition the others may, and a take-over would go on for ever.
+ * A leader is lost when it is connected to fewer than a quorum of the voters, has restarted, may
+ * not lead, or is no voter. Being unreachable from this node is not enough: in a partial partition
+ * the others may reach it, and takeovers would never end.
  */
 export function isLost(leader: KnownLeader, view: ClusterView, membership: Membership): boolean {
   const node = nodeOf(leader.ballot);
@@ -100,7 +100,7 @@ export function isLost(leader: KnownLeader, view: ClusterView, membership: Membe
   if (leader.boot !== 0 && boot !== 0 && boot !== leader.boot) return true;
   const isHeard = view.hears(node);
   if (isHeard && !view.isFit(node)) return true;
-  // Of a voter that is not heard here only the leader can tell, and of the leader only they.
+  // For a voter that is unreachable from here, use the leader's report, and vice versa.
   let connected = 0;
   for (const { node: other, role } of membership.members) {
     if (role !== 'voter' || other === node) continue;

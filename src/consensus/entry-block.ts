@@ -1,5 +1,5 @@
 /**
- * Entries of a group's log, in blocks: what is proposed in one turn is framed once, and the same
+ * Entries of a group's log, in blocks: the proposals of one tick are framed once, and the same
  * bytes go to the journal and to every member. Entries of a block have contiguous indexes.
  *
  *   block     header (56 bytes), then the frames
@@ -34,7 +34,7 @@ import { FieldReader, FieldWriter, invalidMessage } from './fields.js';
 export const entryKinds = {
   /** For the state machine. */
   command: 1,
-  /** The first entry of a leader: what was there before is committed with it. */
+  /** The first entry of a leader: earlier entries are committed with it. */
   noop: 2,
   /** A membership (membership-codec.ts). */
   membership: 3,
@@ -63,14 +63,14 @@ export interface EntryDraft {
 export interface Entry extends EntryDraft {
   readonly index: number;
   readonly ballot: Ballot;
-  /** Chain value up to and with this entry. */
+  /** Chain value up to and including this entry. */
   readonly chain: number;
 }
 
-/** The part of an entry that sessions are about. */
+/** The fields of an entry that the session table needs. */
 export type SessionEntry = Pick<Entry, 'index' | 'kind' | 'client' | 'clientSequence'>;
 
-/** The entry that a block follows, by name. */
+/** Identifies an entry and, through the chain value, the log up to it. */
 export interface EntryName {
   readonly index: number;
   readonly ballot: Ballot;
@@ -98,7 +98,7 @@ export class EntryBlock {
   readonly lastChain: number;
   /** The frames, back to back. */
   readonly frames: Uint8Array;
-  /** Made once: that costs more than looking at a few frames. */
+  /** Cached: creating a view costs more than reading a few frames. */
   #view: DataView | null = null;
 
   constructor(fields: BlockFields) {
@@ -130,7 +130,6 @@ export class EntryBlock {
     return { index: this.lastIndex, ballot: this.lastBallot, chain: this.lastChain };
   }
 
-  /** Bytes of the block with its header. */
   get bytes(): number {
     return headerBytes + this.frames.length;
   }
@@ -186,7 +185,6 @@ export class EntryBlock {
     return entries;
   }
 
-  /** Is there an entry of this kind? */
   hasKind(kind: EntryKind): boolean {
     const view = this.#frameView;
     for (let offset = 0; offset < view.byteLength; ) {
@@ -310,7 +308,7 @@ export function joined(blocks: readonly EntryBlock[]): EntryBlock | null {
   });
 }
 
-/** Frames drafts as the entries behind `previous`, proposed under `ballot`. */
+/** Frames drafts as the entries after `previous`, proposed under `ballot`. */
 export function blockOf(
   previous: EntryName,
   ballot: Ballot,

@@ -1,16 +1,16 @@
 /**
- * What a leader knows of one member's log, and how much it may send (Ongaro, 3.5 and 10.2.1:
- * probing and pipelining). One member's window is its own: a slow or dead one costs the others
- * nothing.
+ * A leader's record of one member's log, and how much it may send (Ongaro, 3.5 and 10.2.1: probing
+ * and pipelining). Each member has its own window, so a slow or failed one does not delay the
+ * others.
  *
- *   probe      where its log agrees is not known, or it fell silent: one accept, then an answer
+ *   probe      the match point is unknown, or the member timed out: one accept, then an answer
  *   replicate  accepts follow one another, as far as the window allows
- *   snapshot   it needs what the log no longer has; the driver streams it
+ *   snapshot   it needs entries that the log has discarded; the driver streams a snapshot
  */
 import type { MemberName } from './membership.js';
 
 export interface WindowLimits {
-  /** Accepts with entries that may be under way to one member, and their bytes. */
+  /** Accepts with entries that may be in flight to one member, and their bytes. */
   readonly blocksMax: number;
   readonly bytesMax: number;
 }
@@ -26,19 +26,19 @@ export class FollowerProgress {
   readonly name: MemberName;
   readonly #limits: WindowLimits;
   state: ProgressState = 'probe';
-  /** Everything up to here is durable there and is what the leader has. */
+  /** The member's log is durable and matches the leader's up to here. */
   matchIndex = 0;
   nextIndex: number;
-  /** The commit index that it was told last, and the one that it said it knows. */
+  /** The last commit index sent to it, and the last one that it acknowledged. */
   toldCommit = 0;
   knownCommit = 0;
   toldAtMs = 0;
-  /** When something was sent that must be answered, and was not; Infinity for nothing. */
+  /** When the oldest unanswered message was sent; Infinity for none. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
   /** The newest round that it answered, and the one that it was asked for last. */
   round = 0;
   #askedRound = 0;
-  /** Its start, as far as the leader saw: a restart may have lost what was under way. */
+  /** Its boot number as last seen; a restart may have lost messages in flight. */
   boot: number;
   #enoughFrom = 0;
   #probedFrom = 0;
@@ -58,7 +58,7 @@ export class FollowerProgress {
     return this.#sent.length < this.#limits.blocksMax && this.#bytes < this.#limits.bytesMax;
   }
 
-  /** An accept goes out; `lastIndex` is nextIndex - 1 for one without entries. */
+  /** Records a sent accept; `lastIndex` is nextIndex - 1 for one without entries. */
   sent(lastIndex: number, bytes: number, round: number, nowMs: number): void {
     this.#askedRound = round;
     if (this.waitingSinceMs === Number.POSITIVE_INFINITY) this.waitingSinceMs = nowMs;
@@ -68,7 +68,7 @@ export class FollowerProgress {
     this.#bytes += bytes;
   }
 
-  /** It has everything up to `durableIndex`. */
+  /** The member has acknowledged everything up to `durableIndex`. */
   accepted(durableIndex: number, round: number, nowMs: number): void {
     this.round = Math.max(this.round, round);
     this.matchIndex = Math.max(this.matchIndex, durableIndex);
@@ -88,9 +88,9 @@ export class FollowerProgress {
   }
 
   /**
-   * It does not have what the accept follows: go on behind what it has for sure, which may be less
-   * than it had, for files may be damaged at any time. The same answer to accepts that were sent
-   * before says nothing new. Nobody needs a snapshot who has what is before the log's first entry.
+   * The member lacks the entry before the accept: resume after its committed prefix, which may have
+   * shrunk, because files can be damaged at any time. Repeated refusals of earlier accepts are
+   * ignored. A member that has the entry before the log's first needs no snapshot.
    */
   refused(nextIndex: number): void {
     const isWaiting = this.waitingSinceMs !== Number.POSITIVE_INFINITY;
@@ -101,7 +101,7 @@ export class FollowerProgress {
     }
   }
 
-  /** What is under way may be lost: finds out anew where its log agrees. */
+  /** Messages in flight may be lost: searches for the match point again. */
   probe(nextIndex = this.matchIndex + 1): void {
     this.state = 'probe';
     this.nextIndex = nextIndex;
@@ -111,7 +111,7 @@ export class FollowerProgress {
     this.#bytes = 0;
   }
 
-  /** It started again: what was under way may be lost, and what it knew of commits is not durable. */
+  /** The member restarted: messages in flight may be lost, and its commit index was not durable. */
   started(boot: number): void {
     if (this.boot !== 0) {
       this.knownCommit = 0;

@@ -1,6 +1,6 @@
 /**
- * What a replica wants done, in the order in which it wants it. The driver may be slow with any of
- * them; the replica itself waits for `durable` before it says anything that must be durable.
+ * Effects that a replica requests, in order. The driver may delay any of them; the replica itself
+ * waits for `durable` before it sends anything that must be durable.
  */
 import type { Ballot } from './ballot.js';
 import type { JournalRecord } from './journal-record.js';
@@ -17,8 +17,8 @@ export type GroupEffect =
   | { readonly type: 'commit'; readonly index: number }
   | { readonly type: 'role'; readonly role: GroupRole }
   /**
-   * What was proposed here from `fromIndex` on will not be answered: it was replaced, or may yet
-   * be committed by another leader.
+   * Local proposals from `fromIndex` on will get no answer: they were replaced, or another leader
+   * may still commit them.
    */
   | { readonly type: 'proposalsLost'; readonly fromIndex: number }
   | { readonly type: 'readReady'; readonly id: number; readonly index: number }
@@ -26,9 +26,9 @@ export type GroupEffect =
   | { readonly type: 'membership'; readonly membership: Membership; readonly committed: boolean }
   | { readonly type: 'membershipRefused'; readonly why: string }
   | { readonly type: 'transferEnded'; readonly done: boolean }
-  /** A member needs what the log no longer has; the driver streams the newest snapshot. */
+  /** A member needs entries that the log has discarded; the driver streams the newest snapshot. */
   | { readonly type: 'sendSnapshot'; readonly to: number }
-  /** Parts of a snapshot are the driver's: from the leader, and the answers to it. */
+  /** The driver handles parts of a snapshot from the leader, and the answers to them. */
   | { readonly type: 'snapshotPart'; readonly from: MemberName; readonly message: SnapshotPart }
   | {
       readonly type: 'snapshotProgress';

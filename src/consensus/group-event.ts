@@ -1,4 +1,4 @@
-/** What happens to a group's replica. Every event is given to `step` with the monotonic time. */
+/** Inputs of a group's replica. Every event is passed to `step` with the monotonic time. */
 
 import type { Ballot } from './ballot.js';
 import type { EntryBlock, EntryDraft } from './entry-block.js';
@@ -7,7 +7,7 @@ import type { GroupMessage } from './message.js';
 
 export type GroupEvent =
   | { readonly type: 'message'; readonly from: MemberName; readonly message: GroupMessage }
-  /** Time has passed, or what the node hears of others has changed. */
+  /** Time has passed, or the cluster view has changed. */
   | { readonly type: 'tick' }
   /** The journal is durable up to this sequence. */
   | { readonly type: 'durable'; readonly sequence: number }
@@ -22,9 +22,9 @@ export type GroupEvent =
   | { readonly type: 'transfer'; readonly to: number }
   | { readonly type: 'changeMembership'; readonly change: MembershipChange }
   /**
-   * The state has a durable snapshot of what is applied up to here: the log may be shortened.
-   * `sessions` are those of that index. Its entry may not be kept any more: `nameAt` had its
-   * ballot and chain value when the snapshot was begun.
+   * The state has a durable snapshot up to here: the log may be shortened. `sessions` are those of
+   * that index. Its entry may not be kept any more: `nameAt` had its ballot and chain value when
+   * the snapshot was begun.
    */
   | {
       readonly type: 'compact';
@@ -33,7 +33,7 @@ export type GroupEvent =
       readonly chain: number;
       readonly sessions: Uint8Array;
     }
-  /** A snapshot that the leader sent is complete, durable and checked. */
+  /** A snapshot from the leader is complete, durable and checked. */
   | {
       readonly type: 'snapshotInstalled';
       readonly index: number;
@@ -44,9 +44,9 @@ export type GroupEvent =
     }
   /** The driver could not send (or the receiver not install) the snapshot; it is offered again. */
   | { readonly type: 'snapshotEnded'; readonly to: number; readonly installed: boolean }
-  /** Whether the state behind this replica can serve. It leads only while it can. */
+  /** Whether this replica's state can serve. The replica leads only while it can. */
   | { readonly type: 'stateUsable'; readonly isUsable: boolean }
-  /** This replica's journal must go on in newer segments: it writes its base again. */
+  /** Rewrites the journal's base, so that older segments can be released. */
   | { readonly type: 'rebase' };
 
 export type MembershipChange =
@@ -54,7 +54,7 @@ export type MembershipChange =
   | { readonly type: 'promote'; readonly node: number }
   | { readonly type: 'remove'; readonly node: number };
 
-/** What a replica knows when it starts: the fold of its journal. */
+/** A replica's state at start: the fold of its journal. */
 export interface RecoveredGroup {
   readonly promised: Ballot;
   readonly membership: Membership;
@@ -65,7 +65,7 @@ export interface RecoveredGroup {
   /** Blocks in order of index; between two of them, and only there, are holes. */
   readonly blocks: readonly EntryBlock[];
   readonly tailKnown: boolean;
-  /** What certainly is committed. */
+  /** A lower bound of the commit index. */
   readonly commitIndex: number;
   /** Sequence of the last journal record. */
   readonly sequence: number;

@@ -1,8 +1,8 @@
 /**
- * The acceptor's rule: nothing leaves a replica that is not durable there (Lamport, Paxos Made
- * Simple, section 3: an acceptor records its answer in stable storage before it sends it). Counts
- * the journal's records, holds messages back until theirs are durable, and knows how much of the
- * log is durable and which records are not needed any more.
+ * The acceptor's rule: a replica sends only durable state (Lamport, Paxos Made Simple, section 3:
+ * an acceptor records its answer in stable storage before it sends it). Counts the journal's
+ * records, holds messages back until theirs are durable, and tracks how much of the log is durable
+ * and which records are obsolete.
  */
 import { assert } from '../base/index.js';
 import type { GroupEffect } from './group-effect.js';
@@ -42,7 +42,7 @@ export class GroupJournal {
     this.#sequence = sequence;
     this.#durable = sequence;
     this.#lastIndex = lastIndex;
-    // Which record has which entry is not known any more: all go when the last of them may.
+    // After a restart the entries of each record are unknown, so all form one run.
     if (lastIndex >= firstIndex) {
       this.#settled.push({ sequence: 1, newest: sequence, firstIndex, lastIndex });
     }
@@ -91,7 +91,7 @@ export class GroupJournal {
     }
   }
 
-  /** The records that follow have all that is needed: those before the newest base are not. */
+  /** Marks the records before the newest base as obsolete: later ones hold all that is needed. */
   dropBefore(): void {
     if (this.#base === null) return;
     const { sequence } = this.#base;
@@ -148,7 +148,7 @@ export class GroupJournal {
   }
 }
 
-/** Without what is at `index` and behind it. */
+/** The runs without the entries from `index` on. */
 function cut(all: Written[], index: number): Written[] {
   for (const written of all) written.lastIndex = Math.min(written.lastIndex, index - 1);
   return all.filter(({ firstIndex, lastIndex }) => firstIndex <= lastIndex);

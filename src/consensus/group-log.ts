@@ -1,16 +1,16 @@
 /**
- * The entries that a replica keeps, in blocks by index, with what it knows of those before (the
+ * The entries that a replica keeps, in blocks by index, and the name of the entry before them (the
  * base). Between two blocks there may be holes: slots that were accepted and cannot be read.
  *
  * Invariants: blocks do not overlap; every block that follows another directly continues its chain
  * (log matching: Ongaro, Consensus: Bridging Theory and Practice, 3.5); the first block begins
- * behind the base.
+ * after the base.
  */
 import { assert } from '../base/index.js';
 import type { EntryBlock, EntryName } from './entry-block.js';
 import type { IndexRange } from './message.js';
 
-/** Blocks that were left behind before the array is shortened. */
+/** Discarded blocks after which the array is compacted. */
 const staleBlocksMax = 1_024;
 
 export class GroupLog {
@@ -75,7 +75,9 @@ export class GroupLog {
     return block.firstIndex <= index ? block.nameAt(index) : null;
   }
 
-  /** Entries from `first` on, up to `last`, a hole, or the bytes; at least one block if there is. */
+  /**
+   * Entries from `first` on, up to `last`, a hole, or the bytes; at least one block if any exists.
+   */
   blocksBetween(first: number, last: number, bytesMax = Number.POSITIVE_INFINITY): EntryBlock[] {
     const found: EntryBlock[] = [];
     let bytes = 0;
@@ -92,7 +94,6 @@ export class GroupLog {
     return found;
   }
 
-  /** Puts a block at the end. */
   append(block: EntryBlock): void {
     const { last } = this;
     assert(block.firstIndex === last.index + 1, 'a block follows the last');
@@ -101,7 +102,7 @@ export class GroupLog {
     this.#bytes += block.bytes;
   }
 
-  /** Removes everything behind `index`. */
+  /** Removes everything after `index`. */
   cutAfter(index: number): void {
     assert(index >= this.#base.index, 'what is left behind stays');
     while (this.#blocks.length > this.#from) {
@@ -118,8 +119,8 @@ export class GroupLog {
   }
 
   /**
-   * Puts the end of a hole back: what lies behind it names it, so the chain value proves the block
-   * and everything before. Returns what was put, or null if the block is not what was there.
+   * Fills the end of a hole. The block after the hole names its last entry, so the chain value
+   * proves the block and everything before. Returns the inserted part, or null on a mismatch.
    */
   fillBack(hole: IndexRange, block: EntryBlock): EntryBlock | null {
     const behind = this.nameAt(hole.last);
@@ -131,8 +132,8 @@ export class GroupLog {
   }
 
   /**
-   * Puts the beginning of a hole back, from a log that is known to be right up to there. False if
-   * it does not lead to what lies behind the hole: nothing was put then.
+   * Fills the beginning of a hole from a log that is known to be right up to there. False, and no
+   * change, if it does not chain to the block after the hole.
    */
   fillFront(hole: IndexRange, part: EntryBlock): boolean {
     assert(part.firstIndex === hole.first && part.lastIndex <= hole.last, 'the front of a hole');
@@ -149,7 +150,7 @@ export class GroupLog {
     this.#holes = this.#findHoles();
   }
 
-  /** Leaves everything up to an entry behind, of which this is the name. */
+  /** Discards everything up to and including the named entry. */
   leaveBehind(name: EntryName): void {
     const { index } = name;
     if (index <= this.#base.index) return;
@@ -172,7 +173,7 @@ export class GroupLog {
     if (this.#holes.length > 0) this.#holes = this.#findHoles();
   }
 
-  /** Leaves whole blocks up to `index` behind while more than `bytesMax` are kept. */
+  /** Discards whole blocks up to `index` while more than `bytesMax` are kept. */
   evict(index: number, bytesMax: number): void {
     while (this.#bytes > bytesMax && this.#from < this.#blocks.length) {
       const block = this.#blocks[this.#from] as EntryBlock;
@@ -184,7 +185,7 @@ export class GroupLog {
     this.#shorten();
   }
 
-  /** The log is empty, behind an entry that a snapshot covers. */
+  /** Empties the log; it continues after an entry that a snapshot covers. */
   reset(base: EntryName): void {
     this.#base = base;
     this.#blocks = [];
@@ -197,7 +198,7 @@ export class GroupLog {
     for (let i = this.#from; i < this.#blocks.length; i++) yield this.#blocks[i] as EntryBlock;
   }
 
-  /** Place of the first block that ends at `index` or behind it. */
+  /** Position of the first block that ends at or after `index`. */
   #find(index: number): number {
     let low = this.#from;
     let high = this.#blocks.length;

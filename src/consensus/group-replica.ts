@@ -5,7 +5,7 @@ import type { GroupEvent } from './group-event.js';
 import type { Membership } from './membership.js';
 
 export interface GroupReplica {
-  /** Pure and synchronous; appends what it wants done to `effects`, in order. */
+  /** Pure and synchronous; appends its requests to `effects`, in order. */
   step(event: GroupEvent, nowMs: number, effects: GroupEffect[]): void;
   readonly role: GroupRole;
   /** The newest membership in the log, committed or not; another object after each change. */
@@ -18,8 +18,8 @@ export interface GroupReplica {
   readonly canPropose: boolean;
   /** Entries that are kept in memory. */
   blocksBetween(first: number, last: number): EntryBlock[];
-  /** Null when the entry is not kept, and nothing behind it. */
+  /** Null when the log keeps neither the entry nor a block that names it. */
   nameAt(index: number): EntryName | null;
-  /** Monotonic time of the tick it wants; Infinity when it is idle. */
+  /** Monotonic time of its next tick; Infinity when it is idle. */
   readonly wakeAtMs: number;
 }

@@ -1,6 +1,6 @@
 /**
- * What the roles of one replica share: the log, the journal, what was promised, what is committed,
- * and the memberships that the log holds. Every change of them is made here.
+ * State that the roles of one replica share: the log, the journal, the promise, the commit index,
+ * and the memberships in the log. All changes to them are made here.
  */
 import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -20,7 +20,7 @@ import { isMember, type MemberName, type Membership } from './membership.js';
 import { decodeMembership } from './membership-codec.js';
 import type { GroupMessage, IndexRange } from './message.js';
 
-/** Of the entries that a group may keep, this part stays behind a snapshot, for members that lag. */
+/** Fraction of a group's entry budget that is kept after a snapshot, for members that lag. */
 const laggingPart = 1 / 8;
 
 export interface GroupOptions {
@@ -34,9 +34,12 @@ export interface GroupOptions {
   readonly random: RandomStream;
   readonly timing?: ConsensusTiming | undefined;
   readonly window?: WindowLimits;
-  /** Bytes of entries that are kept for members that lag behind. */
+  /** Bytes of entries that are kept for members that lag. */
   readonly keptBytesMax?: number | undefined;
-  /** Bytes of entries that are one message and one record, unless one block is longer: a ring may be short. */
+  /**
+   * Maximum bytes of entries in one message and one record, unless one block is longer; the ring
+   * may be small.
+   */
   readonly blockBytesMax?: number | undefined;
   readonly recovered: RecoveredGroup;
 }
@@ -68,7 +71,7 @@ export class GroupState {
   /** The highest ballot that was seen; a candidate goes above it. */
   highest: Ballot;
   leader: Leader | null = null;
-  /** The state behind this replica can serve; without it the replica accepts, and does not lead. */
+  /** Without a usable state the replica still accepts entries, but does not lead. */
   isStateUsable = true;
   /** The journal's record of the newest promise. */
   promiseSequence = 0;
@@ -87,15 +90,15 @@ export class GroupState {
   #commitIndex: number;
   #toldCommit: number;
   /**
-   * What was told before this moment: the driver has it, and it is kept for other members only. At
-   * one moment a node may step a group twice before its driver takes anything.
+   * Commit index that the driver has consumed; entries up to it are kept for other members only. A
+   * node may step a group twice at one instant before its driver consumes anything.
    */
   #takenCommit: number;
   /** Of the base of the log, then those of entries, in order. */
   #memberships: LoggedMembership[];
   #toldMembership: LoggedMembership | null = null;
   #sessions: Uint8Array;
-  /** The entry that the journal's base is about. */
+  /** The last entry that the journal's base covers. */
   #journalBase: EntryName;
 
   constructor(options: GroupOptions) {
@@ -137,11 +140,11 @@ export class GroupState {
     this.effects = effects;
     if (this.#isDamageNoted) return;
     this.#isDamageNoted = true;
-    // What was lost at the end left no gap: the journal says it before anything is answered.
+    // A lost tail leaves no gap in sequences, so journal it before answering anything.
     this.#writeBase(false);
   }
 
-  /** Tells what changed, and lets go of entries that are too many. */
+  /** Emits effects for changes, and evicts entries beyond the budget. */
   end(): void {
     if (this.log.bytes > this.#keptBytesMax) this.#evict();
     const whole = this.wholeCommit;
@@ -157,7 +160,7 @@ export class GroupState {
     }
   }
 
-  /** False when entries that are not committed yet take all the room. */
+  /** False when uncommitted entries fill the budget. */
   get hasRoom(): boolean {
     return this.log.bytes <= this.#keptBytesMax;
   }
@@ -199,12 +202,12 @@ export class GroupState {
     return { firstIndex, lastBallot, lastIndex, commitIndex, tailKnown, holes };
   }
 
-  /** How much longer than usual an election may take, and has to be waited for. */
+  /** Backoff factor for the timeouts and delays of elections. */
   get patience(): number {
     return patienceAfter(this.elections);
   }
 
-  /** Journals that nothing below is accepted any more. */
+  /** Journals the promise to reject lower ballots. */
   promise(ballot: Ballot): void {
     assert(ballot > this.#promised, 'a promise rises');
     this.elections++;
@@ -214,7 +217,7 @@ export class GroupState {
     this.promiseSequence = this.journal.sequence;
   }
 
-  /** A leader of this ballot was heard. */
+  /** Follows the leader of this ballot. */
   follow(ballot: Ballot): void {
     this.elections = 0;
     const node = nodeOf(ballot);
@@ -232,12 +235,12 @@ export class GroupState {
     this.journal.send(to, message, this.effects);
   }
 
-  /** The log is this replica's and durable up to here, without a hole. */
+  /** The log is durable up to here, without a hole. */
   get durableIndex(): number {
     return this.journal.durableIndex(this.log.wholeTo);
   }
 
-  /** Puts a block at the end, or in the place of a suffix that has other entries. */
+  /** Appends a block, replacing any conflicting suffix. */
   accept(block: EntryBlock): void {
     if (block.firstIndex <= this.log.lastIndex) this.cutAfter(block.firstIndex - 1);
     this.log.append(block);
@@ -248,16 +251,16 @@ export class GroupState {
     this.journal.append({ type: 'accept', block, commitIndex, endKnown }, this.effects);
   }
 
-  /** A block that was put into a hole. */
+  /** Journals a block that filled a hole. */
   repaired(block: EntryBlock): void {
     this.journal.append({ type: 'repair', block }, this.effects);
     this.#learnMemberships(block);
   }
 
   /**
-   * Puts entries of a log that is right, and that this one agrees with before the block, in their
-   * places: those that are here stay, holes are filled, others are replaced. False, and an effect,
-   * when what is committed here is another entry.
+   * Merges entries of an authoritative log that matches this one before the block: equal entries
+   * stay, holes are filled, others are replaced. False, and an effect, when that would replace a
+   * committed entry.
    */
   merge(whole: EntryBlock): boolean {
     const { log } = this;
@@ -277,7 +280,7 @@ export class GroupState {
     }
   }
 
-  /** The block begins where entries are: what is left of it behind them, or null. */
+  /** Merges a block that begins at existing entries; returns its remainder, or null. */
   #mergeHere(block: EntryBlock, hole: IndexRange | undefined): EntryBlock | null | false {
     const { log } = this;
     const end = Math.min(block.lastIndex, log.lastIndex, (hole?.first ?? Infinity) - 1);
@@ -308,12 +311,12 @@ export class GroupState {
     return low;
   }
 
-  /** The block begins in a hole: what is left of it behind, or null. */
+  /** Merges a block that begins in a hole; returns its remainder, or null. */
   #mergeHole(block: EntryBlock, hole: IndexRange): EntryBlock | null {
     const { log } = this;
     const start = block.part(block.firstIndex, Math.min(block.lastIndex, hole.last));
     if (start.firstIndex > hole.first || !log.fillFront(hole, start)) {
-      // What lies behind the hole is not of this log.
+      // The entries after the hole belong to another log.
       this.accept(block);
       return null;
     }
@@ -323,17 +326,17 @@ export class GroupState {
       : block.part(start.lastIndex + 1, block.lastIndex);
   }
 
-  /** What lies behind the first hole was never chosen; what it held may have been. */
+  /** Cuts the log at the first hole: later entries were never chosen, the hole's may have been. */
   giveUpHole(): void {
     // Slots of the hole may be known to be committed: they come back from other logs.
     this.#cut(this.log.wholeTo);
     this.#tailKnown = false;
     this.#leftEpoch = Number.POSITIVE_INFINITY;
-    // All that was accepted before is of a lower ballot than the candidate's own.
+    // All earlier accepts have a lower ballot than the candidate's own.
     this.#hiddenBelow = this.#promised;
   }
 
-  /** Removes what is behind `index`; the next accept makes that durable. */
+  /** Removes the entries after `index`; the next accept makes that durable. */
   cutAfter(index: number): void {
     assert(index >= this.#commitIndex, 'what is committed stays');
     this.#cut(index);
@@ -346,8 +349,8 @@ export class GroupState {
   }
 
   /**
-   * Nothing is hidden any more once an entry is here of a ballot above all before, or a membership
-   * that took this replica back.
+   * The tail is known again once the log has an entry with a ballot above all earlier ones, or a
+   * membership that added this replica back.
    */
   #proveTail(ballot: Ballot): void {
     if (this.#tailKnown) return;
@@ -384,8 +387,8 @@ export class GroupState {
   }
 
   /**
-   * Writes the base again, and what is behind it as one record, so that older ones are not needed.
-   * Not while that is too much, or not known: a snapshot comes first then.
+   * Rewrites the base, and the entries after it as one record, so that older records become
+   * obsolete. Skipped while those entries are too many or incomplete: a snapshot must come first.
    */
   rebase(): void {
     const { log } = this;
@@ -402,12 +405,12 @@ export class GroupState {
     this.journal.dropBefore();
   }
 
-  /** The log goes on behind a snapshot. */
+  /** Continues the log after a snapshot. */
   install(base: EntryName, membership: Membership, sessions: Uint8Array): void {
     const { log } = this;
     const here = log.nameAt(base.index);
     const isOther = here !== null && here.chain !== base.chain;
-    // What lies behind a hole may be of the same log: it stays, for it may have been chosen.
+    // Entries after a hole may belong to the same log and may have been chosen, so they stay.
     const stays = base.index <= log.lastIndex && !isOther;
     this.#journalBase = base;
     this.#sessions = sessions;

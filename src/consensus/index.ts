@@ -1,9 +1,8 @@
 /**
  * consensus: how commands become committed. A pure step function (docs/CONSENSUS.md has the rules)
- * and the interfaces that it consumes.
- * Invariants: indexes are contiguous; what is committed stays; commits are in order; nothing leaves
- * a replica that is not durable there.
- * May import: base, config, io, telemetry, kernel.
+ * and the interfaces that it consumes. Invariants: indexes are contiguous; committed entries stay;
+ * commits are in order; a replica sends only durable state. May import: base, config, io,
+ * telemetry, kernel.
  */
 export {
   type Ballot,

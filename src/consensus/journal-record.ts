@@ -1,8 +1,8 @@
 /**
- * What a group's journal consists of: a stream of the node's log. A record's number in the stream
- * is its *sequence*, contiguous, and has nothing to do with the indexes of entries: a suffix that a
- * new leader replaces is written again under later sequences. The state of an acceptor is the fold
- * of its journal (journal-replay.ts).
+ * Records of a group's journal, which is a stream of the node's log. A record's number in the
+ * stream is its *sequence*, contiguous, and has nothing to do with the indexes of entries: a suffix
+ * that a new leader replaces is written again under later sequences. The state of an acceptor is
+ * the fold of its journal (journal-replay.ts).
  */
 import type { Ballot } from './ballot.js';
 import type { EntryBlock } from './entry-block.js';
@@ -11,35 +11,35 @@ import type { Membership } from './membership.js';
 export type JournalRecord =
   /** Nothing below this ballot is accepted any more. */
   | { readonly type: 'promise'; readonly promised: Ballot }
-  /** Entries; those that stood at their indexes and behind them are replaced. */
+  /** Entries; they replace existing ones at and after their indexes. */
   | {
       readonly type: 'accept';
       readonly block: EntryBlock;
       readonly commitIndex: number;
-      /** False while damage may have hidden entries behind the block (docs/CONSENSUS.md). */
+      /** False while damage may have hidden entries after the block (docs/CONSENSUS.md). */
       readonly endKnown: boolean;
     }
-  /** Entries that fill holes below the log's end; nothing behind them is replaced. */
+  /** Entries that fill holes below the log's end; later entries stay. */
   | { readonly type: 'repair'; readonly block: EntryBlock }
   | BaseRecord;
 
 /**
- * The journal's own snapshot (PaxosSnapshot): with it nothing before is needed but entries above
- * `index`. Written when the log is shortened, when a snapshot was installed, and by idle groups
- * whose newest one would keep an old segment alive.
+ * The journal's own snapshot (PaxosSnapshot): it makes earlier records obsolete, except for entries
+ * above `index`. Written when the log is shortened, when a snapshot was installed, and by idle
+ * groups whose newest one would keep an old segment alive.
  */
 export interface BaseRecord {
   readonly type: 'base';
   readonly promised: Ballot;
-  /** The last entry that the state's snapshot covers: the log begins behind it. */
+  /** The last entry that the state's snapshot covers: the log begins after it. */
   readonly index: number;
   readonly entryBallot: Ballot;
   readonly chain: number;
   readonly commitIndex: number;
   readonly membership: Membership;
-  /** True when entries behind `index` that were journalled before are no longer valid. */
+  /** True when entries after `index` that were journalled before are no longer valid. */
   readonly replaces: boolean;
-  /** False while damage may have hidden entries behind the log's last. */
+  /** False while damage may have hidden entries after the log's last. */
   readonly endKnown: boolean;
   /** Sessions as of `index` (session-table.ts). */
   readonly sessions: Uint8Array;

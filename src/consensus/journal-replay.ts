@@ -1,23 +1,23 @@
 /**
- * What a replica knows when it starts: the fold of the records of its journal, in order of
- * sequence. Where records were lost, it must not claim more than it can prove (Alagappan et al.,
- * Protocol-Aware Recovery, FAST '18): a slot that it cannot prove is a hole, an end that it cannot
- * prove is unknown, and a promise that it may have given counts as given.
+ * Recovers a replica by folding its journal's records in order of sequence. Where records were
+ * lost, it must not claim more than it can prove (Alagappan et al., Protocol-Aware Recovery, FAST
+ * '18): a slot that it cannot prove is a hole, an end that it cannot prove is unknown, and a
+ * promise that it may have given counts as given.
  *
- * A lost record may have been anything. What was known before is in doubt from then on, except
- * what was committed; the next records settle it:
+ * A lost record may have been anything. All earlier uncommitted state is in doubt from then on,
+ * until later records settle it:
  *
- *   accept   names the entry before its block. The log up to there is what is here if the entry is
- *            here with that name (equal chain values: equal logs), or up to the last entry with
- *            that name's ballot (all entries of a ballot are of one leader's log). What is between
- *            is a hole. Nothing is behind the block, so the end is known again, unless it says that
- *            it is not: the replica did not know its end then.
- *   repair   the same, but for what is behind its block.
- *   base     what is up to its index is settled; with `replaces`, everything.
- *   promise  no promise before was higher: ballots in a journal never fall. A base says so, too.
+ *   accept   names the entry before its block. The log is proved up to that entry if it is here
+ *            with that name (equal chain values: equal logs), or else up to the last entry with
+ *            that name's ballot (all entries of a ballot are of one leader's log). The rest is a
+ *            hole. Nothing follows the block, so the end is known again, unless the record says
+ *            that the end was unknown when it was written.
+ *   repair   the same, except that entries after its block stay.
+ *   base     settles everything up to its index; with `replaces`, everything.
+ *   promise  no earlier promise was higher: ballots in a journal never fall. So does a base.
  *
- * What is in doubt at the end stays in the log, because it may be the last copy of an entry that
- * was chosen. The end counts as unknown then, so that nobody takes it for all that there was.
+ * Entries in doubt at the end stay in the log, because they may be the last copy of a chosen entry.
+ * The end then counts as unknown, so that no candidate treats the log as complete.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -30,8 +30,8 @@ import { RaisedBase } from './raised-base.js';
 import { ReplayedBlocks } from './replayed-blocks.js';
 
 /**
- * Sequences whose records may be lost; null: everything behind may be. Where the log has damage
- * that may have hidden a whole stream, and shows nothing of it, that is everything from 1.
+ * Sequences whose records may be lost; a null end is unbounded. Where the log has damage that may
+ * have hidden a whole stream, and shows nothing of it, that is everything from 1.
  */
 export interface LostSequences {
   readonly firstIndex: number;
@@ -39,14 +39,11 @@ export interface LostSequences {
 }
 
 export interface JournalEnd {
-  /** What damage may have cost of the group's stream. */
+  /** Ranges of the group's stream that may be lost to damage. */
   readonly lost: readonly LostSequences[];
   /** From the superblock: no promise of this node is higher. */
   readonly ballotCeiling: Ballot;
-  /**
-   * What the state's own snapshot says of the last entry that it covers: used when no base is left
-   * in the journal.
-   */
+  /** The base recorded in the state's own snapshot; used when the journal has no base left. */
   readonly snapshot: BaseRecord | null;
 }
 
@@ -54,9 +51,9 @@ type AcceptRecord = Extract<JournalRecord, { type: 'accept' }>;
 
 export interface JournalReplayOptions {
   readonly kernel: Kernel;
-  /** Entries up to here are in the state already: the older of them may be left behind. */
+  /** Entries up to here are in the state already: the older ones may be discarded. */
   readonly appliedIndex: number;
-  /** Bytes of entries that are kept, as far as older ones may be left behind. */
+  /** Bytes of entries that are kept, as far as older ones may be discarded. */
   readonly keptBytesMax?: number;
   readonly sessionsMax?: number;
 }
@@ -72,7 +69,7 @@ export class JournalReplay {
   /** Entries from here on may have been replaced by records that were lost. */
   #doubtFrom = Number.POSITIVE_INFINITY;
   #tailKnown = true;
-  /** Records before the first one are gone, and nothing that was seen says where the log ended. */
+  /** Records before the first one are gone, and no record so far shows where the log ended. */
   #startOpen = false;
   #firstSequence = 0;
   #sequence = 0;
@@ -145,7 +142,7 @@ export class JournalReplay {
     };
   }
 
-  /** Records behind the last one may be lost; returns the sequence after which to go on. */
+  /** Handles a possibly lost tail; returns the sequence after which to continue. */
   #loseTail(lost: readonly LostSequences[]): number {
     let sequence = this.#sequence;
     let isLost = false;
@@ -215,9 +212,9 @@ export class JournalReplay {
     this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
     if (!endKnown) this.#tailKnown = false;
     const hasFallen = index < (this.#base?.index ?? 0);
-    // More was left behind than this base leaves.
+    // The log has already discarded more than this base does.
     if (hasFallen && !replaces) return;
-    // Only a replica that its group removed begins anew.
+    // Only a replica that its group removed starts over.
     if (hasFallen && index > 0) throw contradiction('its base has fallen');
     const held = this.#nameOf(index);
     const isOther = held !== null && !isSame(held, { index, ballot, chain });
@@ -233,7 +230,7 @@ export class JournalReplay {
     else if (this.#inDoubt) this.#doubtFrom = Math.max(this.#doubtFrom, index + 1);
   }
 
-  /** Leaves the oldest entries to the state that has them. Not over a hole: sessions are in it. */
+  /** Discards the oldest applied entries. Stops at a hole, which may contain session entries. */
   #leaveBehind(): void {
     const { appliedIndex, keptBytesMax = limits.groupEntriesBytesMax } = this.#options;
     const last = Math.min(appliedIndex, this.#commitIndex, this.#doubtFrom - 1);
@@ -252,16 +249,14 @@ export class JournalReplay {
     this.#doubtFrom = Number.POSITIVE_INFINITY;
   }
 
-  /** What is here is the log, but damage may have hidden more behind it. */
+  /** The known entries are right, but damage may have hidden more after them. */
   #endIsOpen(): void {
     this.#tailKnown = false;
     this.#startOpen = false;
     this.#doubtFrom = this.#lastIndex + 1;
   }
 
-  /**
-   * The log had an entry of this name: what is in doubt before it is proved by it, or given up.
-   */
+  /** The log had an entry of this name: it proves or discards the doubtful entries before it. */
   #settle(name: EntryName): void {
     const held = this.#nameOf(name.index);
     if (held !== null && isSame(held, name)) return;
@@ -280,7 +275,7 @@ export class JournalReplay {
     return this.#blocks.nameAt(index);
   }
 
-  /** The part of a block that lies behind the base, or null. */
+  /** The part of a block that lies after the base, or null. */
   #behindBase(block: EntryBlock): EntryBlock | null {
     const index = this.#base?.index ?? 0;
     if (block.lastIndex <= index) return null;

@@ -1,7 +1,7 @@
 /**
- * A leader (docs/CONSENSUS.md, Phase two): appends, sends what it appended at once, counts who has
- * it durable, commits, serves reads, hands over, changes the membership, and steps down when it
- * cannot do its work.
+ * A leader (docs/CONSENSUS.md, Phase two): appends entries, sends them at once, counts durable
+ * copies, commits, serves reads, transfers leadership, changes the membership, and steps down when
+ * it cannot work.
  */
 import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -35,7 +35,7 @@ export class Leadership {
   readonly #state: GroupState;
   readonly #progress = new Map<number, FollowerProgress>();
   readonly #reads = new ReadIndex();
-  /** The first entry of this ballot: what is committed from it on was counted here. */
+  /** The first entry of this ballot; only entries from here on are committed by counting. */
   readonly #noopIndex: number;
   #transfer: Transfer | null = null;
   #quorumLostAtMs = never;
@@ -126,7 +126,7 @@ export class Leadership {
     });
   }
 
-  /** The log is durable further, here or elsewhere: commits what a quorum has. */
+  /** Commits the entries that a quorum has made durable. */
   durable(): void {
     const state = this.#state;
     const { membership } = state;
@@ -146,7 +146,8 @@ export class Leadership {
     const isOurs = message.ballot === this.ballot && progress !== undefined;
     if (!isOurs || progress.name.incarnation !== from.incarnation) return;
     const { nowMs, effects, log } = this.#state;
-    // An answer to what was never said would confirm reads, and commit, what nobody has.
+    // Ignores answers to rounds or entries that were never sent: they would confirm or commit
+    // falsely.
     if ('round' in message && message.round > this.#reads.round) return;
     if (message.type === 'accepted') {
       if (message.durableIndex > log.lastIndex) return;
@@ -168,7 +169,7 @@ export class Leadership {
     const progress = this.#progress.get(to);
     if (progress?.state !== 'snapshot') return;
     const { log, nowMs } = this.#state;
-    // Where the member's log ends now, its answer tells.
+    // The member's answer will show where its log ends.
     progress.probe(Math.max(progress.matchIndex + 1, installed ? log.firstIndex : 0));
     if (!installed) progress.waitingSinceMs = nowMs;
   }
@@ -194,7 +195,7 @@ export class Leadership {
     this.durable();
   }
 
-  /** Sends what the windows have room for. */
+  /** Sends as many entries as the windows allow. */
   pump(): void {
     if (this.#isOver) return;
     const state = this.#state;
@@ -207,7 +208,7 @@ export class Leadership {
     this.#handOver();
   }
 
-  /** Answers what is open: this replica leads no more. */
+  /** Fails pending proposals and reads when this replica steps down. */
   end(ballot: Ballot): void {
     const { effects, log, commitIndex } = this.#state;
     if (log.lastIndex > commitIndex) {
@@ -233,18 +234,18 @@ export class Leadership {
     this.#noticeAtMs = Math.min(this.#noticeAtMs, nowMs + timing.commitNoticeMs);
   }
 
-  /** Tells how far the log is committed, until the member says that it knows. */
+  /** Sends the commit index until the member acknowledges it. */
   #notice(progress: FollowerProgress): void {
     const { commitIndex, nowMs, timing } = this.#state;
     if (progress.knownCommit >= commitIndex) return;
     const isTold = progress.toldCommit === commitIndex;
-    // While entries follow one another, the next ones tell it.
+    // Under load, the next accept carries it.
     const dueAtMs = progress.toldAtMs + (isTold ? timing.retryMs : timing.commitNoticeMs);
     if (nowMs < dueAtMs) {
       this.#noticeAtMs = Math.min(this.#noticeAtMs, dueAtMs);
       return;
     }
-    // What is under way to a member that is probed may be older: it is told when it has answered.
+    // A probed member receives the commit index after it has answered.
     if (progress.state === 'replicate') this.#sendAccept(progress);
     this.#noticeAtMs = Math.min(this.#noticeAtMs, nowMs + timing.retryMs);
   }
@@ -256,7 +257,7 @@ export class Leadership {
     if (first <= log.base.index) {
       progress.snapshot(log.firstIndex);
       effects.push({ type: 'sendSnapshot', to: progress.name.node });
-      // Parts take their time: the member hears at once who leads.
+      // A snapshot takes time, so announce the leader at once.
       this.#sendAccept(progress);
       return false;
     }
@@ -296,7 +297,7 @@ export class Leadership {
     );
   }
 
-  /** Begins a round for the reads that wait, if none is under way. */
+  /** Begins a round for the reads that wait, if none is in flight. */
   #confirm(): void {
     if (!this.isReady || !this.#reads.begin()) return;
     for (const progress of this.#progress.values()) {
@@ -305,7 +306,7 @@ export class Leadership {
     this.#confirmed();
   }
 
-  /** Reads whose round a quorum answered. */
+  /** Completes the reads whose round a quorum has answered. */
   #confirmed(): void {
     const { membership, self, effects } = this.#state;
     if (this.#reads.size === 0 && !this.#reads.isUnderWay) return;
@@ -329,7 +330,7 @@ export class Leadership {
     this.#state.send(transfer.to, { type: 'transfer', group, ballot: this.ballot });
   }
 
-  /** Who hears whom changed: restarted members are asked anew; a leader without a quorum ends. */
+  /** Reacts to changed connectivity: probes restarted members, and steps down without a quorum. */
   #seeView(): void {
     const state = this.#state;
     const { view, membership, self } = state;
@@ -337,7 +338,7 @@ export class Leadership {
     for (const progress of this.#progress.values()) {
       const boot = view.bootOf(progress.name.node);
       if (boot !== progress.boot && boot !== 0) progress.started(boot);
-      // A member that was not heard when others were told, or forgot it, is told now.
+      // Notifies a member that missed the commit index or lost it in a restart.
       const lacksNotice =
         view.hears(progress.name.node) && progress.knownCommit < state.commitIndex;
       if (lacksNotice) this.#noticeSoon();
@@ -352,7 +353,7 @@ export class Leadership {
     }
   }
 
-  /** This node's log or state cannot do a leader's work: asks the voter that has most to lead. */
+  /** This node's log or state is unfit: asks the most up-to-date voter to lead. */
   leave(): void {
     const { view, membership, self, group } = this.#state;
     let best: FollowerProgress | null = null;
@@ -376,7 +377,7 @@ export class Leadership {
     this.#progress.set(name.node, progress);
   }
 
-  /** The membership changed: new members are sent to, former ones are not any more. */
+  /** Starts replication to new members and stops it to former ones. */
   #refollow(): void {
     const { members } = this.#state.membership;
     for (const [node, { name }] of this.#progress) {
@@ -388,7 +389,7 @@ export class Leadership {
     }
   }
 
-  /** Up to where a member has this log durable. */
+  /** The index up to which a member has this log durable. */
   readonly #matchOf = (node: number): number => {
     const { self, durableIndex } = this.#state;
     return node === self.node ? durableIndex : (this.#progress.get(node)?.matchIndex ?? 0);

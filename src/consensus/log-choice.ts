@@ -1,19 +1,18 @@
 /**
- * Phase one's choice (Lamport, Paxos Made Simple, 2.2, for a contiguous log): of the logs that were
- * promised, which one a new leader goes on with, and whether what nobody could read may be given
- * up. Pure functions over promises.
+ * Phase one's choice (Lamport, Paxos Made Simple, 2.2, for a contiguous log): which promised log a
+ * new leader adopts, and whether unreadable slots may be discarded. Pure functions over promises.
  *
  * The best log is the one with the highest (lastBallot, lastIndex): it has every entry that may
- * have been chosen (Ongaro, 3.6.1, for the leader's log), as long as as many voters as make a never
- * quorum know how their own log ends. A replica with an unknown tail may have accepted more than it
- * says; it does not count, but its log may be the best (Alagappan et al., Protocol-Aware Recovery).
+ * have been chosen (Ongaro, 3.6.1, for the leader's log), provided that a never quorum of voters
+ * have a known tail. A replica with an unknown tail may have accepted more than it reports; it does
+ * not count, but its log may be the best (Alagappan et al., Protocol-Aware Recovery).
  *
- * A slot that is a hole in the best log may be given up when a never quorum of voters certainly do
+ * A slot that is a hole in the best log may be discarded when a never quorum of voters certainly do
  * not hold its entry: then fewer than a phase-two quorum can have accepted it.
  *
  * With an even number of voters a never quorum is smaller than a majority, and does not meet the
- * quorums of the membership before or after. Memberships may differ by one change between what a
- * candidate knows and what was chosen, so a majority is needed then.
+ * quorums of the membership before or after. Memberships may differ by one change between the
+ * candidate's and the chosen one, so a majority is needed then.
  */
 import type { Quorums } from './membership.js';
 import type { Promised } from './message.js';
@@ -65,7 +64,7 @@ function isPreferred(node: number, promise: LogEnd, end: LogEnd, preferred: numb
   return node === preferred;
 }
 
-/** What a voter is known to have at a slot of the best log. */
+/** Whether a voter holds the best log's entry at a slot. */
 export type Holding = 'holds' | 'never' | 'unknown';
 
 /** From the promise alone; a voter that has something at the slot may have something else there. */

@@ -1,6 +1,6 @@
 /**
  * The storage that consensus consumes: an append-only log of records in shared memory, durable in
- * order. wal implements it; consensus declares it, so that neither knows the other.
+ * order. wal implements it; consensus declares it, so that neither imports the other.
  */
 export interface LogStorage {
   /** The ring that payloads are written into. */
@@ -10,7 +10,7 @@ export interface LogStorage {
    * A payload that only deletes (`isDelete`) is also taken on a disk that has no space for others.
    */
   reserve(payloadBytes: number, isDelete?: boolean): number;
-  /** Appends what was reserved. Indexes of a stream are contiguous. */
+  /** Appends the reserved record. Indexes of a stream are contiguous. */
   append(stream: number, index: number, ballot: number, payloadBytes: number): void;
   /** Frees room up to a position that `durable` reported, once its records were applied. */
   release(position: number): void;

@@ -1,10 +1,11 @@
 /**
- * Which change of a membership is allowed, and what comes of it (Ongaro, chapter 4, changes of one
+ * Validates a change of membership and computes its result (Ongaro, chapter 4, changes of one
  * server at a time). Pure.
  *
- * Refused is what would leave fewer reachable voters than a quorum (etcd's strict reconfiguration
- * check). That a change waits for the one before, and for an entry of the leader's own ballot (the
- * bug of single-server changes, raft-dev, July 2015), is checked by the leader (paxos-group.ts).
+ * A change is refused if it would leave fewer reachable voters than a quorum (etcd's strict
+ * reconfiguration check). That a change waits for the one before, and for an entry of the leader's
+ * own ballot (the bug of single-server changes, raft-dev, July 2015), is checked by the leader
+ * (paxos-group.ts).
  */
 import { nodeMax } from './ballot.js';
 import type { MembershipChange } from './group-event.js';
@@ -14,11 +15,11 @@ export type ChangeResult =
   | { readonly kind: 'changed'; readonly membership: Membership }
   | { readonly kind: 'refused'; readonly why: string };
 
-/** What the leader knows of the members. */
+/** The leader's view of the members. */
 export interface Reachable {
-  /** Is it heard, itself included? */
+  /** True for the leader itself, too. */
   isReachable(node: number): boolean;
-  /** Has it, but for a little, what the leader has? */
+  /** Whether its log is within a small lag of the leader's. */
   isCaughtUp(node: number): boolean;
 }
 
@@ -86,7 +87,7 @@ function without(membership: Membership, node: number): Membership {
   };
 }
 
-/** One that was removed under this name returns: it has kept what it promised. */
+/** A member that was removed under this name may return, because it has kept its promises. */
 function withMember(membership: Membership, member: Member): Membership {
   const { node, incarnation } = member;
   const members = [...membership.members, member].sort((a, b) => a.node - b.node);

@@ -2,7 +2,7 @@
  * A membership as bytes: the payload of a membership entry, and part of a base record.
  *
  *   offset  size  field
- *        0     4  checksum      CRC32C of everything behind it
+ *        0     4  checksum      CRC32C of everything after it
  *        4     2  version       1
  *        6     1  members       how many
  *        7     1  zero

@@ -1,9 +1,9 @@
 /**
- * Who belongs to a group, and how many of them decide.
+ * The members of a group, and its quorums.
  *
  * A member is a node in one *incarnation*: a node that lost its disk comes back under a higher one,
- * because an acceptor that forgot what it promised breaks the intersection of quorums. It is then
- * another member, and a learner until a leader has brought it up to date.
+ * because an acceptor that lost its promises breaks the intersection of quorums. It is then another
+ * member, and a learner until a leader has brought it up to date.
  *
  * Quorums: any q1 of phase one and any q2 of phase two have a member in common, q1 + q2 > n. A slot
  * may be discarded when n - q2 + 1 members certainly do not hold it: fewer than q2 can (the *never*
@@ -75,13 +75,15 @@ export function memberOf(membership: Membership, node: number): Member | undefin
   return membership.members.find((member) => member.node === node);
 }
 
-/** Does this member decide? Another incarnation of its node does not, which forgot what it said. */
+/**
+ * Whether this member votes. Another incarnation of its node does not: it has lost its promises.
+ */
 export function isVoter(membership: Membership, { node, incarnation }: MemberName): boolean {
   const member = memberOf(membership, node);
   return member?.role === 'voter' && member.incarnation === incarnation;
 }
 
-/** May a message of this sender be listened to? Former incarnations and strangers may not. */
+/** False for former incarnations and unknown nodes. */
 export function isMember(membership: Membership, name: MemberName): boolean {
   return memberOf(membership, name.node)?.incarnation === name.incarnation;
 }

@@ -1,7 +1,7 @@
 /**
- * What is particular to each type of message, as bytes: the fields behind the header of
- * message-codec.ts. Each type's fields stand in one order, in `put` and in `take` alike. Messages
- * are made as whole literals: spreads would cost more than all the reading.
+ * Encodes the body of each type of message: the fields after the header of message-codec.ts. Each
+ * type's fields stand in one order, in `put` and in `take` alike. Messages are made as whole
+ * literals: spreads would cost more than all the reading.
  */
 import { assert, unreachable } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -142,7 +142,7 @@ function putSmall(
   }
 }
 
-/** The message whose number is `type`; the reader throws what is wrong with it. */
+/** The message whose number is `type`; the reader throws when it is invalid. */
 export function takeBody(
   reader: FieldReader,
   type: number,
@@ -278,7 +278,7 @@ function takePromise(reader: FieldReader, group: number, ballot: Ballot): OfGrou
   };
 }
 
-/** The same slots in at most `max` runs, and more of them: an unknown slot harms nobody. */
+/** Covers the same slots, and possibly more, with at most `max` runs; an unknown slot is safe. */
 function boundedRanges(ranges: readonly IndexRange[], max: number): readonly IndexRange[] {
   const last = ranges.at(-1);
   const joined = ranges[max - 1];

@@ -11,7 +11,7 @@
  *       13     3  zero
  *       16    16  clusterId
  *       32     8  incarnation   of the sender
- *       40     8  incarnation   of the receiver; 0 when the sender does not know it
+ *       40     8  incarnation   of the receiver; 0 if unknown
  *       48     4  group         0 for a heartbeat
  *       52     4  zero
  *       56     8  ballot        0 for a heartbeat and a state hash
@@ -34,7 +34,7 @@ const clusterIdBytes = 16;
 const what = 'A message';
 
 /**
- * Messages back to back: what goes to one node at one time is sent as one. Only nodes of the same
+ * Messages back to back: all messages of one step to one node form a packet. Only nodes of the same
  * cluster understand them.
  */
 export function encodePacket(

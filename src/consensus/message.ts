@@ -1,13 +1,13 @@
 /**
- * What nodes say to each other. Messages are plain data here; message-codec.ts gives them bytes.
+ * Messages between nodes, as plain data; message-codec.ts encodes them.
  *
  *   heartbeat                          node to node, once for all groups
  *   prepare -> promise | nack          phase one
- *   fetch -> entries                   what the best log has and the candidate lacks; also repair
+ *   fetch -> entries                   entries that the candidate lacks; also repair
  *   accept -> accepted | refused | nack   phase two; an accept without a block is a keepalive
  *   transfer                           the leader asks the receiver to take over
  *   snapshot -> snapshotProgress       state for a member whose entries are gone
- *   stateHash                          what the state is at an index: members compare
+ *   stateHash                          the state's hash at an index: members compare
  *
  * A ballot that is lower than the receiver's promise is answered with a nack that names it.
  */
@@ -19,28 +19,31 @@ import type { MemberName } from './membership.js';
 export interface Envelope {
   readonly from: MemberName;
   readonly to: number;
-  /** Of the receiver, as the sender knows it; 0 when it does not. Another one must not listen. */
+  /** The receiver's incarnation, or 0 if unknown. Another incarnation must drop the message. */
   readonly toIncarnation: number;
   readonly message: Message;
 }
 
 export type Message = Heartbeat | StateHashMessage | GroupMessage;
 
-/** What one node knows of the others: who hears whom decides who may lead (Omni-Paxos, BLE). */
+/** A node's report of its connectivity, which decides whether it may lead (Omni-Paxos, BLE). */
 export interface Heartbeat {
   readonly type: 'heartbeat';
-  /** Changes with every start of the node: what it led before, it does not lead now. */
+  /** Changes with every start of the node, which ends all of its leaderships. */
   readonly boot: number;
   readonly sequence: number;
   /** The sequence of the newest heartbeat that the sender has from the receiver; 0 for none. */
   readonly echo: number;
-  /** Nodes that the sender heard within the last heartbeat timeout, itself included, ascending. */
+  /**
+   * Nodes that sent the sender a heartbeat within the last heartbeat timeout, itself included,
+   * ascending.
+   */
   readonly heard: readonly number[];
   /** The sender's log makes progress: it may lead. */
   readonly fit: boolean;
 }
 
-/** Tells all members of a group the hash of the sender's state once `index` was applied. */
+/** Broadcasts the hash of the sender's state once `index` was applied. */
 export interface StateHashMessage {
   readonly type: 'stateHash';
   readonly group: number;
@@ -67,7 +70,7 @@ export type GroupMessage = OfGroup<
 
 export interface Prepare {
   readonly type: 'prepare';
-  /** Where the candidate's own log ends, and how far it knows it committed. */
+  /** The end of the candidate's own log, and its commit index. */
   readonly lastBallot: Ballot;
   readonly lastIndex: number;
   readonly commitIndex: number;
@@ -85,7 +88,7 @@ export interface Promised {
   readonly lastBallot: Ballot;
   readonly lastIndex: number;
   readonly commitIndex: number;
-  /** False when damage may have hidden entries behind lastIndex: they are unknown, not absent. */
+  /** False when damage may have hidden entries after lastIndex: they are unknown, not absent. */
   readonly tailKnown: boolean;
   /** Slots up to lastIndex that are unknown here, ascending. */
   readonly holes: readonly IndexRange[];
@@ -93,7 +96,7 @@ export interface Promised {
 
 export interface Nack {
   readonly type: 'nack';
-  /** What the sender promised; `ballot` is the one that it refuses. */
+  /** The sender's promise; `ballot` is the one that it refuses. */
   readonly promised: Ballot;
 }
 
@@ -119,15 +122,15 @@ export interface Accept {
   readonly previousChain: number;
   readonly block: EntryBlock | null;
   readonly commitIndex: number;
-  /** Echoed by the answer: what confirms a leader for the reads that wait for this round. */
+  /** Echoed by the answer, which confirms the leader for the reads that wait for this round. */
   readonly round: number;
 }
 
 export interface Accepted {
   readonly type: 'accepted';
-  /** Everything up to here is durable at the sender and is what the leader's log has. */
+  /** Everything up to here is durable at the sender and matches the leader's log. */
   readonly durableIndex: number;
-  /** What the sender knows committed. */
+  /** The sender's commit index. */
   readonly commitIndex: number;
   readonly round: number;
 }
@@ -136,7 +139,7 @@ export interface Accepted {
 export interface Refused {
   readonly type: 'refused';
   readonly round: number;
-  /** Where to go on: the sender has what is committed up to here, without a hole. */
+  /** Where to resume: the sender has the committed entries up to here, without a hole. */
   readonly commitIndex: number;
   readonly lastIndex: number;
 }

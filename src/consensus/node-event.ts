@@ -1,4 +1,4 @@
-/** What happens to a node, and what it wants done: the vocabulary of paxos-node.ts. */
+/** Events and effects of paxos-node.ts. */
 import type { GroupEffect } from './group-effect.js';
 import type { GroupEvent } from './group-event.js';
 import type { Envelope } from './message.js';
@@ -20,7 +20,7 @@ export type NodeEvent =
     };
 
 export type NodeEffect =
-  /** Everything that this step has to say to one node, in order. */
+  /** All messages of this step to one node, in order. */
   | { readonly type: 'send'; readonly to: number; readonly envelopes: readonly Envelope[] }
   /** All effects of groups but `send`. */
   | { readonly type: 'group'; readonly group: number; readonly effect: NodeGroupEffect }

@@ -1,7 +1,7 @@
 /**
  * One replica of one group: Multi-Paxos as a pure step function (docs/CONSENSUS.md). This file
- * routes events to the role's rules and keeps what all of them share; acceptor.ts has what every
- * replica does, candidacy.ts phase one, leadership.ts phase two.
+ * routes events to the role's rules and keeps their shared state; acceptor.ts has the rules of
+ * every replica, candidacy.ts phase one, leadership.ts phase two.
  */
 import { assert, unreachable } from '../base/index.js';
 import { Acceptor } from './acceptor.js';
@@ -29,7 +29,7 @@ export class PaxosGroup implements GroupReplica {
   #isLost = false;
   /** When it asked another one to lead. */
   #yieldedAtMs = Number.NEGATIVE_INFINITY;
-  /** The first election after a start waits longer: a leader may yet be heard of. */
+  /** The first election after a start waits longer: a leader may already exist. */
   #hasWaited = false;
   /** Nothing was stepped yet: the first tick is wanted at once. */
   #isNew = true;
@@ -79,24 +79,24 @@ export class PaxosGroup implements GroupReplica {
     return this.#state.commitIndex;
   }
 
-  /** A snapshot up to here is not needed: the log goes on behind all that is committed. */
+  /** A snapshot up to here is not needed: the log has all committed entries up to it. */
   get wholeCommit(): number {
     return this.#state.wholeCommit;
   }
 
-  /** Records that its journal has had, as far as they are durable. */
+  /** Number of durable records in its journal. */
   get journalled(): number {
     return this.#state.journal.durableSequence;
   }
 
-  /** False while damage may hide entries behind the last one. */
+  /** False while damage may hide entries after the last one. */
   get isEndKnown(): boolean {
     return this.#state.tailKnown;
   }
 
   /**
-   * A replica without entries that keeps the promises of this one: it goes on in the place of a
-   * member that the membership of this epoch has removed, when its data is deleted.
+   * A replica without entries that keeps the promises of this one: it replaces a member that the
+   * membership of this epoch has removed, when its data is deleted.
    */
   emptied(leftEpoch: number): RecoveredGroup {
     const { promised, membership, journal, self } = this.#state;
@@ -211,7 +211,7 @@ export class PaxosGroup implements GroupReplica {
       this.#nacked(message.promised);
       return;
     }
-    // Answers speak of the ballot that they answer; only questions may bring a higher one.
+    // Answers carry the ballot of their request; only requests may bring a higher one.
     if (this.#isAnswer(message)) {
       if (message.ballot !== state.promised) return;
       this.#candidacy?.answer(from, message);
@@ -230,7 +230,7 @@ export class PaxosGroup implements GroupReplica {
     const { promiseSequence } = state;
     this.#acceptor.question(from, message);
     const hasPromised = state.promiseSequence > promiseSequence;
-    // The candidate gets the time that it needs.
+    // Gives the candidate time to finish.
     if (message.type === 'prepare' && hasPromised) this.#waitForElection(state.timing.phaseOneMs);
   }
 
@@ -245,7 +245,7 @@ export class PaxosGroup implements GroupReplica {
     );
   }
 
-  /** Somebody promised a higher ballot: this one is over. */
+  /** Another node promised a higher ballot, which ends this one. */
   #nacked(promised: number): void {
     const state = this.#state;
     state.highest = Math.max(state.highest, promised);
@@ -264,7 +264,7 @@ export class PaxosGroup implements GroupReplica {
     if (nowMs >= this.#electionAtMs) this.#stand(nowMs);
   }
 
-  /** Sets the time of an election as long as there is no leader, and forgets it when there is. */
+  /** Schedules an election while there is no leader, and cancels it when there is one. */
   #watch(nowMs: number): void {
     const state = this.#state;
     if (this.#leadership?.isOver === true) this.#stepDown(0);
@@ -292,7 +292,9 @@ export class PaxosGroup implements GroupReplica {
     this.#electionAtMs = nowMs + longerMs * patience + delayMs;
   }
 
-  /** Asked to lead: at once, but for one that just asked others to, so that none asks for ever. */
+  /**
+   * Stands at once when asked to lead, unless it has just yielded: that prevents endless transfers.
+   */
   #takeOver(nowMs: number): void {
     const { isStateUsable, timing } = this.#state;
     if (!isStateUsable || nowMs < this.#yieldedAtMs + timing.phaseOneMs) return;
@@ -313,8 +315,8 @@ export class PaxosGroup implements GroupReplica {
   }
 
   /**
-   * A replica that cannot lead notices first that nobody does when it led until now: the others
-   * take an idle leader for one that has nothing to say.
+   * A former leader that cannot lead asks another voter to stand, because the others cannot
+   * distinguish it from an idle leader.
    */
   #askAnother(): void {
     const { group, view, membership, self, promised: ballot, random } = this.#state;
@@ -325,7 +327,7 @@ export class PaxosGroup implements GroupReplica {
     if (asked !== undefined) this.#state.send(asked.node, { group, ballot, type: 'transfer' });
   }
 
-  /** The candidate that has what it needs leads. */
+  /** Acts on the outcome of a finished candidacy. */
   #become(): void {
     const candidacy = this.#candidacy;
     if (candidacy === null || candidacy.outcome === 'open') return;

@@ -1,11 +1,11 @@
 /**
  * All groups of one node behind one step function: routes messages to replicas, keeps the view of
- * the cluster that they share, and wakes those that something concerns. An idle group costs memory
- * and nothing else: it is stepped when a message for it arrives, when its own time has come, and
- * when the standing of its leader changed (of any node, while it has no leader).
+ * the cluster that they share, and wakes the affected ones. An idle group costs memory and nothing
+ * else: it is stepped when a message for it arrives, when its own time has come, and when the
+ * connectivity of its leader changed (of any node, while it has no leader).
  *
- * What comes from former incarnations of a member, from strangers, or was meant for a former
- * incarnation of this node, is dropped here; other clusters are by message-codec.ts.
+ * Drops messages from former incarnations of a member, from unknown nodes, and for a former
+ * incarnation of this node. message-codec.ts drops those of other clusters.
  */
 import { assert } from '../base/index.js';
 import { mayEnter } from './admission.js';
@@ -26,7 +26,7 @@ export interface PaxosNodeOptions {
   /** Higher at every start of this node. */
   readonly boot: number;
   readonly timing?: ConnectivityTiming | undefined;
-  /** Counts what happens to the groups. */
+  /** Counts the steps of the groups. */
   readonly observer?: GroupObserver | undefined;
 }
 
@@ -52,11 +52,11 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #led = new Map<number, Set<Hosted<Replica>>>();
   /** In how many groups of this node a name is a member: by node, by incarnation. */
   readonly #members = new Map<number, Map<number, number>>();
-  /** Incarnations, by node, that asked something of a group which does not know them yet. */
+  /** Incarnations, by node, that sent a request to a group whose membership lacks them. */
   readonly #newer = new Map<number, number>();
-  /** Nodes that say that they belong here, and are members of no group as far as is known. */
+  /** Nodes that send heartbeats here but are in no known membership. */
   readonly #guests = new Set<number>();
-  /** What this step has to say, by receiver. */
+  /** Messages of this step, by receiver. */
   #outgoing = new Map<number, Envelope[]>();
   #dropped = 0;
 
@@ -75,7 +75,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return Math.min(this.#connectivity.wakeAtMs, this.#wakes.nextMs);
   }
 
-  /** Messages that were not listened to. */
+  /** Messages that were not admitted. */
   get dropped(): number {
     return this.#dropped;
   }
@@ -110,7 +110,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     this.#refreshPeers();
   }
 
-  /** Pure and synchronous; appends what is to be done to `effects`, in order. */
+  /** Pure and synchronous; appends its requests to `effects`, in order. */
   step(event: NodeEvent, nowMs: number, effects: NodeEffect[]): void {
     switch (event.type) {
       case 'receive':
@@ -139,7 +139,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     this.#outgoing = new Map();
   }
 
-  /** False when nobody may listen. */
+  /** False when the message is dropped. */
   #receive(envelope: Envelope, nowMs: number, effects: NodeEffect[]): boolean {
     const { from, to, toIncarnation, message } = envelope;
     const isForUs = toIncarnation === 0 || toIncarnation === this.#self.incarnation;
@@ -162,7 +162,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return true;
   }
 
-  /** Ticks the groups whose time has come, and those whose leader's standing changed. */
+  /** Ticks the groups whose time has come, and those whose leader's connectivity changed. */
   #tickConcerned(nowMs: number, effects: NodeEffect[]): void {
     const due = this.#wakes.takeDue(nowMs, ({ replica }) => replica.wakeAtMs);
     const changed = this.#connectivity.takeChanged();
@@ -201,8 +201,8 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   /**
-   * The incarnation of a node that a message of a group is meant for; 0 when it is not known. Who
-   * asked is answered, also by a group whose log does not tell yet that he is a member.
+   * The incarnation of a node that a message of a group is meant for; 0 when it is not known. A
+   * requester gets its answer even before the group's log lists it as a member.
    */
   incarnationOf(node: number, { membership }: Replica): number {
     const known = incarnationOf(node, membership);
@@ -217,7 +217,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     else envelopes.push(envelope);
   }
 
-  /** This node's state has the hash: tells all members, and compares. */
+  /** Broadcasts this node's state hash to all members, and compares it. */
   #stateHash(group: number, index: number, hash: bigint, effects: NodeEffect[]): void {
     const hosted = this.#hosted.get(group);
     if (hosted === undefined) return;
@@ -279,9 +279,9 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   /**
-   * A stranger may have become a member by an entry that no log here has yet, and may lead: it is
-   * answered, or it would never hear this node, and never send that entry. Who was removed is no
-   * stranger.
+   * An unknown node may have become a member through an entry that no local log has yet, and may
+   * lead. It needs heartbeats from this node, or it would never send that entry. A removed node is
+   * no guest.
    */
   #isGuest({ node, incarnation }: MemberName): boolean {
     for (const { membership } of this.#hosted.values()) {
@@ -296,7 +296,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return true;
   }
 
-  /** Those that fell silent. */
+  /** Removes the guests whose heartbeats have stopped. */
   #forgetGuests(): void {
     const before = this.#guests.size;
     for (const node of this.#guests) {

@@ -1,6 +1,7 @@
 /**
  * Phase one of a candidate (docs/CONSENSUS.md, Phase one): collects promises, takes over the best
- * log, fills holes from whoever has the entries, and gives up only what a never quorum rules out.
+ * log, fills holes from any node that has the entries, and discards only slots that a never quorum
+ * rules out.
  *
  * The candidate's own log becomes the best log piece by piece. That is safe at every moment: its
  * promise keeps lower ballots out, every entry that could have been chosen is in the best log, and
@@ -20,15 +21,15 @@ export type PhaseOneStep =
   /** Ask `from` for entries. */
   | { readonly kind: 'fetch'; readonly from: number; readonly first: number; readonly last: number }
   /**
-   * What lies behind the first hole cannot have been chosen. What the hole held may have been: the
-   * log ends before it, and its end is unknown from then on.
+   * Entries after the first hole cannot have been chosen, but the hole's may have been: the log
+   * ends before it, and its end is unknown from then on.
    */
   | { readonly kind: 'giveUp' }
-  /** That node has what cannot be brought here: it should lead. */
+  /** That node has entries that cannot be fetched: it should lead. */
   | { readonly kind: 'yield'; readonly to: number }
   | { readonly kind: 'done' };
 
-/** What was asked of a node. */
+/** A pending fetch. */
 export interface Asked {
   readonly from: number;
   readonly first: number;
@@ -72,7 +73,7 @@ export class PhaseOne {
     return this.#promises;
   }
 
-  /** The own log ends otherwise now: the choice is made anew. */
+  /** The own log's end has changed: the best log is chosen again. */
   replaceOwn(end: LogEnd): void {
     this.#promises.set(this.#self, end);
     this.#best = null;
@@ -85,7 +86,6 @@ export class PhaseOne {
     this.replaceOwn(end);
   }
 
-  /** What to do now. */
   next(log: GroupLog, commitIndex: number): PhaseOneStep {
     if (this.#asked !== null) return { kind: 'wait' };
     if (this.#best === null && !this.#choose(log, commitIndex)) return { kind: 'wait' };
@@ -110,12 +110,12 @@ export class PhaseOne {
     if (this.#takenTo >= end.lastIndex) return null;
     const first = this.#takenTo + 1;
     if (end.firstIndex > first) return { kind: 'yield', to: best };
-    // Only the one that has what is behind a hole can tell which entries belong there.
+    // Only the node with the entries after a hole can validate the hole's entries.
     if (end.holes.some((range) => range.last >= first)) return { kind: 'yield', to: best };
     return this.#ask({ from: best, first, last: end.lastIndex, forHole: false });
   }
 
-  /** Entries for the first hole of the own log: what lies behind it names them. */
+  /** Fetches entries for the own log's first hole; the block after it validates them. */
   #fill(log: GroupLog): PhaseOneStep | null {
     const hole = log.holes[0];
     if (hole === undefined) return null;
@@ -133,11 +133,11 @@ export class PhaseOne {
         const first = Math.max(hole.first, this.#askFrom, promise.firstIndex);
         return this.#ask({ from: node, first, last: hole.last, forHole: true });
       }
-      // Where damage may have hidden what replaced it, another entry proves nothing.
+      // A different entry proves nothing where damage may have hidden its replacement.
       const isNever = holding === 'never' || (without === 'other' && promise.tailKnown);
       if (isNever && this.#voters.has(node)) never++;
     }
-    // Only in a state any more: its replica can lead, and send that state.
+    // The entries survive only in a node's state: that node can lead and send a snapshot.
     if (beyond !== null) return { kind: 'yield', to: beyond };
     const isRuledOut = never >= neverNeeded(quorumsOf(this.#membership));
     const committed = Math.max(...[...this.#promises.values()].map((end) => end.commitIndex));
@@ -150,7 +150,7 @@ export class PhaseOne {
     return { kind: 'fetch', from, first, last };
   }
 
-  /** What was asked of that node, if this answers it; nothing is asked then. */
+  /** Returns and clears the pending fetch, if this answers it. */
   answered(node: number, first: number): Asked | null {
     const asked = this.#asked;
     if (asked === null || asked.from !== node || asked.first !== first) return null;
@@ -164,7 +164,7 @@ export class PhaseOne {
     this.#askFrom = first;
   }
 
-  /** That node has another entry at this slot, or cannot give what it has. */
+  /** That node has another entry at this slot, or cannot read its own. */
   lacks(node: number, index: number, how: 'other' | 'unknown'): void {
     const without = this.#without.get(index) ?? new Map<number, 'other' | 'unknown'>();
     without.set(node, how);
@@ -176,7 +176,7 @@ export class PhaseOne {
     this.#takenTo = Math.max(this.#takenTo, index);
   }
 
-  /** What was asked got lost: it is asked for again. */
+  /** Clears a lost fetch, so that it is repeated. */
   askAgain(): void {
     this.#asked = null;
   }

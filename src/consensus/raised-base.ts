@@ -1,6 +1,6 @@
 /**
- * The base of a log whose first entries are left behind: what it says of memberships and sessions
- * is folded from the entries that it moves over. They must be committed and applied.
+ * The base of a log whose first entries are discarded: its membership and sessions are folded from
+ * the entries that it moves over. They must be committed and applied.
  */
 import { assert } from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';

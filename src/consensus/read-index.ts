@@ -1,7 +1,7 @@
 /**
  * Linearizable reads (Ongaro, 6.4): a leader answers a read with its commit index once a round of
  * accepts that began after the read arrived has shown that it still leads. Reads that arrive while
- * a round is under way share the next one; each has an id of its own, and a round is never used
+ * a round is in flight share the next one; each has an id of its own, and a round is never used
  * again (etcd #20418: a late answer to an earlier attempt confirmed a later one).
  */
 interface Waiting {
@@ -12,7 +12,7 @@ interface Waiting {
 
 export class ReadIndex {
   #waiting: Waiting[] = [];
-  /** The round that is under way or was the last. */
+  /** The current or most recent round. */
   #round = 0;
   #underWay = false;
 
@@ -34,7 +34,7 @@ export class ReadIndex {
     this.#waiting.push({ id, index: commitIndex, round: this.#round + 1 });
   }
 
-  /** Begins the round that waiting reads need, unless one is under way. True if it began. */
+  /** Begins the round that waiting reads need, unless one is in flight. True if it began. */
   begin(): boolean {
     const last = this.#waiting.at(-1);
     if (this.#underWay || last === undefined || last.round <= this.#round) return false;
@@ -51,7 +51,7 @@ export class ReadIndex {
     return ready;
   }
 
-  /** This replica leads no more: takes all that waited. */
+  /** Removes all waiting reads when this replica steps down. */
   takeAll(): number[] {
     const ids = this.#waiting.map(({ id }) => id);
     this.#waiting = [];

@@ -1,6 +1,6 @@
 /**
- * The blocks of a group's log while its journal is replayed: in order of index, apart from each
- * other where entries are missing. Work at the end is cheap; what damage calls for is not.
+ * The blocks of a group's log while its journal is replayed: in order of index, with gaps where
+ * entries are missing. Work at the end is cheap; repairs in the middle are not.
  */
 import { assert } from '../base/index.js';
 import type { Ballot } from './ballot.js';
@@ -44,14 +44,13 @@ export class ReplayedBlocks {
     return this.all().find((block) => block.firstIndex === index) ?? null;
   }
 
-  /** A block behind everything that is here. */
   push(block: EntryBlock): void {
     assert(block.firstIndex > this.lastIndex, 'a block at the end');
     this.#blocks.push(block);
     this.#bytes += block.bytes;
   }
 
-  /** A block in the place of what stands at its indexes. */
+  /** Inserts a block, replacing the entries at its indexes. */
   insert(block: EntryBlock): void {
     this.removeBetween(block.firstIndex, block.lastIndex);
     const after = this.all().filter((other) => other.firstIndex > block.lastIndex);

@@ -12,9 +12,9 @@ export interface ReplicatedLog {
   /** Memory that commands are written into, in place. */
   readonly memory: Uint8Array;
   /**
-   * The ballot under which this replica may propose, or 0 while it may not: it leads, and all that
-   * former leaders proposed is committed or cut. It is another one whenever somebody else may have
-   * proposed in between, so what was read under it is still the newest while it is the same.
+   * The ballot under which this replica may propose, or 0 while it may not. It may once it leads
+   * and all proposals of former leaders are committed or cut. The ballot changes whenever another
+   * replica may have proposed, so reads made under it stay current while it is unchanged.
    */
   readonly ballot: number;
   /** The newest index that was proposed here. */
@@ -27,7 +27,7 @@ export interface ReplicatedLog {
    * delete.
    */
   reserve(commandBytes: number, isDelete?: boolean): number;
-  /** Proposes what was reserved, for a session if it has one; returns its index. */
+  /** Proposes the reserved command, for a session if it has one; returns its index. */
   propose(commandBytes: number, number?: WriteNumber): number;
   /** Frees room up to a committed position, once it was applied. */
   release(position: number): void;
@@ -37,6 +37,6 @@ export interface ReplicatedLog {
 export interface ReplicatedLogListener {
   /** Everything up to `index` is committed; it ends at `position` in the ring. */
   committed(index: number, position: number): void;
-  /** This replica can propose nothing any more; what was not committed has an unknown outcome. */
+  /** This replica can no longer propose; uncommitted commands have an unknown outcome. */
   failed(error: unknown): void;
 }

@@ -1,7 +1,7 @@
 /**
  * Sessions of clients: how far each one's writes are in the log (Ongaro, 6.3). Every replica keeps
- * the table of what is committed; a leader looks a write up before it proposes it, so a retry never
- * enters the log twice.
+ * the table of the committed entries; a leader looks a write up before it proposes it, so a retry
+ * never enters the log twice.
  *
  * A `sessionStart` entry opens a session whose id is the entry's index, so ids are never used
  * again. A client numbers its commands upwards from 1. The table is bounded: a new session evicts
@@ -11,7 +11,7 @@
  * again changes nothing.
  *
  *   offset  size  field
- *        0     4  checksum      CRC32C of everything behind it
+ *        0     4  checksum      CRC32C of everything after it
  *        4     2  version       1
  *        6     2  zero
  *        8     4  count

@@ -1,11 +1,11 @@
 /**
  * Hashes of a group's state at equal indexes, from all members: a member whose state differs from
- * that of a quorum has gone wrong, by a defect or by damage that no checksum saw (etcd 3.5's
- * silent divergence is what comes of not looking). Where no quorum agrees, nobody is accused.
+ * that of a quorum has diverged, through a defect or damage that no checksum caught (as in etcd
+ * 3.5's silent divergence). Without an agreeing quorum, no member is reported.
  */
 import { type MemberName, type Membership, memberOf, quorumsOf } from './membership.js';
 
-/** Indexes that are remembered; older ones are not compared any more. */
+/** Number of indexes kept; older ones are not compared. */
 const indexesKept = 8;
 
 export interface Divergence {
@@ -16,10 +16,10 @@ export interface Divergence {
 export class StateHashes {
   /** By index: by node: the hash. */
   readonly #hashes = new Map<number, Map<number, bigint>>();
-  /** Found already. */
+  /** Divergences that were already reported. */
   readonly #accused = new Map<number, Set<number>>();
 
-  /** A member's state at `index`; returns whose state is found to be another than a quorum's. */
+  /** Adds a member's hash at `index`; returns the members that newly differ from a quorum. */
   add(name: MemberName, index: number, hash: bigint, membership: Membership): Divergence[] {
     if (memberOf(membership, name.node)?.incarnation !== name.incarnation) return [];
     let hashes = this.#hashes.get(index);

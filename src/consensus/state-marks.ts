@@ -21,7 +21,7 @@ export function markIn(blocks: readonly EntryBlock[]): number {
   return mark;
 }
 
-/** The entries up to an index, and those behind it. */
+/** The entries up to an index, and those after it. */
 export function splitAt(
   blocks: readonly EntryBlock[],
   index: number,

@@ -1,6 +1,6 @@
 /**
- * When which of many wants to be woken: the earliest first, in a binary heap. A time that was put
- * off stays in the heap until it comes; then the new one is looked at.
+ * Wake-up times of many items in a binary heap, earliest first. A postponed time stays in the heap
+ * until it is due; then the item is rescheduled.
  */
 interface Entry<T> {
   readonly atMs: number;
@@ -12,7 +12,7 @@ export class WakeQueue<T> {
   /** The earliest entry of an item. */
   readonly #planned = new Map<T, number>();
 
-  /** Not later than the earliest wish; Infinity when nobody has one. */
+  /** No later than the earliest wake-up; Infinity when there is none. */
   get nextMs(): number {
     return this.#heap[0]?.atMs ?? Number.POSITIVE_INFINITY;
   }
@@ -21,7 +21,7 @@ export class WakeQueue<T> {
     return this.#heap.length;
   }
 
-  /** The item wants to be woken at `atMs`; Infinity for never. */
+  /** Schedules the item for `atMs`; Infinity for never. */
   plan(item: T, atMs: number): void {
     if (atMs >= (this.#planned.get(item) ?? Number.POSITIVE_INFINITY)) return;
     this.#planned.set(item, atMs);
@@ -32,7 +32,7 @@ export class WakeQueue<T> {
     this.#planned.delete(item);
   }
 
-  /** Items whose time has come, each once, by what they want now; others are planned again. */
+  /** Returns each due item once, judged by its current wake-up time; reschedules the others. */
   takeDue(nowMs: number, wishOf: (item: T) => number): T[] {
     if (this.nextMs > nowMs) return [];
     const due: T[] = [];

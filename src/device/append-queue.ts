@@ -1,14 +1,14 @@
 /**
- * The writes of one device, one after the other. While a group is written and synced, what comes
- * meanwhile becomes the next group, so groups grow with the load by themselves.
+ * Serializes the writes of one device. Fragments that arrive while a group is written and synced
+ * form the next group, so groups grow with the load.
  *
  *   waiting:  f f f C f f     f fragment, C step of a compaction
  *   written:  [ f f f ] [ C ] [ f f ]
  *
  * Invariants:
  * - One write is in flight; it alone moves the end of the current volume.
- * - A fragment is told durable when its group's task has returned, and is in the index by then.
- * - A volume that a write failed on is sealed: nobody knows what its pages hold.
+ * - A fragment is reported durable when its group's task has returned, and is in the index by then.
+ * - A volume is sealed after a failed write, because the content of its pages is unknown.
  */
 import { assert, type ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -19,7 +19,7 @@ import { volumeDataOffset } from './volume.js';
 import type { Volume, VolumeBook } from './volume-book.js';
 import type { CopiedFragments } from './volume-writer.js';
 
-/** A fragment that lies sealed in memory. */
+/** A sealed fragment in memory. */
 export interface Append {
   readonly kind: 'append';
   readonly name: FragmentName;
@@ -35,14 +35,14 @@ export interface Copy {
   readonly kind: 'copy';
   readonly from: number;
   readonly rows: Uint32Array;
-  /** What the copies take. */
+  /** Total size of the copies. */
   readonly bytes: number;
   readonly done: (
     result: { readonly copied: CopiedFragments; readonly volume: number } | null,
   ) => void;
 }
 
-/** Ends the current volume, if it is this one: nothing is appended to it any more. */
+/** Seals the current volume, if it is this one. */
 export interface Seal {
   readonly kind: 'seal';
   readonly volume: Volume;
@@ -57,11 +57,11 @@ export interface AppendQueueDeps {
   readonly book: VolumeBook;
   /** Why nothing of that kind can be written now; null when it can. */
   readonly refusal: (kind: 'append' | 'copy') => ThemisError | null;
-  /** Fragments are durable: the index takes them, before anybody is told. */
+  /** Indexes durable fragments, before their callers are notified. */
   readonly appended: (group: readonly Append[], volume: number, position: number) => void;
   /** A volume is full; its index is worth writing. */
   readonly sealed: (volume: Volume) => void;
-  /** Returns what the callers are told. */
+  /** Returns the error for the callers. */
   readonly faulted: (fault: DeviceFault) => ThemisError;
 }
 
@@ -69,7 +69,7 @@ export class AppendQueue {
   readonly #deps: AppendQueueDeps;
   readonly #jobs: Job[] = [];
   #pump: Promise<void> | null = null;
-  /** An index from before must go before the current volume is written. */
+  /** An existing index file must be removed before the current volume is written. */
   #isIndexed = false;
 
   constructor(deps: AppendQueueDeps) {
@@ -87,7 +87,7 @@ export class AppendQueue {
     this.#isIndexed = true;
   }
 
-  /** True when the current volume is as its index says. */
+  /** True when the current volume matches its index file. */
   get isIndexed(): boolean {
     return this.#isIndexed;
   }
@@ -97,7 +97,7 @@ export class AppendQueue {
     while (this.#pump !== null) await this.#pump;
   }
 
-  /** Fails all that waits; what is in flight ends by itself. */
+  /** Fails all queued jobs; the write in flight completes. */
   refuse(error: ThemisError): void {
     for (const job of this.#jobs.splice(0)) fail(job, error);
   }
@@ -107,7 +107,7 @@ export class AppendQueue {
   }
 
   async #run(): Promise<void> {
-    // What is pushed in the same turn shares the first group.
+    // Jobs pushed in the same tick share the first group.
     await Promise.resolve();
     while (this.#jobs.length > 0) await this.#next();
     this.#pump = null;
@@ -132,7 +132,7 @@ export class AppendQueue {
       return;
     }
     const volume = await this.#volumeFor(first);
-    // All that waited may have been refused meanwhile.
+    // The queued jobs may have been refused meanwhile.
     if (this.#jobs[0] !== first) return;
     if (volume.kind === 'fault') {
       this.#jobs.shift();
@@ -221,10 +221,10 @@ export class AppendQueue {
     job.done({ copied: copied.value, volume: volume.number });
   }
 
-  /** A write failed: what it left behind the end of the volume is given back. */
+  /** Handles a failed write; on a full disk, frees the bytes that it left past the volume's end. */
   async #failed(fault: DeviceFault, jobs: readonly Job[]): Promise<void> {
     const { book, call } = this.#deps;
-    // Without an index, so that the next open looks for what the failed write may have left.
+    // Writes no index, so that the next open scans for remains of the failed write.
     const volume = book.seal();
     if (volume !== null && fault.kind === 'full') {
       const { number, end } = volume;

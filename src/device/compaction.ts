@@ -1,5 +1,5 @@
 /**
- * Compaction of one device: copies the fragments of a volume that is mostly dead to the current
+ * Compaction of one device: copies the fragments of a volume that is mostly garbage to the current
  * one, from the last to the first, and shortens its file at each step. So a full disk needs room
  * for one step only, and each step frees some.
  *
@@ -7,9 +7,9 @@
  *
  * Invariants:
  * - A place leaves the index only for a copy that was read back from the disk and verified.
- * - Only what no fragment in the index lies in is cut or freed.
- * - A damaged fragment is reported and never copied; its volume is held until repair has made the
- *   fragment anew elsewhere and it is forgotten here.
+ * - Only ranges without indexed fragments are cut or freed.
+ * - A damaged fragment is reported and never copied; its volume is held until repair has rebuilt
+ *   the fragment elsewhere and it is removed here.
  */
 import { limits } from '../config/index.js';
 import type { AppendQueue } from './append-queue.js';
@@ -29,13 +29,16 @@ export interface CompactionDeps {
   readonly book: VolumeBook;
   readonly index: FragmentIndex;
   readonly queue: AppendQueue;
-  /** Volumes to copy now: none, mostly dead ones, or, on a full device, every one that frees space. */
+  /**
+   * Volumes to copy now: none, those that are mostly garbage, or, on a full device, every one that
+   * frees space.
+   */
   readonly copies: () => 'none' | 'some' | 'all';
   /** False when the device is closed or failed. */
   readonly mayFree: () => boolean;
   readonly damaged: (name: FragmentName, why: string) => void;
   readonly faulted: (fault: DeviceFault) => void;
-  /** Space was given back, and so much is there now. */
+  /** Space was freed; `room` is the new measurement. */
   readonly freed: (room: DeviceRoom) => void;
 }
 
@@ -48,12 +51,11 @@ export class Compaction {
     this.#deps = deps;
   }
 
-  /** Bytes copied so far. */
   get copiedBytes(): number {
     return this.#copiedBytes;
   }
 
-  /** Something was forgotten, or there is room again: looks for work, unless it is at work. */
+  /** Starts compacting if it is idle and a volume is worth it. */
   poke(): void {
     if (this.#run !== null || this.#candidate() === null) return;
     this.#run = this.#work();
@@ -69,27 +71,27 @@ export class Compaction {
   }
 
   async #work(): Promise<void> {
-    // What is forgotten in the same turn need not be copied.
+    // Fragments removed in the same tick need not be copied.
     await Promise.resolve();
     for (let volume = this.#candidate(); volume !== null; volume = this.#candidate()) {
       volume.hold = 'busy';
       if (!volume.isSealed) await this.#seal(volume);
       if (volume.isSealed && volume.fragments > 0) await this.#empty(volume);
-      // Until something in it is forgotten, or there is room again.
+      // Until one of its fragments is removed, or there is room again.
       volume.hold = 'blocked';
       if (volume.isSealed && volume.fragments === 0) await this.#free(volume);
     }
     this.#run = null;
   }
 
-  /** In its turn: what is being appended to it still is. A queue that refuses leaves it unsealed. */
+  /** Seals through the queue, after pending appends. A queue that refuses leaves it unsealed. */
   #seal(volume: Volume): Promise<void> {
     return new Promise((resolve) => {
       this.#deps.queue.push({ kind: 'seal', volume, bytes: 0, done: resolve });
     });
   }
 
-  /** Copies what lives in it, as far as that is sound and the device takes it. */
+  /** Copies the volume's live fragments, as far as they are intact and the device accepts them. */
   async #empty(volume: Volume): Promise<void> {
     const { device, index } = this.#deps;
     const rows = index.rowsOf(device, volume.number);
@@ -101,12 +103,12 @@ export class Compaction {
       const copied = await this.#copy(volume, step, bytes);
       if (copied === 'refused') return;
       left = first;
-      // A damaged fragment stays where it is until it was made anew.
+      // A damaged fragment stays in place until it is rebuilt.
       isWhole = isWhole && copied === 'whole' && (await this.#cut(volume, endOf(rows, left)));
     }
   }
 
-  /** Gives back what lies behind `end`; false when that failed. */
+  /** Frees the space after `end`; false when that failed. */
   async #cut(volume: Volume, end: number): Promise<boolean> {
     const { book, call, faulted, freed } = this.#deps;
     if (end === volume.end) return true;
@@ -135,13 +137,13 @@ export class Compaction {
     for (const { row, why } of result.copied.damages) {
       const fragment = listedFragment(rows, row);
       const spot = { device: this.#deps.device, volume: volume.number, offset: fragment.offset };
-      // Not when it was forgotten while it was read.
+      // A fragment that was removed during the read is not reported.
       if (this.#isIndexed(fragment, spot)) this.#deps.damaged(fragment, why);
     }
     return result.copied.damages.length === 0 ? 'whole' : 'damaged';
   }
 
-  /** The index names the copies instead of the originals, unless those were forgotten meanwhile. */
+  /** Points the index at the copies, unless the originals were removed meanwhile. */
   #switch(from: number, to: number, copied: CopiedFragments): void {
     const { device, index, book } = this.#deps;
     for (let row = 0; row < listLength(copied.rows); row++) {
@@ -201,7 +203,7 @@ function stepBefore(
   return { first, bytes };
 }
 
-/** Behind the last of the first `count` fragments of a volume. */
+/** The end offset of the first `count` fragments of a volume. */
 function endOf(rows: Uint32Array, count: number): number {
   if (count === 0) return volumeDataOffset;
   const { offset, bytes } = listedFragment(rows, count - 1);

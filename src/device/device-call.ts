@@ -1,9 +1,9 @@
-/** Calls tasks of one device in its thread, and turns what fails into faults. */
+/** Runs the tasks of one device in its thread, and converts errors into faults. */
 import { faultOf } from './device-fault.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
 import type { DeviceSetting } from './volume-files.js';
 
-/** A task's argument without what is the same for all tasks of the device. */
+/** A task's argument without the fields common to all tasks of the device. */
 export type CallArgument<T extends keyof DeviceTasks> = Omit<DeviceTasks[T]['argument'], 'setting'>;
 
 export type CallResult<R> =

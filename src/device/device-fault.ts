@@ -1,11 +1,11 @@
 /**
- * What an error of a device task says about the device, as a table.
+ * Classifies the errors of device tasks.
  *
- *   full        no space: reads and other devices go on, deleting frees some
- *   read-only   writes are refused; what is there can be read
+ *   full        no space: reads and other devices continue, deleting frees some
+ *   read-only   writes are refused; reads work
  *   vanished    the folder or its file system is gone, or another engine has it; it may come back
- *   broken      the disk said no; it is not asked again, since pages after a failed sync are lost
- *   transient   not the device's: too many open files, a thread that died
+ *   broken      the disk reported an error; no retry, since pages are lost after a failed sync
+ *   transient   not caused by the device: too many open files, a thread that exited
  */
 import { codeOf, isThemisError, messageOf, ThemisError } from '../base/index.js';
 
@@ -39,17 +39,17 @@ const kinds: Readonly<Record<string, FaultKind>> = {
   THEMIS_TASK_FAILED: 'transient',
 };
 
-/** An error that crossed a thread border has the system's code in its cause. */
+/** An error that crossed a thread boundary has the system's code in its cause. */
 export function faultOf(error: unknown): DeviceFault {
   const own = codeOf(error);
   const inner = isThemisError(error) ? codeOf(error.cause) : undefined;
   const code = own === 'THEMIS_TASK_FAILED' && inner !== undefined ? inner : own;
   const kind = code === undefined ? 'broken' : (kinds[code] ?? 'broken');
-  // A thread that died has no code of a system; its error has no cause with one either.
+  // The error of an exited thread has no system code, nor has its cause.
   return { kind, why: messageOf(error), cause: error };
 }
 
-/** What the caller of an append is told. */
+/** The error that the caller of an append receives. */
 export function faultError(path: string, fault: DeviceFault): ThemisError {
   switch (fault.kind) {
     case 'full':

@@ -1,6 +1,6 @@
 /**
  * The identity of a device: the file `device` in its folder, one block of 4 KiB, twice
- * (twin-file.ts). It says whose device this is, so that one which was swapped, doubled or restored
+ * (twin-file.ts). It names the owner, so that a device which was swapped, duplicated or restored
  * from an older copy is recognized.
  *
  *   offset  size  field
@@ -11,8 +11,8 @@
  *       32    16  nodeId        the store that it belongs to; one store at a time is open
  *       48    16  deviceId      random
  *       64     8  session       of the last open that wrote to it; 0 before the first
- *       72     8  createdMs     wall clock, for people
- *       80     4  number        under which the store knew it when this was written
+ *       72     8  createdMs     wall clock, informational
+ *       80     4  number        its number in the store when this was written
  *       84  4008  zero
  *     4092     4  CRC32C of bytes [0, 4092)
  */

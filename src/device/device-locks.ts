@@ -1,19 +1,18 @@
 /**
- * The locks of devices. Two engines that write to one device destroy what both keep there, and a
- * data folder that was copied names the devices of the original: so whoever uses a device holds the
- * lock of its folder. Devices inside the data folder need none, whoever has that has them.
+ * The locks of devices. Two engines that write to one device destroy each other's data, and a
+ * copied data folder names the devices of the original, so an engine locks the folder of each
+ * device that it uses. The data folder's lock covers the devices inside it.
  *
- * A lock belongs to the folder that was there when it was taken. One that vanished and came back
- * may be another by then; its lock is given back and taken anew.
+ * A lock belongs to the folder that existed when it was taken. A folder that vanished and returned
+ * may be a different one, so its lock is released and taken again.
  *
- * A folder that cannot be locked at all (its file system is full, read-only, or knows no locks) is
- * used without: what it holds is not lost for the sake of a lock.
+ * A folder that cannot be locked at all (its file system is full, read-only, or does not support
+ * locks) is used unlocked, so that its data stays available.
  */
 import { isThemisError, must, ThemisError } from '../base/index.js';
 
-/** Takes a folder, which exists, for this engine. Throws LEVEL_LOCKED, and THEMIS_IO. */
+/** Locks an existing folder for this engine. Throws LEVEL_LOCKED and THEMIS_IO. */
 export type LockFolder = (path: string) => Promise<UnlockFolder>;
-/** Gives a folder back. */
 export type UnlockFolder = () => Promise<void>;
 
 export class DeviceLocks {
@@ -31,25 +30,25 @@ export class DeviceLocks {
     this.#directory = directory;
   }
 
-  /** Takes folders before it is known which devices they are. Throws LEVEL_LOCKED. */
+  /** Locks folders before their devices are recognized. Throws LEVEL_LOCKED. */
   async takeEarly(paths: readonly string[]): Promise<void> {
     const takes = paths.map((path) => this.#take(path, (unlock) => this.#early.set(path, unlock)));
     for (const refusal of await Promise.all(takes)) if (refusal !== null) throw refusal;
   }
 
-  /** The folder that was taken early is this device. */
+  /** Assigns an early lock to its device. */
   adopt(device: number, path: string): void {
     if (!this.#early.has(path)) return;
     this.#held.set(device, must(this.#early.get(path), 'the lock of the path'));
     this.#early.delete(path);
   }
 
-  /** Takes the folder of a device; null, or LEVEL_LOCKED or THEMIS_CLOSED. */
+  /** Locks the folder of a device; null, or LEVEL_LOCKED or THEMIS_CLOSED. */
   take(device: number, path: string): Promise<ThemisError | null> {
     return this.#take(path, (unlock) => this.#held.set(device, unlock));
   }
 
-  /** Null when nobody has the folder, or the LEVEL_LOCKED of a take; it is not kept. */
+  /** Takes and releases the lock: null when the folder is free, else LEVEL_LOCKED. */
   async probe(path: string): Promise<ThemisError | null> {
     const unlocks: UnlockFolder[] = [];
     const refusal = await this.#take(path, (unlock) => unlocks.push(unlock));
@@ -57,14 +56,14 @@ export class DeviceLocks {
     return refusal;
   }
 
-  /** Gives the folder of a device back, if it was taken. */
+  /** Unlocks the folder of a device, if it is locked. */
   async release(device: number): Promise<void> {
     const unlock = this.#held.get(device);
     this.#held.delete(device);
     await unlock?.();
   }
 
-  /** Gives all back; what is asked for afterwards is refused. */
+  /** Releases all locks and refuses new ones. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all(this.#underWay);

@@ -1,7 +1,7 @@
 /**
- * Compares the folders that an open finds with what the table remembers, and decides what each is.
+ * Compares the folders found at an open with the device table, and classifies each.
  *
- *   folder       known by its path   what it becomes
+ *   folder       known by its path   result
  *   empty        no                  a new device, made when the first blob is written
  *   missing      no                  the same
  *   empty        yes                 the device it was: failed until it comes back. Its drive is
@@ -10,15 +10,15 @@
  *   unreadable, damaged, strange     yes: failed; no: THEMIS_FOLDER_INVALID
  *   any, of one that was replaced: left out, nothing is expected of it
  *
- *   identity     in the table        what it becomes
+ *   identity     in the table        result
  *   of others    -                   THEMIS_FOLDER_FOREIGN
  *   twice        -                   THEMIS_DEVICE_DUPLICATE
- *   ours         yes, same session   what the table says: healthy, or rebuilding
+ *   ours         yes, same session   as in the table: healthy, or rebuilding
  *   ours         yes, older session  restored from an older copy: rebuilding
  *   ours         no                  one that was removed: rebuilding
  *   ours         yes, replaced       it came back, and is used again: rebuilding
  *
- * Devices are known by their id, so paths in another order, or moved, change nothing.
+ * Devices are identified by their id, so paths in another order, or moved, change nothing.
  */
 import { bufferOf, ThemisError } from '../base/index.js';
 import type { DeviceIdentity, Owner } from './device-identity.js';
@@ -40,7 +40,7 @@ export interface RecognizedDevice {
   readonly number: number | null;
   /** Null: not a device yet, or it cannot be read. */
   readonly identity: DeviceIdentity | null;
-  /** The id by which the table knows it, when it cannot be read. */
+  /** Its id in the table, when the folder cannot be read. */
   readonly knownId: Uint8Array | null;
 }
 
@@ -84,13 +84,14 @@ function recognizeIdentity(
 ): RecognizedDevice {
   const { path, identity } = found;
   const row = table?.rows.find(({ deviceId }) => isSame(deviceId, identity.deviceId));
-  // A spare that became active stays so, wherever its folder is named; what came back is used.
+  // A spare that became active stays active, however it is configured; a replaced device that
+  // returns is used.
   const isActive = row?.role === 'active' || found.role === 'replaced';
   const role = isActive ? 'active' : found.role;
   const number = row?.number ?? null;
   const known = { path, role, number, identity, knownId: null };
   if (row === undefined) {
-    // Without a table, the devices vouch for each other.
+    // Without a table, the devices with the newest session count as healthy.
     const newest = Math.max(...sessions(folders));
     const state =
       table === null && identity.session === newest
@@ -106,7 +107,7 @@ function recognizeIdentity(
   return { ...known, state: row.isRebuilding ? rebuilding('it was rebuilt before') : healthy };
 }
 
-/** The number that a device says it had, unless another says so too. */
+/** The number stored in the device's identity, unless another device claims it too. */
 function ownNumber({ number }: DeviceIdentity, folders: readonly FolderAtPath[]): number | null {
   const claims = folders.filter(
     ({ found }) => found.kind === 'device' && found.identity.number === number,
@@ -114,7 +115,7 @@ function ownNumber({ number }: DeviceIdentity, folders: readonly FolderAtPath[])
   return claims.length === 1 ? number : null;
 }
 
-/** Devices of the table that none of the folders is, nor was. */
+/** Rows of the table that match no folder by path or id. */
 export function unnamedRows(
   rows: readonly DeviceRow[],
   folders: readonly FolderAtPath[],

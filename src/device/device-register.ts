@@ -1,9 +1,9 @@
 /**
- * The devices of a store by number, and the table in which the store remembers them.
+ * The devices of a store by number, and the table in which the store persists them.
  *
  * Invariants:
- * - A number stands for one device for ever; a device that replaces another has a new one.
- * - The table that is written last says of every device whether all that belongs there is there.
+ * - A number stands for one device forever; a device that replaces another has a new one.
+ * - The last table written records for every device whether it holds all of its fragments.
  */
 import { bufferOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -35,12 +35,12 @@ export class DeviceRegister {
   readonly #viewOf = new Map<Device, DeviceView>();
   #views: readonly DeviceView[] = [];
   #table: DeviceTable;
-  /** Rows of devices that were replaced and are no devices of the store any more. */
+  /** Rows of replaced devices that no longer belong to the store. */
   #replaced: readonly DeviceRow[];
-  /** Writes of the table, one after the other. */
+  /** Serializes writes of the table. */
   #tableWrite: Promise<void> = Promise.resolve();
 
-  /** `table`: what the folder of the store holds, or an empty one. */
+  /** `table`: the stored table, or an empty one. */
   constructor(
     parts: DeviceSetDeps,
     index: FragmentIndex,
@@ -89,8 +89,8 @@ export class DeviceRegister {
   }
 
   /**
-   * Takes in what an open found. True when the store has devices already, so that those which are
-   * new must be made now. Throws what recognizeDevices throws.
+   * Registers the folders found at an open. True when the store has devices already, so that new
+   * ones must be initialized now. Throws the errors of recognizeDevices.
    */
   recognize(folders: readonly FolderAtPath[], table: DeviceTable | null): boolean {
     const recognized = recognizeDevices(folders, table, this.#deps);
@@ -107,7 +107,7 @@ export class DeviceRegister {
     return this.#table.rows.length > 0 || identities.length > 0;
   }
 
-  /** Makes the folders devices that are none yet. */
+  /** Initializes the folders that are not devices yet. */
   async initialize(): Promise<void> {
     const fresh = [...this.#devices.values()].filter(
       ({ identity, state }) => identity === null && state.kind !== 'failed',
@@ -133,7 +133,7 @@ export class DeviceRegister {
     if (probe.kind === 'fault') throw device.faulted(probe.fault);
     if (replaced?.path !== path) await this.#refuseUsed(path, probe.value);
     refuseUnlessEmpty(path, probe.value);
-    // Nothing of the old one may come to the folder of the new.
+    // No write of the old device may reach the new one's folder.
     if (replaced?.path === path) {
       replaced.apply({ kind: 'vanished', why: 'another takes its place' });
       await replaced.idle();
@@ -141,7 +141,7 @@ export class DeviceRegister {
     }
     const failure = await this.#make(device);
     if (failure !== null) throw failure;
-    // The table names devices from now on: those that no blob needed yet are in it too.
+    // The table is about to be written, so devices that no blob has needed yet must exist too.
     await this.initialize();
     this.#add(device, replaced);
     if (replaced !== null) await this.#retire(replaced);
@@ -149,7 +149,7 @@ export class DeviceRegister {
     return must(this.view(device), 'the view of a new device');
   }
 
-  /** Forgets a device, and what it holds; the table remembers one that was replaced. */
+  /** Removes a device and its fragments; the table keeps the row of a replaced one. */
   async remove(device: Device): Promise<void> {
     const { id: deviceId, role, number, path, identity } = device;
     if (deviceId !== null && role === 'replaced') {
@@ -164,13 +164,13 @@ export class DeviceRegister {
     await this.writeTable();
   }
 
-  /** Takes the lock of a device whose folder came back; null, or why not: another engine has it. */
+  /** Locks a device whose folder returned; null, or the error when another engine holds it. */
   async relock({ number, path }: Device): Promise<ThemisError | null> {
     await this.#locks.release(number);
     return this.#locks.take(number, path);
   }
 
-  /** Makes the table durable; null, or why it is not. */
+  /** Makes the table durable; null, or the error. */
   writeTable(): Promise<ThemisError | null> {
     const written = this.#tableWrite.then(() => this.#writeTableNow());
     this.#tableWrite = written.then(() => undefined);
@@ -202,7 +202,7 @@ export class DeviceRegister {
     });
   }
 
-  /** Makes the folder a device, under its lock; null, or why not, and the device failed. */
+  /** Initializes the folder under its lock; null, or the error that failed the device. */
   async #make(device: Device): Promise<ThemisError | null> {
     const { number, path } = device;
     const folder = await device.call.run('make-folder', {});
@@ -218,7 +218,7 @@ export class DeviceRegister {
     return new ThemisError('THEMIS_DEVICE_FAILED', `${path} was not made a device: ${problem}.`);
   }
 
-  /** Whoever has a device open is told before anybody is advised to empty its folder. */
+  /** Reports a device in use first, so that no error advises emptying its folder. */
   async #refuseUsed(path: string, { found }: ProbeResult): Promise<void> {
     const refusal = found.kind === 'device' ? await this.#locks.probe(path) : null;
     if (refusal !== null) throw refusal;
@@ -246,7 +246,7 @@ export class DeviceRegister {
     this.#viewOf.delete(device);
     this.#index.removeDevice(device.number);
     await device.close();
-    // What was in flight when it was removed came to the index after all.
+    // Writes in flight during the removal may have reached the index.
     this.#index.removeDevice(device.number);
     await this.#locks.release(device.number);
   }

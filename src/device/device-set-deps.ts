@@ -1,4 +1,4 @@
-/** What a set of devices stands on. */
+/** The dependencies and settings of a DeviceSet. */
 import type { Clock, FileSystem, Random, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { Owner } from './device-identity.js';
@@ -10,9 +10,9 @@ export interface DeviceSetDeps extends Owner {
   readonly fileSystem: FileSystem;
   /** The data folder; it exists. Holds the table of devices. */
   readonly directory: string;
-  /** Folders of the active devices; each may be missing where its parent is not. */
+  /** Folders of the active devices; each may be missing if its parent exists. */
   readonly paths: readonly string[] | null;
-  /** Folders of a store whose `paths` are null and that knows no devices yet. */
+  /** Folders of a store whose `paths` are null and that has no devices yet. */
   readonly defaultPaths: readonly string[];
   readonly spares: readonly string[];
   /** See DeviceTable. */
@@ -28,6 +28,6 @@ export interface DeviceSetDeps extends Owner {
   readonly lockFolder: LockFolder;
   /** Size of a volume file; a multiple of 4 KiB. Default limits.volumeBytes. */
   readonly volumeBytes?: number;
-  /** Nothing is written: devices are neither compacted nor freed of what is dead. Default false. */
+  /** Nothing is written: no compaction runs and no volume is freed. Default false. */
   readonly isReadOnly?: boolean;
 }

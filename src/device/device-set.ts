@@ -1,13 +1,13 @@
 /**
- * The devices of a store, and where every fragment lies on them. On the main loop: decisions and
- * state only; device threads make all calls of files but those of an open.
+ * The devices of a store, and the location of every fragment. The main loop holds only decisions
+ * and state; device threads make all file calls except those of an open.
  *
  * Invariants:
- * - A fragment is told durable after its write was synced, and is in the index by then.
- * - A session is durable in the table before it names the first blob, and is never given twice.
- * - What is forgotten is forgotten in memory: after a crash it may be found again, and whoever
- *   knows what is named (the state) forgets it again.
- * - A device is changed under its lock alone (device-locks.ts).
+ * - A fragment is reported durable after its write was synced, and is in the index by then.
+ * - A session is durable in the table before it names the first blob, and is never reused.
+ * - Removals happen in memory: after a crash a removed fragment may reappear, and the owner of the
+ *   references (the state) removes it again.
+ * - A device is changed only under its lock (device-locks.ts).
  */
 import { must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -30,25 +30,25 @@ import { volumePath } from './volume.js';
 
 /** Where a fragment lies. */
 export interface FragmentPlace extends FragmentSpot {
-  /** What it takes there: header, data, zeros. */
+  /** Size on the device: header, data, zeros. */
   readonly bytes: number;
   readonly digest: number;
 }
 
 export interface DeviceSetListener {
-  /** Its state, role or place in the set changed; one that is gone is not among the devices. */
+  /** Its state, role or place in the set changed; a removed one is no longer in `devices`. */
   readonly deviceChanged?: (device: DeviceView) => void;
-  /** A fragment is not what was written; it stays in the index until it is forgotten. */
+  /** A fragment is corrupt; it stays in the index until it is removed. */
   readonly fragmentDamaged?: (device: DeviceView, name: FragmentName, why: string) => void;
 }
 
 export interface Session {
   readonly session: number;
-  /** 8 random bytes: two sessions that had one number after all would not mix their data. */
+  /** 8 random bytes, so that two sessions with the same number would not mix their data. */
   readonly nonce: Uint8Array;
 }
 
-/** More than can be under way at once; each must find room in the index. */
+/** Upper bound of fragments in flight; the index keeps room for them. */
 const fragmentsInFlight = 65_536;
 
 /** Memory that holds sealed fragments: a slab of the kernel. */
@@ -62,7 +62,7 @@ export class DeviceSet {
   readonly #register: DeviceRegister;
   readonly #watch: DeviceWatch;
   readonly #locks: DeviceLocks;
-  /** Devices that are being made, replaced or removed, and the beginning of a session. */
+  /** Pending changes: devices being created, replaced or removed, and the start of a session. */
   readonly #changes = new Set<Promise<unknown>>();
   #listener: DeviceSetListener = {};
   #session: Promise<Session> | null = null;
@@ -81,12 +81,12 @@ export class DeviceSet {
   }
 
   /**
-   * Recognizes the devices and indexes what they hold. A device that cannot be used is `failed`,
-   * and the open goes on. A store that never wrote a blob starts no thread and changes no folder.
+   * Recognizes the devices and indexes their fragments. A device that cannot be used is `failed`,
+   * and the open continues. A store that never wrote a blob starts no thread and changes no folder.
    *
    * Throws THEMIS_FOLDER_FOREIGN, THEMIS_DEVICE_DUPLICATE, THEMIS_FOLDER_INVALID (a new path that
    * is no empty folder), THEMIS_FORMAT_NEWER, and LEVEL_LOCKED when another engine has a device:
-   * then all are given back.
+   * then all locks are released.
    */
   static async open(parts: DeviceSetDeps): Promise<DeviceSet> {
     const { fileSystem, directory, kernel, clusterId, nodeId } = parts;
@@ -103,7 +103,7 @@ export class DeviceSet {
       const used = folders.filter((folder) => folder.found.kind === 'device');
       await locks.takeEarly(used.map(({ path }) => path));
       const set = new DeviceSet(parts, table, locks);
-      // Looked at again: what another engine changed before it let go counts.
+      // Read again under the locks: another engine may have changed them before it unlocked.
       await set.#open(foldersOf(parts, found), found);
       return set;
     } catch (error) {
@@ -125,8 +125,8 @@ export class DeviceSet {
   }
 
   /**
-   * Begins to write blobs: their ids are session x 2^32 + counter. Folders that are no devices yet
-   * are made ones. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
+   * Begins to write blobs: their ids are session x 2^32 + counter. Initializes folders that are not
+   * devices yet. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
    * session is returned at every call. Throws THEMIS_DEVICE_FAILED when the table cannot be
    * written.
    */
@@ -163,7 +163,7 @@ export class DeviceSet {
     target.append({ kind: 'append', name, memory: memory.bytes, offset, bytes, done });
   }
 
-  /** Where a fragment lies, on a device that works where there is a choice; null when nowhere. */
+  /** The location of a fragment, preferring a working device; null when there is none. */
   locate(blob: number, stripe: number, number: number): FragmentPlace | null {
     const found = this.#index.find({ blob, stripe, number }, this.#preference);
     return found === null ? null : placeOf(found);
@@ -174,13 +174,13 @@ export class DeviceSet {
     return this.#index.places(name).map(placeOf);
   }
 
-  /** What a thread needs to read there. */
+  /** The location as a reading thread needs it. */
   readPlace({ device, volume, offset, bytes }: FragmentPlace): ReadPlace {
     const { path } = must(this.#register.get(device), 'the device of a place');
     return { path: volumePath(path, volume), offset, bytes };
   }
 
-  /** A blob is not needed any more: all its fragments go, wherever they lie. */
+  /** Removes all fragments of a blob, on every device. */
   forgetBlob(blob: number, stripes: number, width: number): void {
     for (let stripe = 0; stripe < stripes; stripe++) {
       for (let number = 0; number < width; number++) {
@@ -190,15 +190,15 @@ export class DeviceSet {
     }
   }
 
-  /** One copy of a fragment is not needed any more, or is damaged; false when it is not there. */
+  /** Removes one copy of a fragment that is unneeded or damaged; false when it is not there. */
   forgetFragment(name: FragmentName, place: FragmentSpot): boolean {
     return this.#forget(name, place);
   }
 
   /**
-   * Calls back for the places in some entries of the index, and returns the cursor to go on from,
-   * null at the end; the first is 0. So a pass over millions of fragments lets others in between.
-   * The callback may forget what it is shown.
+   * Visits the places in some entries of the index, starting from cursor 0. Returns the next
+   * cursor, null at the end, so that a pass over millions of fragments can yield. The callback may
+   * remove the place that it receives.
    */
   visit(
     cursor: number,
@@ -209,16 +209,15 @@ export class DeviceSet {
   }
 
   /**
-   * A thread could not read a fragment: `code` and `why` of FragmentFailure. The device is
-   * degraded, looked at where its folder may be gone, and failed when there were
-   * deviceReadErrorsMax of them.
+   * Reports a failed read (`code` and `why` of FragmentFailure). The device is degraded, probed if
+   * its folder may be gone, and failed after deviceReadErrorsMax failures.
    */
   reportReadFailure(device: number, code: string, why: string): void {
     const target = this.#register.get(device);
     if (target?.readFailed(code, why) === true) void this.#watch.lookAt(target);
   }
 
-  /** A device does not work, or does not answer: it fails at once, unless the error says less. */
+  /** Reports a device that fails or does not answer; the kind of error determines its new state. */
   reportFault(device: number, error: unknown): void {
     this.#register.get(device)?.faulted(faultOf(error));
   }
@@ -237,12 +236,14 @@ export class DeviceSet {
     this.#register.get(device)?.apply({ kind: 'begin-rebuild', why });
   }
 
-  /** All that belongs on the device is there. */
+  /** The device holds all of its fragments again. */
   endRebuild(device: number): void {
     this.#register.get(device)?.apply({ kind: 'end-rebuild' });
   }
 
-  /** A spare becomes active, the device whose place it took is replaced, or what else. */
+  /**
+   * For instance when a spare becomes active and the device that it replaces becomes `replaced`.
+   */
   setRole(device: number, role: DeviceRole): void {
     must(this.#register.get(device), 'the device whose role changes').role = role;
   }
@@ -257,8 +258,8 @@ export class DeviceSet {
   }
 
   /**
-   * Puts an empty folder, at the same path or another, in the place of a device. What the old one
-   * held is forgotten; the new one is `rebuilding`. Throws what addDevice throws.
+   * Replaces a device with an empty folder, at the same path or another. The old one's fragments
+   * leave the index; the new one is `rebuilding`. Throws like addDevice.
    */
   async replaceDevice(device: number, path: string): Promise<DeviceView> {
     const old = must(this.#register.get(device), 'the device that is replaced');
@@ -266,8 +267,8 @@ export class DeviceSet {
   }
 
   /**
-   * Makes the folder of a device anew. Null when something is at its path, an empty folder
-   * included: the drive of the device may belong there.
+   * Recreates the folder of a device. Null when something is at its path, an empty folder included:
+   * the drive of the device may belong there.
    */
   async remakeDevice(device: number): Promise<DeviceView | null> {
     const old = must(this.#register.get(device), 'the device that is made anew');
@@ -277,8 +278,8 @@ export class DeviceSet {
   }
 
   /**
-   * Forgets a device and what it holds; its folder stays as it is. Of one that was replaced,
-   * nothing is expected from then on, whatever becomes of its folder.
+   * Removes a device and its fragments from the set; its folder is left untouched. The folder of a
+   * replaced device is ignored from then on.
    */
   async removeDevice(device: number): Promise<void> {
     const old = this.#register.get(device);
@@ -288,20 +289,21 @@ export class DeviceSet {
     this.#told(view);
   }
 
-  /** Waits until nothing is written, copied, freed or looked at. */
+  /** Waits until no write, compaction or probe is running. */
   async idle(): Promise<void> {
     await this.#watch.idle();
     for (const device of this.#register.devices) await device.idle();
     await this.#register.idle();
   }
 
-  /** Looks after every device now, as the timer does; resolves when all were looked at. */
+  /** Probes every device now, as the timer does. */
   look(): Promise<void> {
     return this.#watch.look();
   }
 
   /**
-   * What is in flight ends, what waits is refused with THEMIS_CLOSED. Threads stay the caller's.
+   * Finishes writes in flight and refuses queued ones with THEMIS_CLOSED. The caller closes the
+   * threads.
    */
   async close(): Promise<void> {
     if (this.#isClosed) return;
@@ -342,7 +344,7 @@ export class DeviceSet {
     return { session, nonce: register.randomBytes(8) };
   }
 
-  /** What `close` waits for. */
+  /** Tracks a change, so that `close` waits for it. */
   async #awaited<T>(change: Promise<T>): Promise<T> {
     this.#changes.add(change);
     try {
@@ -386,7 +388,7 @@ export class DeviceSet {
   }
 }
 
-/** What is named, and what was added while the store was open, as it is now. */
+/** The current state of the configured folders and of those added at run time. */
 function foldersOf(parts: DeviceSetDeps, table: DeviceTable | null): FolderAtPath[] {
   const { fileSystem, kernel, spares, defaultPaths } = parts;
   const folderAt = (role: DeviceRole) => (path: string) => {
@@ -395,7 +397,7 @@ function foldersOf(parts: DeviceSetDeps, table: DeviceTable | null): FolderAtPat
   const rows = table?.rows ?? [];
   const paths = parts.paths ?? (rows.length > 0 ? [] : defaultPaths);
   const named = [...paths.map(folderAt('active')), ...spares.map(folderAt('spare'))];
-  // Whoever names others does not lose those that were added.
+  // Configuring other paths does not drop the devices that were added.
   const unnamed = unnamedRows(rows, named).map(({ role, path }) => folderAt(role)(path));
   return [...named, ...unnamed];
 }

@@ -1,10 +1,10 @@
 /**
- * The state of a device, and what changes it. `step` is the whole machine; a test goes through
+ * The state of a device, and its transitions. `step` is the whole machine; a test goes through
  * every state and event.
  *
- *   healthy      everything that belongs there is there
- *   degraded     it serves, but not as it should: it is full, takes no writes, or held damage
- *   rebuilding   it serves, and what is missing on it is being made again
+ *   healthy      it holds all of its fragments
+ *   degraded     it serves, but is full, refuses writes, or had damage
+ *   rebuilding   it serves while its missing fragments are rebuilt
  *   failed       it is not used; a last resort for reads
  *
  *   event          healthy        degraded           rebuilding        failed
@@ -91,7 +91,7 @@ function degraded(state: DeviceState, cause: 'full' | 'read-only', why: string):
   return isSame ? state : { kind: 'degraded', cause, why };
 }
 
-/** The newest reason counts: what is there now instead of the device. */
+/** The newest reason wins: it describes the folder's current content. */
 function failed(state: DeviceState, cause: 'vanished' | 'broken', why: string): DeviceState {
   const isSame = state.kind === 'failed' && state.cause === cause && state.why === why;
   return isSame ? state : { kind: 'failed', cause, why };
@@ -117,7 +117,7 @@ export function isWritable(state: DeviceState): boolean {
   }
 }
 
-/** True when it takes no fragments before there is room again. */
+/** True when it accepts no fragments until there is room again. */
 export function isFull(state: DeviceState): boolean {
   return state.kind === 'rebuilding'
     ? state.isFull

@@ -1,6 +1,6 @@
 /**
- * The table of devices: the file `devices` in the data folder, twice the same (twin-file.ts). It is
- * the store's memory of its devices: what it compares the folders with that it finds at an open.
+ * The table of devices: the file `devices` in the data folder, twice the same (twin-file.ts). An
+ * open compares the folders that it finds with this table.
  *
  *   offset  size  field
  *        0     8  magic         "THEMISDT"
@@ -8,7 +8,7 @@
  *       12     4  checksum      1 = CRC32C
  *       16    16  clusterId
  *       32    16  nodeId
- *       48     8  session       the highest that was ever given; blobs are named by it
+ *       48     8  session       the highest ever used; blobs are named by it
  *       56     4  nextNumber    for the next new device; numbers are never used twice
  *       60     4  rows
  *       64        rows, back to back
@@ -20,7 +20,7 @@
  *   row, offset  size  field
  *             0     4  number
  *             4     1  role         0 active, 1 spare, 2 replaced
- *             5     1  rebuilding   1: not all that belongs there is there yet
+ *             5     1  rebuilding   1: fragments may be missing
  *             6     2  pathBytes
  *             8     8  session      of the last open that wrote to it
  *            16    16  deviceId
@@ -46,7 +46,7 @@ const rowHeaderBytes = 32;
 
 /**
  * `replaced`: it failed, and a spare took its place. It takes no fragments; once it is not needed,
- * the table alone remembers it, so that whatever its folder holds by then is no surprise.
+ * only its row stays, so that an open ignores its folder.
  */
 export type DeviceRole = 'active' | 'spare' | 'replaced';
 
@@ -65,7 +65,7 @@ export interface DeviceRow {
 export interface DeviceTable extends Owner {
   readonly session: number;
   readonly nextNumber: number;
-  /** Of the large values at the last open, as the layers above write it; empty when not known. */
+  /** Redundancy of large values at the last open, opaque here; empty when unknown. */
   readonly redundancy: string;
   readonly rows: readonly DeviceRow[];
 }
@@ -161,7 +161,7 @@ function decodeTable(kernel: Kernel, copy: Uint8Array, path: string): DeviceTabl
     });
     at = pathEnd;
   }
-  // The first release left zeros behind the rows, or no room for more.
+  // The first release left zeros after the rows, or no room for more.
   const lengthAt = at + count;
   const redundancyBytes = lengthAt + 4 <= rowsEnd ? view.getUint32(lengthAt, true) : 0;
   const redundancyEnd = lengthAt + 4 + redundancyBytes;

@@ -1,7 +1,6 @@
 /**
- * What device threads do: a table of tasks by name. Arguments and results are plain data; a thread
- * keeps nothing but open files. What a task stands on is given to it: node's files in a thread,
- * memory twins inline.
+ * The tasks of device threads, by name. Arguments and results are plain data; a thread keeps only
+ * open files. Dependencies are injected: Node's file system in a thread, an in-memory one inline.
  */
 import { ThemisError } from '../base/index.js';
 import type { FileSystem } from '../io/index.js';
@@ -32,7 +31,7 @@ import {
 /** In every argument: which device, and the kernel to load in a thread. */
 interface OnDevice {
   readonly setting: DeviceSetting;
-  /** Another thread had the device: files that this one has open may not be those of their names. */
+  /** Another thread served the device meanwhile, so this thread's open files may be stale. */
   readonly isMoved?: boolean;
 }
 
@@ -52,7 +51,7 @@ export interface DeviceTasks {
   'make-folder': { argument: OnDevice; result: null };
   /** Makes an empty folder a device. */
   initialize: { argument: OnDevice & { readonly identity: DeviceIdentity }; result: null };
-  /** What is in the folder now, and how much room there is. */
+  /** The folder's current content and free space. */
   probe: { argument: OnDevice; result: ProbeResult };
   'write-identity': { argument: OnDevice & { readonly identity: DeviceIdentity }; result: null };
   /** The setting's path is the data folder. */
@@ -74,11 +73,10 @@ export interface DeviceTasks {
   'free-volume': { argument: OnVolume; result: DeviceRoom };
   /** Closes the files that the thread has open; tasks open again what they need. */
   'close-files': { argument: OnDevice; result: null };
-  /** Gives back what lies behind `end` in a volume that nobody appends to. */
+  /** Frees the space after `end` in a sealed volume. */
   'cut-volume': { argument: OnVolume & { readonly end: number }; result: DeviceRoom };
 }
 
-/** What travels to a thread. */
 export interface DeviceMessage {
   readonly task: keyof DeviceTasks;
   readonly argument: DeviceTasks[keyof DeviceTasks]['argument'];
@@ -93,13 +91,12 @@ export interface DeviceThreads {
   ): Promise<DeviceTasks[T]['result']>;
 }
 
-/** What a task stands on. */
 export interface DeviceTaskDeps {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   readonly volumes: OpenVolumes;
   readonly space: FreeSpace;
-  /** Memory for the copies of a compaction's step, and for what is checked or scanned. */
+  /** Memory for the copies of a compaction's step, and for checks and scans. */
   readonly copies: Scratch;
   readonly checked: Scratch;
 }
@@ -181,7 +178,7 @@ function bytesOf({ pieces }: Group): number {
   return bytes;
 }
 
-/** It was none when it was looked at: two paths lead to it. */
+/** The folder was no device when it was probed, so two paths lead to it. */
 function refuseDevice(found: FoundFolder, path: string): void {
   if (found.kind === 'missing' || found.kind === 'empty') return;
   const message = `${path} became a device meanwhile; is it there under another path?`;
@@ -192,7 +189,7 @@ function filesOf(setting: DeviceSetting, around: DeviceTaskDeps): VolumeFiles {
   return new VolumeFiles(around.fileSystem, around.kernel, setting, around.checked);
 }
 
-/** Runs a task on whatever is given; never rejects. */
+/** Runs a task with the given dependencies; never rejects. */
 export function runDeviceTaskOn(
   { task, argument }: DeviceMessage,
   around: DeviceTaskDeps,
@@ -202,7 +199,7 @@ export function runDeviceTaskOn(
   return outcomeOf(() => implementation(argument, around));
 }
 
-/** What tasks stand on that share this file system and kernel. */
+/** Dependencies for tasks that share this file system and kernel. */
 export function deviceAround(fileSystem: FileSystem, kernel: Kernel): DeviceTaskDeps {
   const volumes = new OpenVolumes(fileSystem);
   const space = new FreeSpace(fileSystem);

@@ -3,8 +3,8 @@
  * a time, in the order of the calls; a thread works for any device.
  *
  * A thread takes about 100 ms of processor time to start. So there is one, and another is started
- * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a drive
- * that does not answer. Threads that have little to do end again.
+ * only when tasks have waited `waitedMaxMs` together: in a long run of writes, or behind a hung
+ * drive. Underused threads exit.
  */
 import { must } from '../base/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
@@ -12,13 +12,13 @@ import { type ThreadPool, UserTasks } from '../pool/index.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
 import type { DeviceSetting } from './volume-files.js';
 
-/** Some values of a few megabytes on drives that take 5 ms to sync. */
+/** About the time of a few multi-megabyte values on drives that take 5 ms to sync. */
 const waitedMaxMs = 500;
-/** After such a time without tasks, a run of writes is over. */
+/** After this long without tasks, a run of writes is over. */
 const pauseMs = 100;
-/** How often it is checked whether tasks that wait need another thread. */
+/** Interval of the check whether waiting tasks need another thread. */
 const checkMs = 20;
-/** Over such a time a thread is needed if all were busy for `busyPart` of it. */
+/** A thread is kept if all threads were busy for `busyPart` of this window. */
 const windowMs = 10_000;
 const busyPart = 0.05;
 
@@ -52,11 +52,11 @@ export interface SharedThreadsDeps {
 export class SharedDeviceThreads {
   readonly #deps: SharedThreadsDeps;
   readonly #threads: Thread[] = [];
-  /** Devices with a task that could run now, in the order in which they came to wait. */
+  /** Devices with a runnable task, in order of arrival. */
   readonly #ready = new Set<Lane>();
   /** Limit for all stores together. */
   #threadsMax = 0;
-  /** Of all tasks together, in this run of writes, since a thread was started last. */
+  /** Total wait of all tasks in this run of writes, since the last thread started. */
   #waitedMs = 0;
   #busyMs = 0;
   #lastMs = 0;
@@ -67,7 +67,7 @@ export class SharedDeviceThreads {
     this.#deps = deps;
   }
 
-  /** The threads for one store, which adds so many to what there may be. */
+  /** One store's share of the threads; raises the limit by `threadsMax`. */
   use(threadsMax: number): StoreDeviceThreads {
     this.#threadsMax += threadsMax;
     return new StoreDeviceThreads(this, () => {
@@ -75,7 +75,6 @@ export class SharedDeviceThreads {
     });
   }
 
-  /** Adds a task of a device. */
   push(lane: Lane, task: Task): void {
     this.#measure();
     lane.tasks.push(task);
@@ -83,7 +82,7 @@ export class SharedDeviceThreads {
     this.#dispatch();
   }
 
-  /** Closes the files of devices that nobody uses any more: a drive can be unmounted then. */
+  /** Closes the files of unused devices, so that their drives can be unmounted. */
   async closeFiles(lanes: Iterable<Lane>): Promise<void> {
     const settings = new Map<Thread, DeviceSetting>();
     for (const { thread, setting } of lanes) {
@@ -138,14 +137,14 @@ export class SharedDeviceThreads {
     return started;
   }
 
-  /** Adds the time since the last call to what tasks waited and threads worked. */
+  /** Adds the time since the last call to the wait and busy totals. */
   #measure(): void {
     const now = this.#deps.clock.monotonicMs();
     const passed = now - this.#lastMs;
     this.#lastMs = now;
     const busy = this.#threads.filter(({ isBusy }) => isBusy).length;
     this.#busyMs += busy * passed;
-    // Another thread would not have been there sooner.
+    // Waiting for a thread to start is no reason to start another.
     const isStarting = this.#threads.some((thread) => thread.isStarting);
     if (!isStarting) this.#waitedMs += this.#ready.size * passed;
     if (busy === 0 && passed > pauseMs) this.#waitedMs = 0;
@@ -156,7 +155,7 @@ export class SharedDeviceThreads {
     this.#waitedMs = 0;
   }
 
-  /** The last one ends by itself when no store has a device. */
+  /** The last one exits when no store has a device. */
   #endOne(): void {
     const last = this.#threads.at(-1);
     if (last === undefined || last.isBusy || this.#threads.length === 1) return;

@@ -1,4 +1,4 @@
-/** A device for those who place, read, repair and show: its present state, nothing to change. */
+/** A read-only view of a device, for placement, reads, repair and status. */
 import { bufferOf } from '../base/index.js';
 import type { Device } from './device.js';
 import { type DeviceState, isFull, whyOf } from './device-state.js';
@@ -44,7 +44,7 @@ export class DeviceView {
     return this.#device.isWritable;
   }
 
-  /** True when it takes no fragments before there is room again. */
+  /** True when it accepts no fragments until there is room again. */
   get isFull(): boolean {
     return isFull(this.#device.state);
   }
@@ -54,17 +54,17 @@ export class DeviceView {
     return this.#device.book.fragments;
   }
 
-  /** What its fragments take, in bytes. */
+  /** Bytes that its fragments occupy. */
   get liveBytes(): number {
     return this.#device.book.liveBytes;
   }
 
-  /** What compaction will give back, in bytes. */
+  /** Bytes that compaction can free. */
   get deadBytes(): number {
     return this.#device.book.deadBytes;
   }
 
-  /** Free on its file system when it was looked at last, in bytes. */
+  /** Free bytes on its file system at the last probe. */
   get freeBytes(): number {
     return this.#device.freeBytes;
   }

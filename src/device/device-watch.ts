@@ -1,6 +1,6 @@
 /**
- * Looks after the folders of the devices while the store is open: one that vanished, came back, was
- * swapped or emptied is noticed, and space that became free is.
+ * Probes the device folders while the store is open, to detect freed space and folders that
+ * vanished, returned, or were swapped or emptied.
  *
  *   folder                its own device           anything else
  *   state was working     room is noted            vanished
@@ -23,23 +23,22 @@ export class DeviceWatch {
     this.#register = register;
   }
 
-  /** Looks at every device; resolves when all were looked at. */
   async look(): Promise<void> {
     await Promise.all([...this.#register.devices].map((device) => this.lookAt(device)));
   }
 
-  /** Resolves when no look is under way. */
+  /** Resolves when no probe is running. */
   async idle(): Promise<void> {
     await Promise.all(this.#looks.values());
   }
 
-  /** Looks that are under way change nothing any more. */
+  /** Running probes have no effect after this. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.idle();
   }
 
-  /** One look at a device at a time: one that does not answer is not asked again. */
+  /** One probe per device at a time, so that probes of a hung device do not pile up. */
   lookAt(device: Device): Promise<void> {
     const running = this.#looks.get(device);
     if (running !== undefined) return running;
@@ -56,7 +55,7 @@ export class DeviceWatch {
       if (probe.kind === 'fault') device.faulted(probe.fault);
       else await this.#judge(device, probe.value);
     } catch (error) {
-      // Nobody waits for the looks of the timer: what they fail with is told of the device.
+      // No caller awaits the timer's probes, so their errors become faults of the device.
       device.faulted(faultOf(error));
     }
   }

@@ -29,7 +29,6 @@ import type { DeviceRoom } from './free-space.js';
 import { type Volume, VolumeBook } from './volume-book.js';
 import type { LoadedVolume } from './volume-files.js';
 
-/** What the owner of devices is told. */
 export interface DeviceListener {
   readonly changed: (device: Device) => void;
   readonly damaged: (device: Device, name: FragmentName, why: string) => void;
@@ -42,7 +41,7 @@ export interface DeviceDeps {
   readonly state: DeviceState;
   /** Null until the folder is made a device. */
   readonly identity: DeviceIdentity | null;
-  /** The id by which it is known while its folder cannot be read. */
+  /** Its id in the table, used while its folder cannot be read. */
   readonly knownId: Uint8Array | null;
   readonly clusterId: Uint8Array;
   readonly kernel: string | undefined;
@@ -71,9 +70,9 @@ export class Device {
   #isClosed = false;
   #indexing: Promise<void> = Promise.resolve();
   #freeBytes = 0;
-  /** The same at the last look, whatever was freed since. */
+  /** Free bytes at the last probe, ignoring space freed since. */
   #lookedFreeBytes = 0;
-  /** Other devices may be full that share its file system. */
+  /** False when its file system is full, possibly because of other devices. */
   #hasRoom = true;
   #readErrors = 0;
 
@@ -127,7 +126,7 @@ export class Device {
     return this.#compaction.copiedBytes;
   }
 
-  /** Free on its file system when it was looked at last. */
+  /** Free bytes on its file system at the last probe. */
   get freeBytes(): number {
     return this.#freeBytes;
   }
@@ -137,19 +136,19 @@ export class Device {
     return this.#refusal() === null;
   }
 
-  /** Moves the state machine; the listener hears of a change. */
+  /** Advances the state machine and notifies the listener of a change. */
   apply(event: DeviceEvent): void {
     const before = this.#state;
     this.#state = step(before, event);
     if (this.#state === before) return;
     if (this.#state.kind === 'failed') this.#queue.refuse(this.#failedError());
     if (event.kind === 'room') this.#book.release();
-    // A full device compacts what is not worth it otherwise.
+    // A full device also compacts volumes that are otherwise not worth it.
     if (event.kind === 'room' || event.kind === 'full') this.#compaction.poke();
     this.#deps.listener.changed(this);
   }
 
-  /** What the machine makes of a fault; returns what a caller is told. */
+  /** Applies a fault to the state; returns the error for the caller. */
   faulted(fault: DeviceFault): ThemisError {
     if (fault.kind !== 'transient') this.apply({ kind: fault.kind, why: fault.why });
     return faultError(this.path, fault);
@@ -157,7 +156,7 @@ export class Device {
 
   /**
    * A thread could not read a fragment. A bad spot is damage; a device that has many is broken.
-   * True when the folder should be looked at.
+   * True when the folder should be probed.
    */
   readFailed(code: string, why: string): boolean {
     const { kind } = faultOf({ code });
@@ -181,7 +180,7 @@ export class Device {
     return true;
   }
 
-  /** Notes in the device's folder that this session writes to it. */
+  /** Records in the device's folder that this session writes to it. */
   async writeSession(session: number): Promise<boolean> {
     const identity = { ...must(this.#identity, 'a device with an identity'), session };
     const written = await this.#call.run('write-identity', { identity });
@@ -193,7 +192,7 @@ export class Device {
     return true;
   }
 
-  /** Puts what the volumes hold into the index. Faults change the state; nothing is thrown. */
+  /** Indexes the fragments of all volumes. Faults change the state; nothing is thrown. */
   async load(): Promise<void> {
     const listed = await this.#call.run('list-volumes', {});
     if (listed.kind === 'fault') {
@@ -218,7 +217,7 @@ export class Device {
     this.#compaction.poke();
   }
 
-  /** The folder came back: everything that is known is dropped, and loaded again. */
+  /** Drops and reloads all state of the device after its folder has returned. */
   async reload(identity: DeviceIdentity): Promise<void> {
     await this.idle();
     this.#identity = identity;
@@ -235,14 +234,14 @@ export class Device {
     else queueMicrotask(() => append.done(refusal));
   }
 
-  /** A fragment is not needed here any more. */
+  /** Removes a fragment from this device. */
   forget(name: FragmentName, spot: FragmentSpot): boolean {
     if (this.#drop(name, spot) === null) return false;
     this.#compaction.poke();
     return true;
   }
 
-  /** What a look at the file system said. */
+  /** Applies the result of a probe. */
   noteRoom(room: DeviceRoom): void {
     const isMore = room.freeBytes > this.#lookedFreeBytes;
     this.#lookedFreeBytes = room.freeBytes;
@@ -253,7 +252,7 @@ export class Device {
     this.#compaction.poke();
   }
 
-  /** Waits for what is in flight and writes the indexes of what is open; safe to call twice. */
+  /** Waits for writes in flight and writes the indexes of open volumes; safe to call twice. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -281,7 +280,7 @@ export class Device {
     if (hasRoom) this.apply({ kind: 'room' });
   }
 
-  /** What is not in the index must not pass for what is not there. */
+  /** Fails the device: fragments that could not be loaded must not count as absent. */
   #notLoaded(fault: DeviceFault): void {
     const kind = fault.kind === 'broken' ? 'broken' : 'vanished';
     this.apply({ kind, why: fault.why });
@@ -311,7 +310,7 @@ export class Device {
       faulted: (fault) => this.faulted(fault),
       sealed: (volume) => {
         this.#indexLater(volume);
-        // Much of it may be dead already.
+        // Much of it may be garbage already.
         compaction.poke();
       },
     });
@@ -396,8 +395,8 @@ export class Device {
   }
 
   /**
-   * One fragment in several volumes: a compaction was interrupted, or a repair wrote it anew. The
-   * newest sound copy stays.
+   * Resolves a fragment that is in several volumes after an interrupted compaction or a repair. The
+   * newest intact copy stays.
    */
   async #resolve(name: FragmentName): Promise<void> {
     const copies = this.#index
@@ -429,7 +428,7 @@ export class Device {
     this.#indexing = this.#indexing.then(() => this.#writeIndex(volume));
   }
 
-  /** A fault of it is passed over: without an index, the volume is scanned. */
+  /** Ignores faults: a volume without an index is scanned. */
   async #writeIndex(volume: Volume): Promise<void> {
     const { number, end, isSealed } = volume;
     const rows = this.#index.rowsOf(this.number, number);

@@ -13,7 +13,7 @@
  *        8    digest
  *
  * A fragment may lie in several places: a repair or a compaction that a crash interrupted, a device
- * that came back. All are kept, and whoever asks says which devices it prefers.
+ * that came back. All are kept, and the caller ranks the devices.
  */
 import { assert, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -39,7 +39,7 @@ export interface IndexedFragment extends FragmentSpot {
   readonly digest: number;
 }
 
-/** Lower is better; null for devices that must not be looked at. */
+/** Lower is better; null for devices that must not be used. */
 export type DevicePreference = (device: number) => number | null;
 
 export class FragmentIndex {
@@ -61,7 +61,6 @@ export class FragmentIndex {
     return this.#size;
   }
 
-  /** Bytes of memory that it takes. */
   get memoryBytes(): number {
     return this.#words.byteLength + this.#buckets.byteLength;
   }
@@ -118,7 +117,7 @@ export class FragmentIndex {
     return found;
   }
 
-  /** Removes one place; returns what was there, or null. */
+  /** Removes one place; returns its entry, or null. */
   remove(name: FragmentName, spot: FragmentSpot): IndexedFragment | null {
     const bucket = this.#bucketOf(name);
     let before = 0;
@@ -137,7 +136,7 @@ export class FragmentIndex {
     return null;
   }
 
-  /** The fragments of a volume, by offset. Every entry is looked at: 3 ms a million. */
+  /** The fragments of a volume, by offset. Scans all entries: 3 ms per million. */
   rowsOf(device: number, volume: number): Uint32Array {
     // One number for an entry and its offset, which sorts without a callback.
     const keys: number[] = [];
@@ -157,7 +156,7 @@ export class FragmentIndex {
     return rows;
   }
 
-  /** Forgets everything on a device; every entry is looked at. */
+  /** Removes all places on a device; scans all entries. */
   removeDevice(device: number): void {
     for (let entry = 1; entry <= this.#top; entry++) {
       if (this.#isFree(entry) || this.#deviceOf(entry) !== device) continue;
@@ -165,7 +164,7 @@ export class FragmentIndex {
     }
   }
 
-  /** The highest blob, 0 when there is none; every entry is looked at. */
+  /** The highest blob, 0 when there is none; scans all entries. */
   blobMax(): number {
     let max = 0;
     for (let entry = 1; entry <= this.#top; entry++) {
@@ -176,8 +175,8 @@ export class FragmentIndex {
 
   /**
    * Calls `visit` with the places in `count` entries from `cursor` on (0 to start), and returns the
-   * next cursor, null at the end. Places that are there all the while are visited once; `visit` may
-   * remove any place.
+   * next cursor, null at the end. Places that exist throughout are visited once; `visit` may remove
+   * any place.
    */
   visit(
     cursor: number,

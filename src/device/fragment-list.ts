@@ -31,7 +31,7 @@ assert(
   'lists of fragments are words of a little-endian machine',
 );
 
-/** Grows while rows are pushed; `rows()` has exactly what was pushed. */
+/** A growable list of rows. */
 export class FragmentList {
   #words = new Uint32Array(64 * listRowWords);
   #length = 0;

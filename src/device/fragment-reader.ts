@@ -1,10 +1,10 @@
 /**
- * Reads fragments in a thread, and lets nothing pass that is not what was asked for: the header
- * must be sound, name the fragment and give the digest that is expected (from the manifest or the
- * index), and every block that is read must have the checksum that the header's table gives it.
+ * Reads and verifies fragments in a thread. The header must be valid, name the requested fragment
+ * and carry the expected digest (from the manifest or the index), and every block read must match
+ * its checksum in the header's table.
  *
- * Anything but `ok` may also mean that the fragment was moved, or deleted, since its place was
- * asked for: ask for the place again, and believe the finding only when it is still the same.
+ * Any result but `ok` may also mean that the fragment was moved or deleted after it was located:
+ * locate it again, and trust the result only if the place is unchanged.
  */
 import { alignUp, codeOf, messageOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -28,7 +28,7 @@ export interface ReadPlace {
   readonly path: string;
   /** Of the fragment's header in it. */
   readonly offset: number;
-  /** What the fragment takes there: header, data, zeros. */
+  /** Size on the device: header, data, zeros. */
   readonly bytes: number;
 }
 
@@ -70,7 +70,7 @@ export class FragmentReader {
   /**
    * Reads bytes [from, to) of the fragment's data to target[targetOffset ...] and verifies them.
    * `from` is the start of a block, `to` the end of one. Unless the result is `ok`, the bytes in
-   * the target mean nothing.
+   * the target are undefined.
    */
   read(
     place: ReadPlace,
@@ -99,15 +99,16 @@ export class FragmentReader {
   }
 
   /**
-   * Reads the whole fragment past the system's cache and verifies all of it, the zeros at its end
-   * included. The bytes (header and data) stay what they are until the next call.
+   * Reads the whole fragment, bypassing the page cache, and verifies all of it, the zeros at its
+   * end included. The bytes (header and data) are valid until the next call.
    */
   check(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
     return this.#guarded(place, 'check', () => this.checkOrThrow(place, expected));
   }
 
   /**
-   * check for whoever must tell a bad spot from a bad device: throws the system's errors but EIO.
+   * Like `check`, but throws system errors other than EIO, to separate a bad block from a bad
+   * device.
    */
   checkOrThrow(place: ReadPlace, expected: ExpectedFragment): FragmentCheck {
     const scratch = this.#scratch.take(alignUp(place.bytes, limits.blockBytes));
@@ -118,10 +119,10 @@ export class FragmentReader {
   }
 
   /**
-   * `check` for many, to where each is to go in the target: it lies there as on its device, header
-   * included. Those that adjoin in a volume come with one read, as a disk takes as long for a small
-   * one; what is not as it should be is looked at once more by itself. The results are in the order
-   * of the fragments; where one is not `ok`, its bytes in the target mean nothing.
+   * `check` for many fragments, each read to its place in the target, header included. Adjacent
+   * fragments share one read, since a small read takes as long; one that fails is checked again
+   * alone. Results are in the order of the fragments; where one is not `ok`, its bytes in the
+   * target are undefined.
    */
   checkMany(fragments: readonly PlacedFragment[], target: Uint8Array): FragmentCheck[] {
     const results = fragments.map((): FragmentCheck | null => null);
@@ -142,7 +143,7 @@ export class FragmentReader {
     );
   }
 
-  /** Whether fragments are on the disk as they should be, in their order; see `checkMany`. */
+  /** Verifies written fragments on the disk; see `checkMany`. */
   readBack(fragments: readonly PlacedFragment[], target: Uint8Array): FragmentRead[] {
     for (const { at, place } of fragments) spoil(target, at, at + place.bytes);
     return this.checkMany(fragments, target).map((check) => (check.kind === 'ok' ? ok : check));
@@ -193,7 +194,7 @@ export class FragmentReader {
     });
   }
 
-  /** What was read of a place, which lies at `at`. */
+  /** Verifies the bytes read from a place, which start at `at`. */
   #judge(
     source: Uint8Array,
     at: number,
@@ -203,7 +204,7 @@ export class FragmentReader {
     return judgeFragment(this.#deps, { bytes: source, at, length: bytes }, expected);
   }
 
-  /** A file that was open may not be the one that has the name now: then it is opened again. */
+  /** An open descriptor may refer to a replaced file; the read then reopens it. */
   #guarded<T extends { readonly kind: string }>(
     place: ReadPlace,
     use: VolumeUse,
@@ -227,12 +228,12 @@ export class FragmentReader {
   }
 }
 
-/** The memory may still hold what was written: no page of it may pass for what is read. */
+/** Corrupts each page, so that the written bytes still in memory cannot pass for bytes read. */
 function spoil(bytes: Uint8Array, from: number, to: number): void {
   for (let at = from; at < to; at += limits.blockBytes) bytes[at] = ~(bytes[at] as number);
 }
 
-/** Indexes of fragments that lie behind each other, in runs of checkedBytesMax, or one alone. */
+/** Indexes of adjacent fragments, in runs of at most checkedBytesMax, or one alone. */
 function adjoining(fragments: readonly PlacedFragment[]): number[][] {
   const placeOf = (i: number): ReadPlace => (fragments[i] as PlacedFragment).place;
   const order = [...fragments.keys()].sort((a, b) => {

@@ -27,11 +27,11 @@
  *
  * Example: 100,000 bytes are two blocks of 65,536 and 34,464; the fragment takes 4096 + 102,400.
  *
- * The *digest* stands for all that must never change: what the fragment is, and through the table
- * its data. It travels in the blob's manifest, so that a fragment which is sound but stale or
- * misplaced is told from the one that is wanted. The volume is not part of it: it is filled in
- * when the fragment is written, and again when compaction moves it. A volume's number is never
- * used twice, so bytes that a recycled file held before do not pass for fragments of the new one.
+ * The *digest* covers all immutable content: the fragment's identity and, through the table, its
+ * data. It travels in the blob's manifest, so that a fragment which is intact but stale or
+ * misplaced is detected. The volume is not part of it: it is filled in when the fragment is
+ * written, and again when compaction moves it. A volume's number is never used twice, so bytes that
+ * a recycled file held before do not pass for fragments of the new one.
  *
  * There is no footer: everything is known before the write, and one write carries all of it.
  */
@@ -58,7 +58,6 @@ assert(
   'the checksums of the longest fragment fit its header',
 );
 
-/** Which fragment. */
 export interface FragmentName {
   /** A safe integer: session x 2^32 + counter. */
   readonly blob: number;
@@ -67,7 +66,7 @@ export interface FragmentName {
   readonly number: number;
 }
 
-/** What a fragment says about itself. */
+/** The fields of a fragment's header. */
 export interface FragmentFields extends FragmentName {
   /** 16 bytes. */
   readonly clusterId: Uint8Array;
@@ -86,7 +85,7 @@ export interface FragmentFields extends FragmentName {
 
 export interface FragmentHeader extends FragmentFields {
   readonly volume: number;
-  /** As it was computed now, not as it was found. */
+  /** Recomputed, not read from the header. */
   readonly digest: number;
 }
 
@@ -102,7 +101,7 @@ export function fragmentFootprint(bytes: number): number {
 }
 
 /**
- * Writes the header in front of data that lies in `target` from offset + 4096 on, and zeros behind
+ * Writes the header in front of data that lies in `target` from offset + 4096 on, and zeros after
  * the data to the end of its block. `checksums` are the CRC32Cs of its blocks. Returns the digest.
  * The volume stays open: `placeFragment` fills it in, and seals the header.
  */
@@ -139,7 +138,7 @@ export function sealFragment(
   return digest;
 }
 
-/** Says in a sealed header which volume it goes to; the header's checksum is renewed. */
+/** Sets the volume in a sealed header and updates the header's checksum. */
 export function placeFragment(
   kernel: Kernel,
   target: Uint8Array,
@@ -151,7 +150,7 @@ export function placeFragment(
   view.setUint32(offset + crcOffset, kernel.crc32c(target, offset, crcOffset, 0), true);
 }
 
-/** What the index needs to know of a fragment that lies sealed at `offset`. */
+/** The fields that the index needs from the sealed fragment at `offset`. */
 export function sealedFragment(
   source: Uint8Array,
   offset: number,
@@ -161,7 +160,7 @@ export function sealedFragment(
   return { bytes: view.getUint32(offset + 76, true), digest };
 }
 
-/** True when a fragment's header may begin at `offset`; a cheap look for scans. */
+/** True when a fragment's header may begin at `offset`; a cheap test for scans. */
 export function looksLikeFragment(view: DataView, offset: number): boolean {
   return view.getUint32(offset, true) === magicWord;
 }

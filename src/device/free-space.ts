@@ -1,18 +1,19 @@
 /**
- * Whether a device may take more. Runs in a device thread.
+ * Decides whether a device has room for more. Runs in a device thread.
  *
  * Part of the space is kept free for compaction, which needs room before it makes some. btrfs
- * counts what was written, or freed, up to half a minute late: at its next commit. So a device asks
- * for one before it has written what may be left, which is seldom while there is much.
+ * accounts for writes and frees only at its next commit, up to half a minute late. So a device
+ * forces a commit before its uncounted writes could use up the free space, which is rare while
+ * there is much.
  */
 import { codeOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { FileSystem, Space } from '../io/index.js';
 import { volumesFolder } from './volume.js';
 
-/** Kept free: this part of small disks. */
+/** Fraction of a small disk that is kept free. */
 const reservePart = 0.05;
-/** So many devices may fill one file system together, each as fast as this one. */
+/** Assumed maximum of devices that fill one file system, each as fast as this one. */
 const writersMax = 16;
 const markName = 'commit.partial';
 
@@ -32,8 +33,8 @@ export class FreeSpace {
   }
 
   /**
-   * True when this many bytes can be written without the room that compaction needs: a device that
-   * is full of half-dead volumes could not be helped any more.
+   * True when this many bytes can be written without the room that compaction needs: without it, a
+   * device full of half-empty volumes could never be compacted.
    */
   takes(device: string, bytes: number): boolean {
     const space = this.#spaceOf(device);

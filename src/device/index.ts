@@ -1,19 +1,19 @@
 /**
- * device: fragments of large values on devices, each a folder, ideally a drive of its own. Where
- * they lie, how they get there, what becomes of devices that fill, fail, vanish and are replaced.
+ * device: stores fragments of large values on devices, each a folder, ideally on its own drive.
+ * Covers locating and writing them, and devices that fill, fail, vanish and are replaced.
  *
  * Invariants:
- * - A fragment is reported durable after its sync returned; what a failed write touched is not
- *   written again.
+ * - A fragment is reported durable after its sync returned; a range that a failed write touched is
+ *   not written again.
  * - Fragments describe themselves: the index in memory is rebuilt from the devices alone, and index
  *   files only make that faster.
  * - Bytes that a recycled volume held before never pass for a fragment of the new one.
  * - Compaction frees nothing whose copy was not read back and verified.
- * - Nothing here knows what a value is; which blobs are needed, the layers above say.
+ * - Values are opaque here; the layers above decide which blobs are needed.
  *
  * fragment.ts, volume.ts, volume-index.ts, device-identity.ts and device-table.ts are the formats;
- * device-tasks.ts is what runs in threads; device-set.ts is what the layers above use.
- * May import: base, config, io, telemetry, kernel, pool.
+ * device-tasks.ts runs in threads; device-set.ts is the interface for the layers above. May import:
+ * base, config, io, telemetry, kernel, pool.
  */
 export { DeviceSet, type FragmentMemory, type FragmentPlace, type Session } from './device-set.js';
 export type { DeviceSetDeps } from './device-set-deps.js';

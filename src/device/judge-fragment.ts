@@ -1,7 +1,4 @@
-/**
- * Judges the bytes of a fragment, wherever they came from: nothing passes that is not what was
- * asked for.
- */
+/** Verifies that bytes from any source are the expected fragment. */
 import type { Kernel } from '../kernel/index.js';
 import {
   damagedBlock,
@@ -12,17 +9,16 @@ import {
   fragmentHeaderBytes,
 } from './fragment.js';
 
-/** Which fragment must be there. */
 export interface ExpectedFragment extends FragmentName {
   readonly digest: number;
 }
 
 export type FragmentFailure =
-  /** Its bytes are not what was written. */
+  /** Its bytes are corrupt. */
   | { readonly kind: 'damaged'; readonly why: string }
-  /** Something else that is sound lies there. */
+  /** Another valid fragment is in its place. */
   | { readonly kind: 'absent'; readonly why: string }
-  /** The system said no; `code` is the system's. */
+  /** The read failed with the system error `code`. */
   | { readonly kind: 'failed'; readonly code: string; readonly why: string };
 
 export type FragmentCheck =
@@ -84,8 +80,8 @@ export function expectedHeader(
 }
 
 /**
- * Checks the data of a fragment that lies whole at `at`, behind a sound header; returns the
- * problem, or null.
+ * Checks the data of a fragment that lies whole at `at`, after a valid header; returns the problem,
+ * or null.
  */
 export function wholeFragmentProblem(
   kernel: Kernel,

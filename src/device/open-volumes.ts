@@ -2,23 +2,23 @@
  * Volume files that a thread keeps open. Opening one for every group or read would cost a third of
  * a small one; the descriptors are few, and the least recently used goes first.
  *
- * A descriptor may outlive the name of its file: a volume was freed, a device replaced. Whoever
- * writes looks for the name afterwards; whoever reads compares what it finds with what it wants.
+ * A descriptor may outlive the name of its file: a volume was freed, a device replaced. Writers
+ * check the name afterwards; readers verify the fragment's identity.
  */
 import { codeOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { FileHandle, FileSystem } from '../io/index.js';
 
 /**
- *   read    through the cache of the system
- *   check   past it, so that what is checked is the disk
- *   write   past it, durable when the write returns
+ *   read    through the page cache
+ *   check   bypasses it, so that the disk is checked
+ *   write   bypasses it, durable when the write returns
  */
 export type VolumeUse = 'read' | 'check' | 'write';
 
 export interface OpenVolume {
   readonly handle: FileHandle;
-  /** False where the file system knows no O_DIRECT: writes need a sync, buffers no alignment. */
+  /** False where the file system lacks O_DIRECT: writes need a sync, buffers no alignment. */
   readonly isDirect: boolean;
 }
 
@@ -54,7 +54,7 @@ export class OpenVolumes {
     return this.#open.has(`${use} ${path}`);
   }
 
-  /** Closes what is open on the file. */
+  /** Closes all descriptors of the file. */
   forget(path: string): void {
     for (const use of ['read', 'check', 'write']) this.#close(`${use} ${path}`);
   }
@@ -90,9 +90,8 @@ export class OpenVolumes {
 }
 
 /**
- * Closes a file. The system's error is passed over, for it says nothing that matters: what was
- * written was durable before, what was read was verified, and the descriptor is gone all the same.
- * A disk that fails says so at its next read or write.
+ * Ignores system errors: writes were already durable, reads were verified, and the descriptor is
+ * released anyway. A failing disk reports an error at its next read or write.
  */
 function letGo({ handle }: OpenVolume): void {
   try {

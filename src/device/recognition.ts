@@ -1,10 +1,10 @@
 /**
- * What a folder is, before anything in it is trusted, and how an empty one becomes a device.
+ * Classifies a folder before anything in it is trusted, and initializes an empty one as a device.
  *
  *   found        the folder
  *   missing      does not exist (not mounted, removed), or is not a folder
  *   unreadable   the system refuses it
- *   empty        holds nothing (but lost+found, its lock, or what an interrupted start left)
+ *   empty        holds nothing (but lost+found, its lock, or remains of an interrupted start)
  *   device       has a sound identity
  *   damaged      has an identity that is damaged in both copies
  *   strange      holds other files
@@ -28,7 +28,7 @@ export type FoundFolder =
   | { readonly kind: 'damaged' }
   | { readonly kind: 'strange'; readonly name: string };
 
-/** Why a device is not what was found at its path. */
+/** Explains why the folder is not the expected device. */
 export function whyNotOwn(found: FoundFolder): string {
   switch (found.kind) {
     case 'device':

@@ -17,7 +17,7 @@ export type TwinRead<T> =
 
 /**
  * Reads the file; `decode` returns null for a copy that is not sound, and may throw. Throws the
- * system's errors, those of a repair excepted: a damaged copy that cannot be written harms nobody.
+ * system's errors, those of a repair excepted: the other copy is enough.
  */
 export function readTwin<T>(
   fileSystem: FileSystem,
@@ -88,7 +88,7 @@ function readCopy(handle: FileHandle, bytes: Uint8Array, copy: number): boolean 
   return readDamaged(handle, bytes, bytes.length, copy * bytes.length);
 }
 
-/** A file whose length was changed is damaged too, and is written anew like any other. */
+/** A file whose length was changed is damaged too, and is rewritten like any other. */
 function repair(fileSystem: FileSystem, path: string, copy: Uint8Array): boolean {
   try {
     writeTwin(fileSystem, path, copy);

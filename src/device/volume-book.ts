@@ -1,6 +1,6 @@
 /**
- * What is known of a device's volumes, in memory: where each ends, how much of it lives, which one
- * is appended to. Says which one is worth compacting.
+ * In-memory accounting of a device's volumes: their ends, their live bytes, and the current one.
+ * Chooses the volume to compact.
  *
  * Invariant: the live bytes of a volume are those of its fragments in the index.
  */
@@ -8,11 +8,11 @@ import { assert, must } from '../base/index.js';
 import { fragmentFootprint } from './fragment.js';
 import { volumeDataOffset } from './volume.js';
 
-/** Part of a volume's size that is worth a new file: 4 MiB of 256. */
+/** Fraction of garbage that is worth a new file: 4 MiB of 256. */
 const someDead = 1 / 64;
-/** Part of a smaller volume that is, on a full device. */
+/** The same for a smaller volume on a full device. */
 const someDeadOfSmall = 1 / 8;
-/** Part that is worth copying what lives beside it in the volume that is appended to: 16 MiB. */
+/** Fraction of garbage that is worth compacting the current volume: 16 MiB. */
 const muchDead = 1 / 16;
 
 export interface Volume {
@@ -20,11 +20,13 @@ export interface Volume {
   fileBytes: number;
   /** Where the next fragment would go. */
   end: number;
-  /** What its fragments in the index take. */
+  /** Bytes that its indexed fragments occupy. */
   liveBytes: number;
   fragments: number;
   isSealed: boolean;
-  /** Compaction is at work on it, or cannot go on before something in it is forgotten. */
+  /**
+   * `busy`: being compacted. `blocked`: compaction waits for one of its fragments to be removed.
+   */
   hold: 'none' | 'busy' | 'blocked';
 }
 
@@ -68,7 +70,6 @@ export class VolumeBook {
     return this.#volumes.get(number);
   }
 
-  /** A volume that was found, or was made. */
   add(number: number, fileBytes: number, end: number, isSealed: boolean): Volume {
     const volume: Volume = {
       number,
@@ -85,7 +86,7 @@ export class VolumeBook {
     return volume;
   }
 
-  /** The number of the next volume; never given twice while the device is open. */
+  /** The number of the next volume; never reused while the device is open. */
   takeNumber(): number {
     const number = this.#nextNumber;
     this.#nextNumber++;
@@ -99,7 +100,6 @@ export class VolumeBook {
     this.#current = volume;
   }
 
-  /** Nothing is appended to the current volume any more. */
   seal(): Volume | null {
     const sealed = this.#current;
     if (sealed !== null) sealed.isSealed = true;
@@ -107,19 +107,19 @@ export class VolumeBook {
     return sealed;
   }
 
-  /** Room of the current volume was written. */
+  /** Moves the volume's end after a write. */
   advance(volume: Volume, end: number): void {
     assert(end >= volume.end && end <= volume.fileBytes, 'a volume grows up to its size');
     this.#usedBytes += end - volume.end;
     volume.end = end;
   }
 
-  /** A fragment came to the index. */
+  /** Counts a fragment that was added to the index. */
   added(number: number, bytes: number): void {
     this.#count(must(this.#volumes.get(number), 'the volume of a fragment'), bytes, 1);
   }
 
-  /** A fragment left the index. */
+  /** Counts a fragment that was removed from the index. */
   removed(number: number, bytes: number): void {
     const volume = this.#volumes.get(number);
     if (volume === undefined) return;
@@ -127,7 +127,7 @@ export class VolumeBook {
     if (volume.hold === 'blocked') volume.hold = 'none';
   }
 
-  /** The space behind `end` was freed. */
+  /** The space after `end` was freed. */
   cut(volume: Volume, end: number): void {
     assert(volume.isSealed && end <= volume.end, 'only what nobody appends to is cut');
     this.#usedBytes -= volume.end - end;
@@ -143,8 +143,8 @@ export class VolumeBook {
   }
 
   /**
-   * The volume to compact next: the one that gives back most for what has to be copied; null when
-   * none is worth it. While the device is full, every volume with some dead bytes is.
+   * The volume to compact next: the one that frees most per byte copied; null when none is worth
+   * it. While the device is full, every volume with some garbage is.
    */
   candidate(copies: 'none' | 'some' | 'all'): Volume | null {
     let best: Volume | null = null;
@@ -155,7 +155,7 @@ export class VolumeBook {
     return best;
   }
 
-  /** There is room again: volumes whose compaction could not go on are candidates again. */
+  /** Makes blocked volumes candidates again, once there is room. */
   release(): void {
     for (const volume of this.#volumes.values()) {
       if (volume.hold === 'blocked') volume.hold = 'none';
@@ -170,7 +170,7 @@ export class VolumeBook {
     if (fragments === 0) return isSealed || hasSomeDead;
     if (copies === 'none') return false;
     if (copies === 'all') return hasSomeDead;
-    // Small sealed volumes, which crashes leave, are put together as well.
+    // Small sealed volumes, which crashes leave, are merged as well.
     if (isSealed) return liveBytes <= (this.#volumeBytes - volumeDataOffset) / 2;
     return dead >= Math.max(liveBytes, this.#volumeBytes * muchDead);
   }
@@ -188,7 +188,7 @@ function deadBytesOf({ end, liveBytes }: Volume): number {
   return end - volumeDataOffset - liveBytes;
 }
 
-/** Bytes given back for each byte that is copied. */
+/** Bytes freed for each byte that is copied. */
 function gain(volume: Volume): number {
   return volume.fragments === 0 ? Number.POSITIVE_INFINITY : deadBytesOf(volume) / volume.liveBytes;
 }

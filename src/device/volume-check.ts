@@ -1,4 +1,4 @@
-/** Reads and verifies all fragments of a device that nobody has open: for whoever examines it. */
+/** Reads and verifies all fragments of a device that is not in use. */
 
 import { alignUp } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -19,7 +19,7 @@ export interface DamagedPlace {
 
 export interface CheckedVolumes {
   readonly volumes: number;
-  /** Whose headers are sound; deleted ones whose room is not free yet are among them. */
+  /** Fragments with valid headers, including deleted ones whose space is not yet freed. */
   readonly fragments: number;
   /** Of their data. */
   readonly bytes: number;

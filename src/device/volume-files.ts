@@ -30,7 +30,7 @@ import {
 import { decodeVolumeIndex, encodeVolumeIndex, type VolumeIndex } from './volume-index.js';
 import { headerAt, type ScannedVolume, scanVolume } from './volume-scan.js';
 
-/** Which device, for everything that is done in its folder. */
+/** Identifies the device for all work in its folder. */
 export interface DeviceSetting {
   readonly path: string;
   readonly clusterId: Uint8Array;
@@ -52,7 +52,7 @@ export interface LoadedVolume {
   readonly fileBytes: number;
   /** Where the next fragment would go. */
   readonly end: number;
-  /** Nothing may be appended: it is full, or what lies behind its end is not known. */
+  /** Nothing may be appended: it is full, or the content after its end is unknown. */
   readonly isSealed: boolean;
   readonly source: 'index' | 'scan';
   /** See fragment-list.ts. */
@@ -107,15 +107,15 @@ export class VolumeFiles {
       handle.close();
     }
     const named = this.#path(volumeName(number));
-    // Never over another: two paths to one folder, say.
+    // Never overwrites a volume, for instance when two paths lead to one folder.
     if (this.#fileSystem.stat(named) !== null) throw new SystemError('EEXIST', 'rename', named);
     this.#fileSystem.rename(path, named);
     this.#fileSystem.syncDirectory(this.#folder);
   }
 
   /**
-   * What a volume holds, by its index where that can be trusted. Throws THEMIS_FOLDER_FOREIGN for a
-   * volume of another cluster, THEMIS_FORMAT_NEWER, and the system's errors.
+   * Lists a volume's fragments, from its index if that can be trusted. Throws THEMIS_FOLDER_FOREIGN
+   * for a volume of another cluster, THEMIS_FORMAT_NEWER, and the system's errors.
    */
   load(number: number): LoadedVolume {
     const handle = this.#fileSystem.open(this.#path(volumeName(number)), { access: 'read' });
@@ -165,7 +165,7 @@ export class VolumeFiles {
     this.#fileSystem.syncDirectory(this.#folder);
   }
 
-  /** Gives back what lies behind `end`; a crash may bring it back. */
+  /** Frees the space after `end`; a crash may undo that. */
   cut(number: number, end: number): void {
     const handle = this.#fileSystem.open(this.#path(volumeName(number)), { access: 'read-write' });
     try {
@@ -195,7 +195,7 @@ export class VolumeFiles {
     throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
   }
 
-  /** Past the cache, which makes long reads slow and gains nothing. */
+  /** Bypasses the cache, which slows long reads and gains nothing. */
   #scan(number: number): ScannedVolume {
     const path = this.#path(volumeName(number));
     const volumes = new OpenVolumes(this.#fileSystem);

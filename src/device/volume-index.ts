@@ -1,6 +1,6 @@
 /**
- * The index of a volume: what is in it, so that opening need not scan it. Only an accelerator:
- * one that is missing, damaged or of another volume is as good as none.
+ * The index of a volume lists its fragments, so that an open need not scan it. It is only an
+ * accelerator: a missing, damaged or foreign one is ignored.
  *
  *   | header 4 KiB | rows (fragment-list.ts), back to back |
  *

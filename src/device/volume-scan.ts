@@ -1,9 +1,9 @@
 /**
  * Finds the fragments of a volume without its index.
  *
- * From one fragment the scan goes on behind it. Where no sound header of this volume lies, it looks
- * at every following block until there is one: so a damaged header costs its own fragment, and
- * bytes that a recycled file held before cost time. Data is not looked at.
+ * The scan skips from each fragment to its end. Where it finds no valid header of this volume, it
+ * tests every following block until it does: a damaged header costs only its own fragment, and
+ * stale bytes of a recycled file cost only time. Data is not verified.
  */
 import { bufferOf, codeOf, ThemisError, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -22,12 +22,12 @@ import { volumeDataOffset } from './volume.js';
 /** Bytes that are read at once. */
 const windowBytes = 4 << 20;
 
-/** Reading a shorter fragment takes less time than going on behind it. */
+/** Reading through a shorter fragment is faster than skipping it. */
 const longBytes = 1 << 20;
 
 export interface ScannedVolume {
   readonly rows: Uint32Array;
-  /** Behind the last fragment. */
+  /** End of the last fragment. */
   readonly end: number;
 }
 
@@ -37,13 +37,13 @@ export interface ScanOptions {
   readonly clusterId: Uint8Array;
   /** From the name of the file. */
   readonly number: number;
-  /** Memory for what is read. */
+  /** Read buffer. */
   readonly scratch: Scratch;
 }
 
 /**
  * Throws THEMIS_FORMAT_NEWER at a fragment that a later version wrote, and the system's errors. A
- * block that cannot be read (EIO) is as good as a damaged one.
+ * block that cannot be read (EIO) counts as damaged.
  */
 export function scanVolume(options: ScanOptions): ScannedVolume {
   const { handle } = options;
@@ -51,7 +51,7 @@ export function scanVolume(options: ScanOptions): ScannedVolume {
   const list = new FragmentList();
   const window = new Window(handle, options.scratch.take(windowBytes));
   let end = volumeDataOffset;
-  // A block at a time while long fragments lead from one to the next; else all that is there.
+  // A block at a time while long fragments lead from one to the next; else the whole window.
   let ahead: number = limits.blockBytes;
   for (let at = volumeDataOffset; at + limits.blockBytes <= size; ) {
     const start = window.offsetOf(at, ahead);

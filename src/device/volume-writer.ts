@@ -32,9 +32,8 @@ export interface CopyStep {
   readonly rows: Uint32Array;
 }
 
-/** A fragment that is not what it should be. */
 export interface FoundDamage {
-  /** Its row in what was asked for. */
+  /** Its row in the request. */
   readonly row: number;
   readonly why: string;
 }
@@ -44,7 +43,7 @@ export interface CopiedFragments {
    * Rows of the copies, as they were read back; in the order of the originals, damaged left out.
    */
   readonly rows: Uint32Array;
-  /** Behind the last copy. */
+  /** End of the last copy. */
   readonly end: number;
   readonly damages: readonly FoundDamage[];
 }
@@ -67,7 +66,9 @@ export class VolumeWriter {
     this.#deps = deps;
   }
 
-  /** Durable when it returns. Throws the system's errors; then nothing is known of the group. */
+  /**
+   * Durable when it returns. Throws the system's errors; then the group's state on disk is unknown.
+   */
   append({ volume, position, memory, pieces }: Group): void {
     const sources: Uint8Array[] = [];
     for (let i = 0; i < pieces.length; i += 2) {
@@ -79,8 +80,8 @@ export class VolumeWriter {
   }
 
   /**
-   * Copies fragments that are verified on the way, and reads the copies back past the cache. Throws
-   * the system's errors of the write; an original that cannot be read is a damaged one.
+   * Copies fragments that are verified on the way, and reads the copies back without the cache.
+   * Throws the system's errors of the write; an original that cannot be read is a damaged one.
    */
   copy({ from, to, position, rows }: CopyStep): CopiedFragments {
     const originals = Array.from({ length: listLength(rows) }, (_, row) =>
@@ -112,7 +113,7 @@ export class VolumeWriter {
     return { rows: list.rows(), end: position + length, damages };
   }
 
-  /** Verifies fragments where they lie, past the cache. */
+  /** Verifies fragments in place, bypassing the cache. */
   verify(volume: number, rows: Uint32Array): FoundDamage[] {
     const listed = Array.from({ length: listLength(rows) }, (_, row) => listedFragment(rows, row));
     const damages: FoundDamage[] = [];
@@ -128,12 +129,12 @@ export class VolumeWriter {
     volumes.use(path, 'write', ({ handle, isDirect }) => {
       writeVectorWhole(handle, sources, position);
       if (!isDirect) handle.sync();
-      // A descriptor outlives its name: what was written to a file that was removed is lost.
+      // A descriptor outlives its name: writes to a removed file are lost.
       if (!handle.isNamed()) throw new SystemError('ENOENT', 'write', path);
     });
   }
 
-  /** Replaces what was written by what the disk says. */
+  /** Overwrites the memory with the bytes on the disk. */
   #readBack(volume: number, memory: Uint8Array, position: number): void {
     const { volumes, setting } = this.#deps;
     memory.fill(0);
@@ -155,7 +156,7 @@ export class VolumeWriter {
     }
   }
 
-  /** Calls back with the bytes of each fragment, or with what is wrong with it. */
+  /** Calls back with the bytes of each fragment, or with its problem. */
   #checkEach(
     volume: number,
     listed: readonly ListedFragment[],

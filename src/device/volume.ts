@@ -18,13 +18,13 @@
  * Names in the folder `volumes`, numbers as 8 hexadecimal digits:
  *
  *   0000002a.volume         volume 42
- *   0000002a.index          what is in it (volume-index.ts); only makes opening faster
+ *   0000002a.index          its fragments (volume-index.ts); only makes opening faster
  *   *.partial               half made; removed at open
  *   spare-*.volume          emptied volumes of earlier versions; removed at open
  *
  * A file gets its header under another name, is synced, and then renamed: a crash leaves no volume
- * with a torn header. The header is for people and for checks; a scan goes by the number in the
- * name, which every fragment repeats, so a damaged header costs no fragment.
+ * with a torn header. The header is for inspection and checks; a scan uses the number in the name,
+ * which every fragment repeats, so a damaged header costs no fragment.
  */
 import { readU64, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -53,7 +53,7 @@ export type DecodedVolume =
   | { readonly kind: 'valid'; readonly header: VolumeHeader }
   | Exclude<BlockSeal, { readonly kind: 'sound' }>;
 
-/** What a name in the folder of the volumes stands for. */
+/** The meaning of a file name in the folder of the volumes. */
 export type VolumeFile =
   | { readonly kind: 'volume' | 'index'; readonly number: number }
   | { readonly kind: 'unneeded' }

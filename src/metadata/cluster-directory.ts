@@ -3,8 +3,8 @@
  * under the names `node/<number>`, `shard/<number>`, `slots` and `move`.
  *
  * An update reads the directory, and writes only under the ballot under which it was read: a leader
- * has all that was committed before it may propose, and nobody else commits while its ballot is the
- * highest. So what was read is still the newest when the update is committed.
+ * has all committed entries before it may propose, and no other replica commits while its ballot is
+ * the highest. So the directory as read is still the newest when the update is committed.
  */
 import { ThemisError, Turns } from '../base/index.js';
 import {
@@ -64,8 +64,8 @@ export class ClusterDirectory {
   }
 
   /**
-   * Writes what `updateOf` makes of the directory, all or nothing; updates of one directory take
-   * turns. Throws THEMIS_NOT_LEADER when another replica may have written meanwhile.
+   * Writes the result of `updateOf` atomically; updates of one directory are serialized. Throws
+   * THEMIS_NOT_LEADER when another replica may have written meanwhile.
    */
   update(updateOf: (topology: Topology) => TopologyUpdate): Promise<void> {
     return this.#updates.take(() => this.#update(updateOf));
@@ -92,7 +92,7 @@ export class ClusterDirectory {
   }
 }
 
-/** The slot map, read by itself; null before there is one. */
+/** Reads only the slot map; null before there is one. */
 export async function readSlots(
   get: (key: Uint8Array) => Promise<Uint8Array | undefined>,
 ): Promise<SlotMap | null> {

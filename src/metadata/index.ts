@@ -1,8 +1,8 @@
 /**
- * metadata: what a cluster knows of itself: nodes, shards, and which shard owns a key.
+ * metadata: the directory of a cluster: nodes, shards, and which shard owns a key.
  *
  * Invariants:
- * - The directory is entries in the state of shard 0; every update rests on what was newest.
+ * - The directory is entries in the state of shard 0; every update is based on the newest version.
  * - A key belongs to exactly one slot, and a slot to exactly one shard.
  *
  * May import: base, config, io, telemetry, kernel, pool, wal, consensus, state.

@@ -1,8 +1,8 @@
-/** What nodes say of themselves when they meet: while they start, and once a second later. */
+/** The handshake that nodes exchange while they start, and once a second afterwards. */
 import type { MemberName } from '../consensus/index.js';
 import type { VersionedTopology } from './cluster-directory.js';
 
-/** One start of a node: of two, the later one has the higher incarnation, or the higher boot. */
+/** One start of a node; starts are ordered by incarnation, then by boot. */
 export interface NodeBoot {
   readonly incarnation: number;
   /** Grows at every start of an incarnation, by its superblock; 0: it never started. */
@@ -21,7 +21,7 @@ export interface NodeStart extends NodeBoot {
  */
 export type MemberPhase = 'founding' | 'joining' | 'entering' | 'member';
 
-/** What a node's folder says of it, and of its cluster. */
+/** A node's membership and topology, as stored in its folder. */
 export interface NodeMembership extends VersionedTopology {
   /** 32 hexadecimal digits. */
   readonly clusterId: string;
@@ -36,14 +36,14 @@ export interface NodeMembership extends VersionedTopology {
   readonly starts: readonly NodeStart[];
 }
 
-/** What a node would found a cluster with. */
+/** The parameters with which a node would found a cluster. */
 export interface FoundingPlan {
   readonly peers: readonly string[];
-  /** Null: as the first node says. */
+  /** Null: the first node decides. */
   readonly shards: number | null;
 }
 
-/** Who belongs to a group, as its leader has committed it. */
+/** The members of a group, as its leader has committed them. */
 export interface GroupMembers {
   readonly group: number;
   /** Of the membership; grows with each change. */
@@ -52,7 +52,7 @@ export interface GroupMembers {
   readonly learners: readonly MemberName[];
 }
 
-/** How many durable records the journals of a node have had, as it said in a start. */
+/** The number of durable journal records that a node reported during one of its starts. */
 export interface NodeJournals extends NodeStart {
   readonly records: number;
 }
@@ -70,13 +70,13 @@ export interface Introduction {
   readonly led: readonly GroupMembers[];
   /** Fragments of large values on its devices. */
   readonly fragments: number;
-  /** It knows what a shard has given away. Absent: it is of an earlier release. */
+  /** Whether the node supports shard splits. Absent for earlier releases. */
   readonly splitsShards?: boolean;
-  /** Of all nodes that it was told of, and its own. Absent: it is of an earlier release. */
+  /** The journal counts that it has received, and its own. Absent for earlier releases. */
   readonly journals?: readonly NodeJournals[];
 }
 
-/** It takes part under its name. Another process that waits for that name does not. */
+/** Whether the node is active under its name; a process that waits for that name is not. */
 export function isTakingPart({ membership, heard }: Introduction): boolean {
   return membership !== null && heard.includes(membership.self.node);
 }

@@ -1,15 +1,15 @@
 /** The store of shard 0, as the cluster's directory needs it. The engine has the adapter. */
 export interface MetadataStore {
   /**
-   * The ballot under which this replica may propose, or 0 while it may not. It is another one
-   * whenever somebody else may have proposed in between.
+   * The ballot under which this replica may propose, or 0 while it may not. It changes whenever
+   * another replica may have proposed in between.
    */
   readonly ballot: number;
   /** All entries of a range, as they are committed at the call. */
   entries(range: EntryRange): Promise<readonly (readonly [Uint8Array, Uint8Array])[]>;
   /**
    * Writes an atomic batch that is made for the index it gets, just before it is proposed. Resolves
-   * when it is committed. What the maker throws is what the write is refused with.
+   * when it is committed. An error thrown by `operationsAt` refuses the write.
    */
   writeAt(operationsAt: (index: number) => readonly StorePut[]): Promise<void>;
 }

@@ -15,7 +15,7 @@ import type { NodeRecord, ShardRecord } from './topology.js';
 const replicasOfShard = 3;
 const replicasOfMetadata = 5;
 
-/** A new cluster: the same at every node that founds it, which knows nothing but the addresses. */
+/** The topology of a new cluster. Every founder computes the same one from the addresses alone. */
 export function foundingTopology(addresses: readonly string[], shards: number): Topology {
   const nodes = addresses.map((address, at): NodeRecord => {
     return { node: at + 1, incarnation: 1, address, zone: 'default', state: 'ACTIVE' };
@@ -36,9 +36,8 @@ export function foundingMembers(shard: number, founders: number): number[] {
 }
 
 /**
- * The next shard whose members should be others, or null when all is well placed. `moving` are
- * shards that do not have their members yet: while there are some, only these get others, if they
- * have to.
+ * The next shard whose members should change, or null when all are well placed. `moving` are shards
+ * that have not reached their members yet: while there are any, only these are reassigned.
  */
 export function nextPlacement(topology: Topology, moving: ReadonlySet<number>): ShardRecord | null {
   const placement = new Placement(topology);
@@ -107,7 +106,7 @@ class Placement {
     return ascending(members);
   }
 
-  /** Replaces members on nodes that keep none, and adds those that are missing. */
+  /** Replaces members on nodes that are not active, and adds missing ones. */
   healed(shard: ShardRecord): number[] | null {
     const { members } = shard;
     const gone = members.find((node) => this.#nodes.get(node)?.state !== 'ACTIVE');

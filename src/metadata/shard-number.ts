@@ -8,7 +8,7 @@
  * A shard that never gave slots away has the number of its group.
  */
 const generationStep = 65_536;
-/** How often a shard gives slots away, or begins anew to take some. */
+/** Maximum number of times that a shard gives slots away or restarts taking some. */
 export const generationsMax = 4_096;
 
 export function shardNumber(group: number, generation: number): number {

@@ -1,6 +1,6 @@
 /**
  * Which shard owns which slot. A key's slot is the CRC32C of the key, or of the part between its
- * first `{` and the `}` behind it, modulo 4,096: keys that share that part share a shard.
+ * first `{` and the `}` after it, modulo 4,096: keys that share that part share a shard.
  *
  * A slot carries the version of the map in which it came to its shard.
  *
@@ -18,7 +18,6 @@ const formatVersion = 1;
 const openBrace = 0x7b;
 const closeBrace = 0x7d;
 
-/** The slot of a key. */
 export function slotOf(key: Uint8Array, kernel: Kernel): number {
   const open = key.indexOf(openBrace);
   const close = open < 0 ? -1 : key.indexOf(closeBrace, open + 1);
@@ -84,7 +83,7 @@ export class SlotMap {
     return slots.slice(Math.ceil(slots.length / 2));
   }
 
-  /** The next version, in which `ownerOf` says who owns a slot. */
+  /** The next version, in which `ownerOf` assigns the slots. */
   next(ownerOf: (slot: number, shard: number) => number): SlotMap {
     const version = this.version + 1;
     const owners = this.#owners.map((owner, slot): SlotOwner => {
@@ -110,7 +109,7 @@ export class SlotMap {
     return Uint8Array.from(bytes);
   }
 
-  /** Throws THEMIS_STATE_CORRUPT for what no map encodes to. */
+  /** Throws THEMIS_STATE_CORRUPT for malformed bytes. */
   static decode(bytes: Uint8Array): SlotMap {
     const cursor = new ByteCursor(bytes);
     const format = cursor.varint();

@@ -2,8 +2,8 @@
  * A move of slots from one group to a new one, as the directory has it: the leader of the metadata
  * shard continues it. Groups that move slots are named by their own numbers.
  *
- *   copying    the former owner serves the slots, or has closed them; the map is the one of before
- *   clearing   the map names the new owner; the former one deletes what it had
+ *   copying    the former owner serves the slots, or has closed them; the map is unchanged
+ *   clearing   the map names the new owner; the former one deletes its copy
  *   done
  */
 import { ThemisError } from '../base/index.js';
@@ -15,7 +15,7 @@ export const movePhases = ['copying', 'clearing', 'done'] as const;
 export interface SlotMove {
   readonly from: number;
   readonly to: number;
-  /** Rises whenever somebody takes the move up: the new group refuses writes of earlier ones. */
+  /** Rises whenever a leader resumes the move: the new group refuses writes of earlier attempts. */
   readonly attempt: number;
   readonly phase: (typeof movePhases)[number];
 }

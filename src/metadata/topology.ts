@@ -34,7 +34,7 @@ export function encodeNode(node: NodeRecord): Uint8Array {
   return encoded(node);
 }
 
-/** Nodes of earlier releases take no record without a `leader`. */
+/** Earlier releases require a `leader` field. */
 export function encodeShard(shard: ShardRecord): Uint8Array {
   return encoded({ ...shard, leader: null });
 }

@@ -1,4 +1,4 @@
-/** The end of the database, for whatever waits: functions of users, and pauses between calls. */
+/** Interrupts user functions and pauses when the database closes. */
 import { ThemisError } from '../base/index.js';
 import type { Timers } from '../io/index.js';
 
@@ -17,7 +17,7 @@ export class Closing {
     return this.#error !== null;
   }
 
-  /** Throws THEMIS_CLOSED when it has. */
+  /** Throws THEMIS_CLOSED after `close`. */
   check(): void {
     if (this.#error !== null) throw this.#error;
   }

@@ -1,11 +1,11 @@
 /**
- * Runs one saga: calls the function that its record names, writes down what the call gave, and goes
- * on until the end. Whatever happens in between, the record tells another process how to go on.
+ * Runs one saga: calls the function that its record names, records the result, and repeats until
+ * the end. After any interruption, another process can continue from the record.
  *
  * Invariants:
  * - A function is called only after the record that names it is durable.
  * - All writes check the turn of the record: a coordinator whose saga another one has taken over
- *   changes nothing any more, and neither does a late function of its own.
+ *   can no longer write, and neither does a late function of its own.
  */
 import { isThemisError, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -41,7 +41,7 @@ export function planOf<Tx>(steps: readonly AnyStep<Tx>[]): StepPlan[] {
   });
 }
 
-/** Of an error that is kept with its saga. */
+/** Maximum length of an error that is stored with its saga. */
 const errorCharactersMax = 1_000;
 
 type CallContext<Tx> = CompensationContext<unknown, Record<string, unknown>, Tx>;
@@ -77,7 +77,7 @@ export class Coordinator<Tx> {
     }
   }
 
-  /** Shows other processes that this one works, unless the saga has moved on since the last call. */
+  /** Writes a heartbeat for other processes, unless the saga has advanced since the last call. */
   async beat(): Promise<void> {
     const { id, turn } = this.#record;
     const hasMoved = turn !== this.#shownTurn;
@@ -147,7 +147,7 @@ export class Coordinator<Tx> {
     };
   }
 
-  /** The record says in the same transaction that it took effect, so it does so once. */
+  /** Records the effect in the same transaction, so that it happens once. */
   #effect<T>(
     called: SagaRecord,
     step: string,
@@ -200,7 +200,7 @@ export class Coordinator<Tx> {
   }
 }
 
-/** What was thrown at once is a rejection, too. */
+/** Turns a synchronous throw into a rejection. */
 async function callOf<Tx>(
   kind: Direction,
   { run, compensate }: AnyStep<Tx>,

@@ -1,4 +1,4 @@
-/** What users register: the steps of a saga, and what their functions get. */
+/** The definition of a saga: its steps, and the context that their functions receive. */
 import type { Transcoder } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -6,7 +6,7 @@ import { limits } from '../config/index.js';
 /** As abstract-level types values in JSON. */
 export type Json = Transcoder.KnownEncodingOutput<'json'>;
 
-/** `Results`: what the steps return, by their names. */
+/** `Results`: the return values of the steps, by their names. */
 export interface SagaContext<Input, Results, Tx> {
   readonly id: string;
   readonly input: Input;
@@ -33,15 +33,15 @@ export interface SagaStep<Input, Results, Tx> {
   /** Its result must survive JSON. It may be called again after a crash, with the same key. */
   run(context: SagaContext<Input, Results, Tx>): unknown;
   /**
-   * Undoes what `run` did, or may have done: it is also called for the step that failed. It is
-   * called until it succeeds.
+   * Undoes the effects that `run` had, or may have had: it is also called for the step that failed.
+   * It is called until it succeeds.
    */
   compensate?(context: CompensationContext<Input, Results, Tx>): unknown;
-  /** How often `run` may fail before the saga turns back. Default 1. */
+  /** How often `run` may fail before the saga compensates. Default 1. */
   readonly attemptsMax?: number;
   /** How long each call may take, in milliseconds. Default 30,000. */
   readonly timeoutMs?: number;
-  /** Once this step has succeeded, the saga does not turn back: later steps must succeed. */
+  /** Once this step has succeeded, the saga never compensates: later steps must succeed. */
   readonly isPivot?: boolean;
 }
 
@@ -49,7 +49,7 @@ export interface SagaDefinition<Input, Results, Tx> {
   readonly steps: readonly SagaStep<Input, Results, Tx>[];
 }
 
-/** As the coordinator calls it; whoever registered it knows the types of its JSON. */
+/** A step as the coordinator calls it, without the user's JSON types. */
 export type AnyStep<Tx> = SagaStep<unknown, Record<string, unknown>, Tx>;
 
 /** Longest time that a timer takes, in milliseconds. */

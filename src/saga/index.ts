@@ -1,10 +1,10 @@
 /**
  * saga: steps with compensations, for work that no single transaction can do.
  *
- *   definition   what users register, and what their functions get
+ *   definition   the steps that users register, and the context of their functions
  *   protocol     the next state of a saga, as a function of its record and an event
- *   coordinator  calls the functions of one saga, and writes down what they gave
- *   sagas        all of a database: begins them, goes on with unfinished ones, lists them
+ *   coordinator  calls the functions of one saga, and records their results
+ *   sagas        all sagas of a database: begins, resumes and lists them
  *
  * Invariants: the record names a function before it is called; a process without the newest turn of
  * a record changes nothing; a saga leaves the open ones only completed or compensated.

@@ -1,20 +1,20 @@
 /**
- * The protocol of a saga as a function: what its record becomes when a function was answered,
- * failed, or was lost with its process. The record says which function is to be called next.
+ * The protocol of a saga as a pure function: the next record after a step's function has returned,
+ * failed, or was lost with its process. The record names the function to call next.
  *
  *   running 0 -> running 1 -> ... -> completed
  *      | failed        | failed
  *      v               v
  *   compensating 0 <- compensating 1      -> compensated
  *
- * A step that failed is compensated, too: nobody knows whether its call took effect. A function
- * that has to succeed is called again, and the saga is parked when it failed too often.
+ * A step that failed is compensated, too: its call may have taken effect. A function that has to
+ * succeed is called again, and the saga is parked when it failed too often.
  */
 import { must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Direction, SagaRecord, SagaState } from './saga-record.js';
 
-/** What the protocol has to know about a step. */
+/** The properties of a step that the protocol needs. */
 export interface StepPlan {
   readonly name: string;
   readonly attemptsMax: number;
@@ -26,13 +26,13 @@ export type SagaEvent =
   /** The function returned. */
   | { readonly kind: 'answered'; readonly result: unknown }
   | { readonly kind: 'failed'; readonly error: string }
-  /** Another process goes on: the last call may have taken effect or not. */
+  /** Another process takes over: the last call may have taken effect or not. */
   | { readonly kind: 'claimed' }
   | { readonly kind: 'parked'; readonly error: string }
-  /** Somebody has removed the reason why it was parked. */
+  /** An operator has resumed the parked saga. */
   | { readonly kind: 'resumed' };
 
-/** A function to call, or the end: of the whole saga, or until somebody resumes it. */
+/** The states in which a function is to be called. */
 export type CalledState = Extract<SagaState, { readonly kind: Direction }>;
 
 export function isCalled(state: SagaState): state is CalledState {

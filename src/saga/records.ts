@@ -11,7 +11,7 @@ export async function readOpen(records: SagaRecords, id: string): Promise<SagaRe
   return bytes === undefined ? null : decodeRecord(bytes);
 }
 
-/** Open, or ended a while ago at most. */
+/** The record of an open or recently ended saga. */
 export async function readAny(records: SagaRecords, id: string): Promise<SagaRecord | null> {
   const open = await readOpen(records, id);
   if (open !== null) return open;
@@ -19,7 +19,7 @@ export async function readAny(records: SagaRecords, id: string): Promise<SagaRec
   return bytes === undefined ? null : decodeRecord(bytes);
 }
 
-/** One that has ended leaves the open ones, and expires. */
+/** The record of an ended saga moves to another key, and expires. */
 export function writeRecord(
   records: SagaRecords,
   record: SagaRecord,

@@ -1,4 +1,4 @@
-/** Repeats what the database refused for a moment, with growing pauses, until it closes. */
+/** Retries transient failures of the database with backoff, until it closes. */
 import { errorCodes, isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Closing } from './closing.js';
@@ -7,7 +7,7 @@ export function retryDelayMs(failures: number): number {
   return Math.min(limits.sagaRetryMs * 2 ** (failures - 1), limits.sagaRetryMsMax);
 }
 
-/** `work` finds out by itself what an attempt has done whose answer was lost. */
+/** `work` must detect the effect of an earlier attempt whose answer was lost. */
 export async function repeat<T>(
   closing: Closing,
   work: () => Promise<T>,
@@ -28,7 +28,7 @@ export function isOutcomeLost(error: unknown): boolean {
   return isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN');
 }
 
-/** The same work may succeed later, or has. */
+/** Whether the work may succeed later, or may have succeeded. */
 function isPassing(error: unknown): boolean {
   return isThemisError(error) && (error.retryable || errorCodes[error.code].outcome === 'unknown');
 }

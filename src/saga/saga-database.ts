@@ -1,4 +1,4 @@
-/** What sagas need of the database that they are registered with. */
+/** The interface that sagas need of their database. */
 
 /** Records of sagas within a transaction. */
 export interface SagaRecords {
@@ -12,6 +12,6 @@ export interface SagaDatabase<Tx> {
   update<T>(work: (records: SagaRecords) => Promise<T>): Promise<T>;
   /** The same, together with the keys of users. */
   transaction<T>(work: (records: SagaRecords, tx: Tx) => Promise<T>): Promise<T>;
-  /** Records whose keys begin so, in their order. */
+  /** Records whose keys have this prefix, in key order. */
   list(prefix: string): AsyncIterable<Uint8Array>;
 }

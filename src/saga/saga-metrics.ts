@@ -1,4 +1,4 @@
-/** What sagas count. Labels are outcomes: names of sagas and steps are without bound. */
+/** Metrics of sagas. Labels are outcomes only, because names of sagas and steps are unbounded. */
 import { logLinearBounds, type MetricsArena } from '../telemetry/index.js';
 import type { Direction } from './saga-record.js';
 

@@ -1,4 +1,7 @@
-/** What is durable of a saga: all that another process needs to go on. JSON in the store. */
+/**
+ * The durable record of a saga, as JSON in the store: all that another process needs to continue
+ * it.
+ */
 import { bufferOf, KiB, must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { invalid } from './definition.js';
@@ -10,9 +13,9 @@ export type SagaState =
       readonly kind: Direction;
       /** Position of the step whose function is called, or was when the process ended. */
       readonly step: number;
-      /** Calls of the function that failed ... */
+      /** Failed calls of the function. */
       readonly failures: number;
-      /** ... and calls in a row that ended with their process. */
+      /** Consecutive calls that were lost with their process. */
       readonly lost: number;
     }
   | {
@@ -23,7 +26,7 @@ export type SagaState =
     }
   | { readonly kind: 'completed' | 'compensated' };
 
-/** What the transactions of a step have done: that of `run`, and that of `compensate` after it. */
+/** The effect of a step's transactions: that of `run`, then that of `compensate`. */
 export interface Effect {
   readonly kind: 'done' | 'undone';
   /** Of the last one. */
@@ -37,14 +40,16 @@ export interface SagaRecord {
   /** Names of the steps when it began. */
   readonly steps: readonly string[];
   readonly state: SagaState;
-  /** Why it turned back. */
+  /** Why it began to compensate. */
   readonly error: string | null;
   /** By the names of the steps. */
   readonly results: Readonly<Record<string, unknown>>;
   readonly effects: Readonly<Record<string, Effect>>;
-  /** Grows with every change of the state: whoever has an old one may not write. */
+  /**
+   * Fencing token: grows with every change of the state, and writes with an old one are refused.
+   */
   readonly turn: number;
-  /** The process that runs it; it shows with `beats` that it does. */
+  /** The process that runs it; `beats` counts that process's heartbeats. */
   readonly runner: string;
   readonly beats: number;
   /** In milliseconds since 1970, by the clock of the process that began it. */
@@ -58,12 +63,12 @@ export function newRecord(
   return { ...own, state, error: null, results: {}, effects: {}, turn: 1, beats: 0 };
 }
 
-/** Room that is left for what sagas note themselves: why a step failed, and counters. */
+/** Room reserved for a saga's own notes: why a step failed, and counters. */
 const notesBytesMax = 16 * KiB;
 
 /**
  * Throws THEMIS_CONFIG_INVALID when it has grown too long. A saga that users have filled can still
- * turn back: `notes` are changes without input or results.
+ * compensate: `notes` are changes without input or results.
  */
 export function encodeRecord(record: SagaRecord, change: 'data' | 'notes'): Buffer {
   const bytes = Buffer.from(JSON.stringify(record));
@@ -80,7 +85,7 @@ export function decodeRecord(bytes: Uint8Array): SagaRecord {
   return must(record, 'the record of a saga');
 }
 
-/** What JSON makes of a value. Throws THEMIS_CONFIG_INVALID for what it refuses. */
+/** The value after a JSON round trip. Throws THEMIS_CONFIG_INVALID when it cannot be serialized. */
 export function jsonOf(what: string, value: unknown): unknown {
   if (value === undefined) return undefined;
   try {

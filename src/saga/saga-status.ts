@@ -1,4 +1,4 @@
-/** A saga as people and callers see it. */
+/** The public status of a saga. */
 import { ThemisError } from '../base/index.js';
 import { isCalled } from './protocol.js';
 import type { SagaRecord, SagaState } from './saga-record.js';
@@ -6,13 +6,13 @@ import type { SagaRecord, SagaState } from './saga-record.js';
 export interface SagaStatus {
   readonly id: string;
   readonly name: string;
-  /** `parked`: it cannot go on by itself; see `error`. */
+  /** `parked`: it cannot continue until it is resumed; see `error`. */
   readonly state: SagaState['kind'];
   /** The step whose function is called, or was last; null at the end. */
   readonly step: string | null;
   /** Calls of that function that failed. */
   readonly failures: number;
-  /** Why it is parked, or why it turned back. */
+  /** Why it is parked, or why it began to compensate. */
   readonly error: string | null;
   readonly input: unknown;
   /** By the names of the steps. */
@@ -36,7 +36,7 @@ export function statusOf(record: SagaRecord): SagaStatus {
   };
 }
 
-/** What the caller of a saga gets that did not complete. */
+/** The error for the caller of a saga that did not complete. */
 export function errorOf(
   { id, name, error }: SagaRecord,
   parkedBecause: string | null,

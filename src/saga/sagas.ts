@@ -1,9 +1,9 @@
 /**
- * Sagas of one database: begins them, and goes on with those that an earlier process has left
+ * Sagas of one database: begins them, and resumes those that an earlier process has left
  * unfinished, as soon as their functions are registered again.
  *
- * Where several processes use one database, each shows with beats that it works on its sagas.
- * Clocks are not compared: a saga is abandoned when a process has long seen it unchanged.
+ * Where several processes use one database, each writes heartbeats to its sagas. Clocks are not
+ * compared: a saga is abandoned when a process has long seen it unchanged.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -38,7 +38,7 @@ interface RunningSaga<Tx> {
   readonly ended: Promise<SagaRecord | null>;
 }
 
-/** How a saga of another process looked, and since when. */
+/** The last observed progress of another process's saga, and when it was first seen. */
 interface Seen {
   readonly mark: string;
   readonly sinceMs: number;
@@ -53,7 +53,7 @@ export class Sagas<Tx> {
   readonly #beginning = new Map<string, Promise<SagaRecord>>();
   #seen: ReadonlyMap<string, Seen> = new Map();
   #lastLook = Promise.resolve();
-  /** A look that has not begun. */
+  /** A scan that is queued and has not begun. */
   #nextLook: Promise<void> | null = null;
 
   constructor(deps: SagasDeps<Tx>) {
@@ -61,7 +61,7 @@ export class Sagas<Tx> {
     this.#closing = new Closing(deps.timers);
   }
 
-  /** Throws THEMIS_CONFIG_INVALID. Its unfinished sagas go on. */
+  /** Throws THEMIS_CONFIG_INVALID. Resumes the unfinished sagas of this name. */
   register(name: string, definition: SagaDefinition<unknown, Record<string, unknown>, Tx>): void {
     const steps = checkedSteps(name, definition);
     if (this.#steps.has(name)) throw invalid(`Saga ${name} is registered already.`);
@@ -97,7 +97,7 @@ export class Sagas<Tx> {
       if (record.name !== name) {
         throw invalid(`Saga ${id} is one of ${record.name}; give each saga an id of its own.`);
       }
-      // One that another process has left goes on at once.
+      // Resumes an abandoned saga at once.
       if (!this.#running.has(id)) await this.#look();
       return await this.#outcome(record);
     } finally {
@@ -114,13 +114,13 @@ export class Sagas<Tx> {
     return found;
   }
 
-  /** Undefined for one that never was, or ended long ago. */
+  /** Undefined for an unknown saga, or one that ended long ago. */
   async get(id: string): Promise<SagaStatus | undefined> {
     const record = await this.#read(id);
     return record === null ? undefined : statusOf(record);
   }
 
-  /** Lets a parked saga go on, in the process that has it registered. */
+  /** Resumes a parked saga, in the process that has it registered. */
   async resume(id: string): Promise<SagaStatus> {
     const record = await this.#deps.database.update(async (records) => {
       const parked = await readOpen(records, id);
@@ -138,7 +138,7 @@ export class Sagas<Tx> {
     this.#closing.close();
   }
 
-  /** The record of a saga that runs then, unless there was one already. */
+  /** Creates and starts a saga, unless its id exists; returns its record. */
   #begin(
     name: string,
     input: unknown,
@@ -171,7 +171,7 @@ export class Sagas<Tx> {
       this.#running.delete(id);
       release();
     });
-    // Whoever waits for the outcome gets it; without anybody, the next look finds the saga.
+    // A waiting caller gets the error; otherwise the next scan finds the saga.
     ended.catch(() => undefined);
     this.#running.set(id, { coordinator, ended });
   }
@@ -196,20 +196,20 @@ export class Sagas<Tx> {
     return repeat(this.#closing, () => database.update((records) => readAny(records, id)));
   }
 
-  /** A shard that does not answer keeps no saga of another one from showing that it runs. */
+  /** Heartbeats run independently, so that one unavailable shard does not delay the others. */
   #beat(): void {
     for (const { coordinator } of this.#running.values()) {
-      // When one fails, the next comes before another process takes the saga over.
+      // The next heartbeat comes before another process would take the saga over.
       coordinator.beat().catch(() => undefined);
     }
   }
 
-  /** Goes on with what others have left. Resolves after a look that began behind this call. */
+  /** Resumes abandoned sagas. Resolves after a scan that began after this call. */
   #look(): Promise<void> {
     if (this.#nextLook !== null) return this.#nextLook;
     const look = this.#lastLook.then(() => {
       this.#nextLook = null;
-      // The next look tries again what the database refused.
+      // The next scan retries.
       return this.#lookOnce().catch(() => undefined);
     });
     this.#nextLook = look;
@@ -228,7 +228,7 @@ export class Sagas<Tx> {
       const isFull = this.#running.size >= limits.sagasAtOnce;
       if (steps === undefined || !isCalled(state) || isFull || isHere) continue;
       if (!this.#isAbandoned(record, seen)) continue;
-      // One that cannot go on keeps no other one from it; the next look tries again.
+      // One failed claim does not block the others; the next scan retries it.
       await this.#claim(record, steps).catch(() => undefined);
     }
     this.#seen = seen;
@@ -245,7 +245,7 @@ export class Sagas<Tx> {
     return nowMs - sinceMs >= limits.sagaAbandonedMs;
   }
 
-  /** Of several processes that try, one has the saga then. */
+  /** Of several competing processes, exactly one gets the saga. */
   async #claim(seen: SagaRecord, steps: readonly AnyStep<Tx>[]): Promise<void> {
     const { database, clock, runner } = this.#deps;
     const isSame = JSON.stringify(steps.map(nameOf)) === JSON.stringify(seen.steps);
@@ -269,7 +269,7 @@ export class Sagas<Tx> {
   }
 }
 
-/** Runner of a saga that was resumed: whoever sees it first goes on. */
+/** Runner of a resumed saga: the first process that sees it claims it. */
 const nobody = '';
 
 const nameOf = ({ name }: { readonly name: string }): string => name;

@@ -3,12 +3,12 @@
  * when none does.
  *
  * Per key the store has a list of the versions in the history (FF 'i') and one history record for
- * each (FF 'h'). Readers find a version through the list, with exact lookups only. The list is
- * read and rewritten when a version is added, and drops what nobody needs any more on the way, so
- * it never holds more versions than there are live snapshots.
+ * each (FF 'h'). Readers find a version through the list, with exact lookups only. The list is read
+ * and rewritten when a version is added, and drops unneeded versions then, so it never holds more
+ * versions than there are live snapshots.
  *
- * Blobs that a value names live as long as the value, in the state or in the history; the registry
- * is told when that ends.
+ * Blobs that a value names live as long as the value, in the state or in the history; then they
+ * leave the registry.
  */
 import { bufferOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -54,7 +54,7 @@ interface Replaced extends VersionSpan {
   readonly expiresMs: number;
 }
 
-/** A value on its way out of the state, and whether the store has it. */
+/** One of the successive values of a key in a batch; `isStored` when it is in the store. */
 interface Passing {
   readonly version: number;
   readonly value: StoredValue | null;
@@ -82,7 +82,7 @@ export class HistoryWriter {
   readonly #registry: BlobRegistry;
   /** History records in the store, at least. */
   #count: number;
-  /** Where pruning goes on. */
+  /** Where pruning resumes. */
   #pruneFrom: Uint8Array = versionsRange.gte;
   /** History records that name a blob, at least, and those of them that were dropped in this step. */
   #blobs: number;
@@ -93,14 +93,14 @@ export class HistoryWriter {
     this.#kernel = options.kernel;
     this.#live = options.liveSnapshots;
     this.#registry = options.registry;
-    // The writer before, on another LevelDB, may have left some.
+    // An earlier writer, on another LevelDB, may have left some.
     this.#count = options.liveSnapshots.historyRecords;
     this.#blobs = this.#count;
   }
 
   /**
-   * Adds to the batch what a sorted group replaces and a live snapshot needs; blobs that are
-   * replaced and that none needs are taken out of the registry.
+   * Adds to the batch the replaced values that a live snapshot needs; replaced blobs that none
+   * needs leave the registry.
    */
   async write(group: OperationGroup, batch: KeyValueBatch, live: Float64Array): Promise<void> {
     const histories = await this.#replacedBy(group, batch, live);
@@ -121,11 +121,11 @@ export class HistoryWriter {
     });
     await this.#removeDropped(batch);
     this.#count += added;
-    // Before the batch is written: who sees its records must know that there is history.
+    // Before the batch is written, so that a reader of its records also checks the history.
     if (added > 0) this.#live.setHistoryRecords(this.#count);
   }
 
-  /** One step of removing what no live snapshot needs; true when there is more to look at. */
+  /** One step of removing history that no live snapshot needs; true when more remains. */
   async prune(): Promise<boolean> {
     if (this.#count === 0) return false;
     const live = this.#live.versions();
@@ -266,7 +266,9 @@ export class HistoryWriter {
     return passing;
   }
 
-  /** Those of them that are replaced and that a live snapshot reads; the others' blobs die. */
+  /**
+   * The replaced values that a live snapshot reads; the blobs of the others become unreferenced.
+   */
   #replacedOf(
     key: Uint8Array,
     passing: readonly Passing[],

@@ -5,16 +5,15 @@
  * applied index: after a crash the state is that of some index, and the records after it are
  * applied again. Of several operations on one key only the newest is written.
  *
- * Two gatherings take turns: while one is written in LevelDB's threads, the next one fills.
+ * Two buffers alternate: while one is written in LevelDB's threads, the other fills.
  *
  *   append append append flush ---------> store.write(batch 1) ........
  *                              append append append flush (encodes) .. store.write(batch 2)
  *
- * History. A value that is replaced is kept only if a live snapshot needs it: one at R with
- * version <= R < version of what replaces it. Which snapshots are live is looked up at flush, after
- * the commit of everything gathered was seen (live-snapshots.ts says why that suffices). Only then
- * are the old values read; and where a key may hold a blob, whose death must be noticed
- * (blob-registry.ts).
+ * History. A replaced value is kept only if a live snapshot needs it: one at R with version <= R <
+ * version of the replacement. Live snapshots are looked up at flush, after the commit of everything
+ * gathered was seen (live-snapshots.ts says why that suffices). Old values are read only then, and
+ * where a key may hold a blob that would become unreferenced (blob-registry.ts).
  */
 import { assert, bufferOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -56,19 +55,19 @@ export interface ApplierOptions {
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
   readonly liveSnapshots: LiveSnapshots;
-  /** What the store's meta record says. */
+  /** The content of the store's meta record. */
   readonly meta: StateMeta;
-  /** The log's stream whose commands are applied; records of other streams are passed over. */
+  /** The log's stream whose commands are applied; records of other streams are skipped. */
   readonly stream: number;
   /** Bytes of commands in one batch; `applyBytesMax` unless a small ring allows less. */
   readonly batchBytesMax?: number;
-  /** Told of each batch of records that was written. */
+  /** Called after each batch is written. */
   readonly applied?: () => void;
-  /** Told, after a batch was written, of blobs that no readable value names any more. */
+  /** Called after a batch is written, with the blobs that lost their last reference. */
   readonly unreferenced?: (blobs: readonly BlobReference[]) => void;
 }
 
-/** Operations on their way into one batch. */
+/** The operations gathered for one batch. */
 interface Gathering {
   readonly group: OperationGroup;
   readonly batch: KeyValueBatch;
@@ -129,7 +128,7 @@ export class Applier {
     this.#syncedIndex = options.meta.appliedIndex;
   }
 
-  /** Before the first record: reads what the state knows of blobs. */
+  /** Loads the blob registry; call it before the first record. */
   load(): Promise<void> {
     return this.#registry.load();
   }
@@ -167,7 +166,7 @@ export class Applier {
     return this.appendCommand(index, ballot, memory, recordOffset + recordHeaderBytes, length);
   }
 
-  /** The same for a command whose record's header was read by somebody else. */
+  /** The same for a command whose record's header was read by the caller. */
   appendCommand(
     index: number,
     ballot: number,
@@ -183,7 +182,7 @@ export class Applier {
     const gathering = this.#gathering;
     assert(!gathering.writing, 'two batches are under way at most');
     const isExpiry = isExpiryCommand(memory, offset);
-    // Both look at what is in the store before them, so they do not share a batch.
+    // Expiries depend on the stored values, so they never share a batch with other operations.
     if (this.hasGathered && gathering.isExpiry !== isExpiry) return false;
     if (!this.#hasRoom(memory, count, length)) return false;
     gathering.isExpiry = isExpiry;
@@ -205,8 +204,8 @@ export class Applier {
   }
 
   /**
-   * Writes what was gathered as one batch; resolves when reads see it (and, with `sync`, when all
-   * of the state is durable). The next records may be appended at once, but a third flush needs
+   * Writes the gathered records as one batch; resolves when reads see it (and, with `sync`, when
+   * all of the state is durable). The next records may be appended at once, but a third flush needs
    * the first to have resolved. After a failure every call fails.
    */
   flush(options: { readonly sync: boolean }): Promise<void> {
@@ -221,14 +220,14 @@ export class Applier {
       this.#appliedIndex = index;
       if (options.sync) this.#syncedIndex = index;
     });
-    // The caller has `written`; whatever is asked for after a failure gets the same rejection.
+    // After a failure, every later call gets the same rejection.
     this.#written = written;
     return written;
   }
 
   /**
-   * Removes history that no live snapshot needs, a bounded part at a time. Returns true when there
-   * is more to look at. Not while a flush is under way.
+   * Removes history that no live snapshot needs, a bounded part at a time. Returns true when more
+   * remains. Must not be called during a flush.
    */
   async prune(): Promise<boolean> {
     await this.#written;
@@ -288,7 +287,7 @@ export class Applier {
 
   /** True when one of the keys may hold a blob in the store. */
   #mayReplaceBlob({ memory, offsets, size }: OperationGroup): boolean {
-    // The batch before may still wait for its reads; what it adds is not in the registry yet.
+    // The batch before may still wait for its reads; its blobs are not in the registry yet.
     if (this.#gathering.writing && this.#gathering.blobs > 0) return true;
     if (this.#registry.size === 0) return false;
     for (let i = 0; i < size; i++) {
@@ -300,7 +299,7 @@ export class Applier {
     return false;
   }
 
-  /** Blobs that a later operation of the same group replaces: the store never hears of them. */
+  /** Blobs that a later operation of the same group replaces: they never reach the store. */
   #dropReplacedBlobs(group: OperationGroup): void {
     const { memory, offsets, order, size } = group;
     for (let at = 0; at < size; ) {

@@ -1,6 +1,6 @@
 /**
- * The backlog: what the log's files hold and the state does not have yet, findable by key, so that
- * a store serves right after its log was checked and applies the backlog behind its back.
+ * The backlog: records in the log's files that the state lacks, indexed by key. A store serves as
+ * soon as its log is checked, and applies the backlog in the background.
  *
  * Nodes lie in shared typed arrays in the order of the log: 24 bytes an operation, no values.
  *
@@ -52,7 +52,7 @@ export class BacklogBuilder {
   #size = 0;
   #lastIndex = 0;
 
-  /** Collects operations of this stream's records behind `appliedIndex`. */
+  /** Collects operations of this stream's records after `appliedIndex`. */
   constructor(stream: number, appliedIndex: number) {
     this.#stream = stream;
     this.#appliedIndex = appliedIndex;
@@ -62,9 +62,9 @@ export class BacklogBuilder {
     if (record.stream !== this.#stream || record.index <= this.#appliedIndex) return;
     this.#lastIndex = record.index;
     const { bytes, payloadStart, payloadLength, batchPosition, index } = record;
-    // It deletes what reads hide already, or nothing.
+    // An expiry deletes only values that reads already hide.
     if (isExpiryCommand(bytes, payloadStart)) return;
-    // A malformed command is found again, and told, by whoever applies it.
+    // The applier reports a malformed command.
     const count = checkCommand(bytes, payloadStart, payloadLength);
     let at = payloadStart + commandHeaderBytes;
     for (let i = 0; i < count; i++) {
@@ -151,7 +151,7 @@ export class Backlog {
   }
 }
 
-/** What a record says about a key: its last operation on it. */
+/** A record's last operation on a key. */
 export type KeyOperation =
   | {
       readonly kind: 'put';

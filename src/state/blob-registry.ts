@@ -1,15 +1,15 @@
 /**
- * Which blobs some readable value of the state names: the proof by which everything else on the
- * devices is garbage.
+ * The blobs that some readable value of the state references. Everything else on the devices is
+ * garbage.
  *
  * Per blob the store has one record (FF 'b'), written and removed in the same batches as the values
  * themselves. A blob is in it as long as the current value of its key or a history record holds its
  * manifest. When the last of them goes, the blob is unreferenced, and its fragments may be deleted
  * after the batch was written.
  *
- * To notice a death, the value that a write replaces must be looked at. Nearly no write replaces a
- * blob, so the hashes of the keys that hold one are kept in memory: only a write to such a key (or
- * to one whose hash is the same) costs a read.
+ * Detecting an unreferenced blob requires reading the value that a write replaces. Nearly no write
+ * replaces a blob, so the hashes of the keys that hold one are kept in memory: only a write to such
+ * a key (or to one whose hash is the same) costs a read.
  */
 import type { Kernel } from '../kernel/index.js';
 import { KeyHashes } from './key-hashes.js';
@@ -32,19 +32,18 @@ export class BlobRegistry {
     this.#kernel = kernel;
   }
 
-  /** Blobs in the registry. */
   get size(): number {
     return this.#keys.size;
   }
 
-  /** Before anything is applied: learns which keys hold blobs. */
+  /** Loads the hashes of the keys that hold blobs; call it before anything is applied. */
   async load(): Promise<void> {
     for await (const { key } of blobEntries(this.#store, this.#kernel, 0)) {
       this.#keys.add(this.#hashOf(key));
     }
   }
 
-  /** False when the key's value is certainly none of a blob. The hash is the CRC32C of the key. */
+  /** False when the key's value is certainly no blob. The hash is the CRC32C of the key. */
   mayHold(keyCrc: number): boolean {
     return this.#keys.size > 0 && this.#keys.has(keyCrc);
   }
@@ -54,7 +53,7 @@ export class BlobRegistry {
     batch.put(blobKey(blob), encodeBlobEntry(this.#kernel, blob, key, manifest));
   }
 
-  /** The last value that named the blob goes with this batch. */
+  /** Removes a blob whose last reference this batch deletes. */
   remove(batch: KeyValueBatch, key: Uint8Array, reference: BlobReference): void {
     this.#keys.remove(this.#hashOf(key));
     batch.delete(blobKey(reference.blob));
@@ -63,7 +62,7 @@ export class BlobRegistry {
 
   /** A blob whose value was replaced before it was ever written. */
   neverAdded({ manifest }: BlobReference): void {
-    // The ring, where it lies, is used again.
+    // Copied, because the ring's memory is reused.
     this.#unreferenced.push(new BlobReference(Buffer.from(manifest)));
   }
 
@@ -79,7 +78,7 @@ export class BlobRegistry {
   }
 }
 
-/** The registry's entries behind `after`, in the order of their numbers; `readAhead` at a time. */
+/** The registry's entries after `after`, in the order of their numbers; `readAhead` at a time. */
 export async function* blobEntries(
   store: KeyValueStore,
   kernel: Kernel,

@@ -104,7 +104,7 @@ export function operationKeyBytes(memory: Uint8Array, offset: number): number {
   return readU32(memory, offset) >>> 8;
 }
 
-/** Length of all that follows the key; a time among it. */
+/** Length of all that follows the key; includes the expiry time. */
 export function operationValueBytes(memory: Uint8Array, offset: number): number {
   return readU32(memory, offset + 4);
 }
@@ -117,8 +117,8 @@ export function nextOperation(memory: Uint8Array, offset: number): number {
 }
 
 /**
- * Checks that the command in [offset, offset + length) is well formed, so that whoever walks its
- * operations afterwards stays inside it. Returns the number of operations, or -1 when it is not.
+ * Checks that the command in [offset, offset + length) is well formed, so that a walk over its
+ * operations stays inside it. Returns the number of operations, or -1 when it is not.
  */
 export function checkCommand(memory: Uint8Array, offset: number, length: number): number {
   if (length < commandHeaderBytes || offset + length > memory.length) return -1;

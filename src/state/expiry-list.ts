@@ -1,10 +1,10 @@
 /**
- * Which values expire when: one key (FF 't') for each value that was put with a time, in the order
- * of time, written in the same batch as the value. A value that is replaced earlier leaves its key
- * until the time has come; whoever finds it then looks at the value first.
+ * The expiry index: one key (FF 't') for each value that was put with a time, in order of time,
+ * written in the same batch as the value. A value that is replaced earlier leaves its key there
+ * until it is due, so the value is checked before it is deleted.
  *
- * The leader reads what is due from here and proposes `expire` commands. Every replica applies them
- * alike: what still has the expiry is deleted as by a user, and the key leaves the list.
+ * The leader reads the due keys and proposes `expire` commands. Every replica applies them alike: a
+ * value that still has that expiry is deleted as by a user, and the key leaves the list.
  */
 import type { Kernel } from '../kernel/index.js';
 import {
@@ -20,7 +20,7 @@ import type { OperationGroup } from './operation-group.js';
 import { type Expiry, expiryKey, expiryOfKey, expiryRange, toStoredKey } from './state-key.js';
 import { checkCurrent, corrupt, currentExpiry } from './state-record.js';
 
-/** Up to `count` entries behind `after`, the earliest first. Throws THEMIS_STATE_CORRUPT. */
+/** Up to `count` entries after `after`, the earliest first. Throws THEMIS_STATE_CORRUPT. */
 export async function earliestExpiries(
   store: KeyValueStore,
   count: number,

@@ -1,7 +1,7 @@
 /**
  * A multiset of 32-bit hashes in typed arrays: whether a key may be in it, and how often its hash
  * was added. Open addressing with linear probing (Knuth, TAOCP 6.4); a hash whose count fell to
- * zero keeps its slot until the table is laid out anew.
+ * zero keeps its slot until the table is rehashed.
  */
 import { assert } from '../base/index.js';
 
@@ -52,7 +52,7 @@ export class KeyHashes {
     return slot;
   }
 
-  /** Lays the table out anew, without hashes whose count is zero. */
+  /** Rehashes the table, dropping hashes whose count is zero. */
   #layOut(): void {
     const hashes = this.#hashes;
     const counts = this.#counts;

@@ -1,4 +1,4 @@
-/** The keys from one on and below another: a range in the one form that cursors and caches use. */
+/** A half-open interval of keys: the one form of range that cursors and caches use. */
 import type { KeyRange } from './key-value-store.js';
 
 export interface KeyInterval {
@@ -9,7 +9,7 @@ export interface KeyInterval {
 
 const firstKey = new Uint8Array(0);
 
-/** Null when the range has no place for a key. */
+/** Null when the range can hold no key. */
 export function intervalOf({ gte, gt, lt, lte }: KeyRange): KeyInterval | null {
   const from = gte ?? (gt === undefined ? firstKey : keyAfter(gt));
   const to = lte === undefined ? (lt ?? null) : keyAfter(lte);
@@ -20,7 +20,7 @@ export function intervalBetween(from: Uint8Array, to: Uint8Array | null): KeyInt
   return to !== null && compareKeys(from, to) >= 0 ? null : { from, to };
 }
 
-/** What a cursor still has to read after it moved to the target; null for one outside. */
+/** The rest of the interval after a seek to the target; null for a target outside it. */
 export function intervalFrom(
   interval: KeyInterval,
   target: Uint8Array,

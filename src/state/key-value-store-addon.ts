@@ -1,6 +1,6 @@
 /**
- * LevelDB through the addon: what a call reads or writes crosses in one piece of memory, however
- * many entries it has. Errors are LevelDB's own (see `levelStores`).
+ * LevelDB through the addon: all entries of a call cross in one buffer. Errors are LevelDB's own
+ * (see `levelStores`).
  */
 import { readU64, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -23,7 +23,7 @@ const keysAtOnce = 1_000;
 export class AddonStore implements KeyValueStore {
   readonly #calls: LevelCalls;
   readonly #level: number;
-  /** Of one call, which copies them. */
+  /** Reused for the keys of each call, which copies them. */
   readonly #keys = new PackedEntries();
 
   constructor(calls: LevelCalls, level: number) {

@@ -4,11 +4,12 @@
  *
  * classic-level's public methods resolve encodings and options and copy them on every call. All
  * keys and values here are bytes, so the methods behind them (`_get`, `_getSync`, ...) are called
- * directly. What the public methods guard against is guarded by the caller: no call reaches a
- * database that is not open.
+ * directly. The caller makes the check that the public methods make: no call reaches a database
+ * that is not open.
  *
  * With `multithreading` all handles of a process share one LevelDB, which uses the block cache of
- * the handle that opened it and dies with that cache: whoever opens a folder first closes it last.
+ * the handle that opened it and cannot outlive that cache: the first handle of a folder must close
+ * last.
  */
 import { ClassicLevel } from 'classic-level';
 import { assert, bufferOf } from '../base/index.js';
@@ -22,7 +23,7 @@ import type {
 } from './key-value-store.js';
 import { LevelIterators, levelRange } from './leveldb-iterator.js';
 
-/** The methods of an opened ClassicLevel that abstract-level puts its own in front of. */
+/** The private methods of an opened ClassicLevel, which abstract-level wraps. */
 interface RawLevel {
   _get(key: Uint8Array, options: object): Promise<Buffer | undefined>;
   _getSync(key: Uint8Array, options: object): Buffer | undefined;
@@ -159,7 +160,7 @@ class ClassicBatch implements KeyValueBatch {
   }
 }
 
-/** A release of classic-level that renames what is used here must fail at open, by name. */
+/** A release of classic-level that renames these methods must fail at open, by name. */
 function rawLevel(level: object): RawLevel {
   assert(
     isRawLevel(level),

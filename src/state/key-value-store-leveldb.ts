@@ -1,8 +1,8 @@
 /**
  * Stores on LevelDB, through the addon, or through classic-level where there is none.
  *
- * Both have the same LevelDB and the same files, and each locks out the other. What every user of
- * it needs is here: a call that comes after `close` is refused, a write that failed ends writing,
+ * Both have the same LevelDB and the same files, and each locks out the other. This file adds the
+ * common guarantees: a call that comes after `close` is refused, a write that failed ends writing,
  * a synced write syncs all logs, and errors say what to do.
  */
 import { codeOf, MiB, type ThemisError } from '../base/index.js';
@@ -23,7 +23,7 @@ import { AddonStore } from './key-value-store-addon.js';
 import { type LevelSizes, openClassic } from './key-value-store-classic.js';
 import { closedError, openError, storeError } from './leveldb-errors.js';
 
-/** `kernel` is the forced one, if any: some leave the addon alone. */
+/** `kernel` is the forced one, if any: some do not use the addon. */
 export function levelStores(fileSystem: FileSystem, kernel?: string): KeyValueStores {
   return {
     open: (path) => openLevelStore(path, fileSystem, kernel),
@@ -93,7 +93,7 @@ class LevelStore implements KeyValueStore {
   readonly #store: KeyValueStore;
   readonly #syncLogs: () => void;
   #isOpen = true;
-  /** Of a write: LevelDB goes on behind a record that is not whole, and loses what follows it. */
+  /** The first failed write: LevelDB would append after the torn record and lose later writes. */
   #failure: ThemisError | null = null;
 
   constructor(store: KeyValueStore, sync: () => void) {

@@ -3,10 +3,10 @@
  *
  * Batches since the last synced one lie in logs of `batchesPerLog`. A power cut keeps the first
  * ones of each log, so that an older log may lack batches that a newer one follows. `repair` then
- * removes all that lie behind the first missing one, as `repairLevelDb` does on a disk. A store
- * that is opened without it has a gap.
+ * removes all batches after the first missing one, as `repairLevelDb` does on a disk. A store that
+ * is opened without it has a gap.
  *
- * Contents are two parallel sorted arrays that nobody changes once an iterator or a durable copy
+ * Contents are two parallel sorted arrays that are immutable once an iterator or a durable copy
  * refers to them: the next write copies them first.
  */
 import { assert, compareBytes, ThemisError } from '../base/index.js';
@@ -56,7 +56,7 @@ export class MemoryStores implements KeyValueStores {
     return new MemoryStore(folder);
   }
 
-  /** Removes the batches behind a gap, as `repairLevelDb` does. */
+  /** Removes the batches after a gap, as `repairLevelDb` does. */
   repair(path: string): AuditResult {
     const folder = this.#folders.get(path);
     if (folder === undefined) return { kind: 'absent' };
@@ -79,7 +79,7 @@ export class MemoryStores implements KeyValueStores {
     this.#folders.delete(path);
   }
 
-  /** Renames a folder with everything below it, as somebody does who moves a whole database. */
+  /** Renames a folder with everything below it, like moving a whole database. */
   moveBelow(from: string, to: string): void {
     for (const path of this.#below(from)) this.rename(path, to + path.slice(from.length));
   }
@@ -88,7 +88,7 @@ export class MemoryStores implements KeyValueStores {
     for (const folder of this.#below(path)) this.remove(folder);
   }
 
-  /** Everything below a path becomes what it is in an older copy. */
+  /** Restores everything below a path from an older copy. */
   putBackBelow(path: string, older: MemoryStores): void {
     this.removeBelow(path);
     const copy = older.crashed((_path, unsynced) => unsynced);
@@ -119,7 +119,7 @@ export class MemoryStores implements KeyValueStores {
   }
 
   /**
-   * Replaces a stored value by what `damage` makes of it, unnoticed, as a bad disk would. Returns
+   * Replaces a stored value with the result of `damage`, silently, as a bad disk would. Returns
    * false when there is none.
    */
   damage(path: string, key: Uint8Array, damage: (value: Uint8Array) => Uint8Array): boolean {
@@ -131,7 +131,7 @@ export class MemoryStores implements KeyValueStores {
     this.#folder(path).writeFailure = error;
   }
 
-  /** Makes opening fail with this error, as damaged files would; null heals it. */
+  /** Makes opening fail with this error, as damaged files would; null ends that. */
   refuse(path: string, error: ThemisError | null): void {
     this.#folder(path).refusal = error;
   }
@@ -150,7 +150,7 @@ export class MemoryStores implements KeyValueStores {
 class MemoryFolder {
   refusal: ThemisError | null = null;
   writeFailure: ThemisError | null = null;
-  /** Counts crashes; a handle of an earlier life is dead. */
+  /** Counts crashes; handles from before a crash are invalid. */
   life = 0;
   #contents: Contents = { keys: [], values: [] };
   #durable: Contents = this.#contents;
@@ -341,7 +341,6 @@ class MemoryStore implements KeyValueStore {
     return lengths.reduce((sum, { length }) => sum + length, 0);
   }
 
-  /** Nothing that was replaced is kept. */
   async compact(): Promise<void> {
     this.#check();
   }

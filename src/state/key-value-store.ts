@@ -1,10 +1,10 @@
 /**
  * The store under the applied state: ordered bytes to bytes, atomic batches, snapshots.
  *
- * What every implementation owes:
+ * Every implementation guarantees:
  * - A batch is written whole or not at all. All batches survive the end of the process. All up to
  *   the last one written with `sync` survive a power cut, and of the rest any may be missing: files
- *   are repaired before a store is opened (`repairLevelDb`), which leaves no batch behind a missing
+ *   are repaired before a store is opened (`repairLevelDb`), which leaves no batch after a missing
  *   one.
  * - After a write failed, all later ones of the handle fail, too: they would follow a gap.
  * - A read sees the store as it was when the call was made, and an iterator as it was when it was
@@ -25,13 +25,13 @@ export interface KeyValueStore {
   snapshot(): KeyValueSnapshot;
   /** Removes every key of the range; not atomic. */
   clear(range: KeyRange): Promise<void>;
-  /** About how many bytes of files [from, to) takes; what was written last may not be in it. */
+  /** About how many bytes of files [from, to) takes; recent writes may be missing. */
   approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
-  /** Rewrites the files of a range without what was replaced or deleted there. */
+  /** Rewrites the files of a range without replaced and deleted entries. */
   compact(from: Uint8Array, to: Uint8Array): Promise<void>;
   /** Counts the keys of a range from its start, `most` at most, without reading values. */
   countKeys(range: KeyRange, most: number): Promise<KeyCount>;
-  /** Waits for what is under way. Later calls throw THEMIS_CLOSED. */
+  /** Waits for pending calls. Later calls throw THEMIS_CLOSED. */
   close(): Promise<void>;
 }
 
@@ -67,7 +67,7 @@ export interface KeyValueIterator {
 
 export interface KeyValueSnapshot {
   iterate(range: KeyRange): KeyValueIterator;
-  /** The iterators are closed before. */
+  /** The caller closes the iterators first. */
   close(): Promise<void>;
 }
 

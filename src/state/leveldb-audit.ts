@@ -3,22 +3,22 @@
  * the background while it is open.
  *
  * classic-level does not offer LevelDB's `paranoid_checks` and `verify_checksums`, so LevelDB
- * itself would serve blocks that rotted, and would skip damaged records of its logs in silence.
- * Through the addon it refuses both, and could then not be opened.
+ * itself would serve corrupt blocks, and would skip damaged records of its logs silently. Through
+ * the addon it refuses both, and could then not be opened.
  *
  *   CURRENT         names the MANIFEST                             exact form
- *   MANIFEST-n      which tables and logs are alive                leveldb-log.ts, -version.ts
+ *   MANIFEST-n      which tables and logs are live                leveldb-log.ts, -version.ts
  *   n.log           writes that are in no table yet                leveldb-log.ts
  *   n.ldb, n.sst    sorted tables                                  leveldb-table.ts
  *
- * Not looked at, because LevelDB does not use them and removes most of them: LOG, LOG.old, LOCK,
+ * Not checked, because LevelDB does not use them and removes most of them: LOG, LOG.old, LOCK,
  * *.dbtmp, other MANIFESTs, tables that no edit names, logs below the log number.
  *
- * A process that dies while writing leaves the newest log and the MANIFEST `torn`, which LevelDB
+ * A process that exits while writing leaves the newest log and the MANIFEST `torn`, which LevelDB
  * handles. A power cut can also take the end of an older log, or all of it, and leave the newer
  * one: LevelDB would open without the writes in between, so that is damage (leveldb-sequence.ts).
  * An audit cannot detect a newest log that lost whole records at its end. The applied index in the
- * state tells how far the rest reaches.
+ * state shows how far the rest reaches.
  */
 import { codeOf, messageOf } from '../base/index.js';
 import { type FileHandle, type FileSystem, readWhole } from '../io/index.js';
@@ -54,10 +54,10 @@ export interface AuditOptions {
 
 type Damaged = Extract<AuditResult, { kind: 'damaged' }>;
 
-/** What the MANIFEST says is alive. */
+/** The live files according to the MANIFEST. */
 interface Live {
   readonly kind: 'live';
-  /** Tells whether an edit came since. */
+  /** Changes with every edit. */
   readonly stamp: string;
   /** Ascending; the last one is the newest. */
   readonly logs: readonly string[];
@@ -101,8 +101,8 @@ export function auditLevelDb(
 
 /**
  * Audits a folder that is closed. A log that is damaged or has a gap is cut there, and newer logs
- * are removed. The rest is an older state without a gap, and the engine's own log has what follows.
- * This spares a rebuild after a power cut.
+ * are removed. The rest is an older state without a gap, and the engine's own log has the later
+ * writes. This spares a rebuild after a power cut.
  */
 export function repairLevelDb(fs: FileSystem, directory: string, kernel: Kernel): AuditResult {
   const found = auditLevelDb(fs, directory, kernel);
@@ -110,7 +110,7 @@ export function repairLevelDb(fs: FileSystem, directory: string, kernel: Kernel)
   return auditLevelDb(fs, directory, kernel);
 }
 
-/** Removes what lies behind damage in a log. False when it is elsewhere, or the log is missing. */
+/** Cuts the logs at the damage. False when the damage is not in a log, or the log is missing. */
 function cutLogs(fs: FileSystem, directory: string, { file, offset }: Damaged): boolean {
   const names = fs.list(directory).filter((name) => isLog(name));
   if (!names.includes(file)) return false;
@@ -193,7 +193,7 @@ class Audit {
     }
   }
 
-  /** What is alive now. */
+  /** The files that are live now. */
   *live(): Steps<Live | Damaged> {
     for (;;) {
       const stamp = this.#stamp();
@@ -258,7 +258,7 @@ class Audit {
     return null;
   }
 
-  /** Checks one table; null when it is sound, or not alive. */
+  /** Checks one table; null when it is sound, or not live. */
   *table(name: string, live: Live): Steps<Damaged | null> {
     const bytes = live.tables.get(name);
     if (bytes === undefined) return null;
@@ -341,7 +341,7 @@ class Audit {
   }
 }
 
-/** Why a file that must be there cannot be read; other errors say nothing about it: thrown on. */
+/** Why a required file cannot be read; rethrows errors that do not concern the file. */
 function lostWhy(error: unknown): string {
   if (codeOf(error) === 'ENOENT') return 'it is missing';
   if (codeOf(error) === 'EIO') return `the disk cannot read it: ${messageOf(error)}`;

@@ -1,7 +1,7 @@
-/** Errors of LevelDB as those of the store: what happened, and what to do about it. */
+/** Converts LevelDB's errors into those of the store, with advice. */
 import { codeOf, messageOf, ThemisError } from '../base/index.js';
 
-/** Of calls that come after what they read was closed. */
+/** Codes of calls on a closed database, iterator or snapshot. */
 const notOpenCodes: ReadonlySet<unknown> = new Set([
   'LEVEL_DATABASE_NOT_OPEN',
   'LEVEL_ITERATOR_NOT_OPEN',

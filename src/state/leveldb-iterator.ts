@@ -17,7 +17,7 @@ interface Entries {
   close(): Promise<void>;
 }
 
-/** Bounds go to the addon as the bytes that they are; keys come back as strings. */
+/** Bounds go to the addon as bytes; keys come back as strings. */
 const textKeys = {
   name: 'themis-text-keys',
   format: 'utf8',
@@ -32,7 +32,7 @@ const binaryStart = 0xf8;
 /** Iterators that fetch bytes from the start after one has found a key that is not text. */
 const bytesAfterMiss = 64;
 
-/** Creates the iterators of a store, and learns from them whether its keys are text. */
+/** Creates the iterators of a store, and tracks whether its keys are text. */
 export class LevelIterators {
   readonly #level: ClassicLevel<Buffer, Buffer>;
   #bytesFor = 0;
@@ -98,7 +98,7 @@ class LevelIterator implements KeyValueIterator {
     return this.#entries.close();
   }
 
-  /** The range behind the last key that `nextv` returned. */
+  /** The range after the last key that `nextv` returned. */
   #rest(): KeyRange {
     if (this.#last === null) return this.#range;
     const last = Buffer.from(this.#last);
@@ -108,7 +108,7 @@ class LevelIterator implements KeyValueIterator {
   }
 }
 
-/** Puts bytes in the place of strings, unless one of them does not say what its key is. */
+/** Converts string keys to bytes; false when one of them lost bytes that are not UTF-8. */
 function haveBytes(entries: Entry[]): entries is KeyValueEntry[] {
   for (const entry of entries) {
     const key = entry[0];

@@ -11,11 +11,11 @@
  *        7        data
  *
  * Fewer than 7 bytes at the end of a block are zeros. LevelDB writes fragments in order and skips
- * what is incomplete at the end of the file, so a process that died leaves a prefix, and a power
- * cut a prefix followed by zeros: `torn`. Everything else that does not hold is damage.
+ * what is incomplete at the end of the file, so a process that crashed leaves a prefix, and a power
+ * cut a prefix followed by zeros: `torn`. Everything else that fails a check is damage.
  *
- * A damaged length can make a complete fragment look cut short, because the CRC does not cover
- * it. It is told from a torn one by the CRC: a complete fragment's holds for some prefix of what
+ * A damaged length can make a complete fragment look cut short, because the CRC does not cover it.
+ * The CRC distinguishes it from a torn one: a complete fragment's holds for some prefix of what
  * follows, a torn one's for none (but once in 2^32 / 32,768).
  */
 import { isZero, viewOf } from '../base/index.js';
@@ -29,7 +29,7 @@ const types = { full: 1, first: 2, middle: 3, last: 4 } as const;
 
 export type LogVerdict =
   | { readonly kind: 'sound' }
-  /** Whole up to `offset`; what follows is the start of a record, or zeros. */
+  /** Whole up to `offset`; the rest is the start of a record, or zeros. */
   | { readonly kind: 'torn'; readonly offset: number }
   | { readonly kind: 'damaged'; readonly offset: number; readonly why: string };
 
@@ -89,7 +89,7 @@ type TornBlock = Extract<LogVerdict, { kind: 'torn' }> & {
 };
 type BlockVerdict = TornBlock | Extract<LogVerdict, { kind: 'damaged' }> | null;
 
-/** Goes through blocks in order; knows whether a record is incomplete. */
+/** Goes through blocks in order; tracks whether a record is incomplete. */
 class LogWalk {
   readonly #kernel: Kernel;
   readonly #onRecord: OnRecord;
@@ -142,7 +142,7 @@ class LogWalk {
     return { kind: 'torn', offset: this.#openAt ?? offset, zeros, zerosFrom };
   }
 
-  /** Takes a sound fragment; says why it cannot follow what came before, or null. */
+  /** Takes a sound fragment; returns why it cannot follow the previous one, or null. */
   #fragment(type: number, data: Uint8Array, offset: number): string | null {
     const starts = type === types.full || type === types.first;
     if (!starts && type !== types.middle && type !== types.last) return 'an unknown fragment type';

@@ -11,7 +11,7 @@
  * bytes of the key, value), then restart offsets u32 and their count u32; values are handles.
  *
  * The blocks must cover the file without gap or overlap, so every byte is under a checksum or
- * compared with what it has to be.
+ * compared with its expected value.
  */
 import { ByteCursor, isZero, viewOf } from '../base/index.js';
 import { type FileHandle, readWhole } from '../io/index.js';
@@ -36,7 +36,6 @@ interface BlockHandle {
   readonly size: number;
 }
 
-/** What a step of the check found wrong. */
 class Damage {
   readonly offset: number;
   readonly why: string;

@@ -1,4 +1,6 @@
-/** Tables that LevelDB began and never made part of its state: it keeps them after a failure. */
+/**
+ * Removes tables that LevelDB began and never added to its state: it keeps them after a failure.
+ */
 import { must } from '../base/index.js';
 import { type FileSystem, readWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';

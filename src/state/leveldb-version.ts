@@ -1,5 +1,5 @@
 /**
- * Which files of a LevelDB folder are alive: what the version edits in its MANIFEST add up to.
+ * The live files of a LevelDB folder: the sum of the version edits in its MANIFEST.
  *
  *   edit = (varint tag, fields)...
  *   1 comparator      length, name         5 compact pointer   level, length, key
@@ -36,7 +36,7 @@ export class LevelDbVersion {
   /** Bytes by `level:number`: a file that moves between levels is deleted and added in one edit. */
   readonly #tables = new Map<string, { readonly number: number; readonly bytes: number }>();
 
-  /** Applies one edit; says what is wrong with it, or null. */
+  /** Applies one edit; returns its problem, or null. */
   apply(record: Uint8Array): string | null {
     const cursor = new ByteCursor(record);
     const added: [string, { readonly number: number; readonly bytes: number }][] = [];
@@ -51,14 +51,14 @@ export class LevelDbVersion {
     return null;
   }
 
-  /** What every MANIFEST must have said and this one has not, or null. */
+  /** The first required field that the MANIFEST lacks, or null. */
   missing(): string | null {
     if (this.logNumber === null) return 'it never names a log';
     if (this.#nextFile === null) return 'it never names the next file';
     return this.lastSequence === null ? 'it never names a sequence' : null;
   }
 
-  /** Bytes of each table that is alive, by its number. */
+  /** Bytes of each live table, by its number. */
   tables(): Map<number, number> {
     return new Map([...this.#tables.values()].map(({ number, bytes }) => [number, bytes]));
   }

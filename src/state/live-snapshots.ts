@@ -4,15 +4,15 @@
  *   offset  size  field
  *        0     4  count    versions that are held
  *        4     4  used     slots [0, used) may be taken; the rest are free
- *        8     4  released snapshots closed so far, wrapping: tells that pruning may pay
+ *        8     4  released snapshots closed so far, wrapping: signals that pruning may pay
  *       12     4  history  history records in the store, at least (see applier.ts)
  *       16     8  slot 0   version + 1, or 0 when free
  *       24     8  slot 1 ...
  *
  * One thread acquires and releases; any thread reads. The state thread keeps the versions that a
- * live snapshot needs, which works because of an order: a snapshot is acquired at a version that
- * is not below any that was published as committed before. So whoever reads "committed up to V"
- * and then looks here finds every snapshot below V that will ever need what V replaces.
+ * live snapshot needs, which works because of an order: a snapshot is acquired at a version that is
+ * not below any that was published as committed before. So a thread that reads "committed up to V"
+ * and then this table finds every snapshot below V that will ever need a value that V replaces.
  */
 import { must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -33,7 +33,7 @@ export class LiveSnapshots {
   readonly #words: Int32Array;
   readonly #longs: BigInt64Array;
   readonly #capacity: number;
-  /** What the acquiring thread knows alone: slots below `used` that are free, and holders. */
+  /** Private to the acquiring thread: free slots below `used`, and holders. */
   readonly #free: number[] = [];
   readonly #held = new Map<number, Held>();
   #open = 0;
@@ -58,8 +58,8 @@ export class LiveSnapshots {
   }
 
   /**
-   * Keeps what a reader at this version needs until it is released as often as it was acquired.
-   * Throws THEMIS_SNAPSHOT_LIMIT.
+   * Keeps the history for this version until it is released as often as it was acquired. Throws
+   * THEMIS_SNAPSHOT_LIMIT.
    */
   acquire(version: number): void {
     if (this.#open >= this.#capacity) {
@@ -105,7 +105,10 @@ export class LiveSnapshots {
     this.#firstVersion = Math.max(this.#firstVersion, version);
   }
 
-  /** Throws THEMIS_SNAPSHOT_EXPIRED when a reader at this version may miss what is lost. */
+  /**
+   * Throws THEMIS_SNAPSHOT_EXPIRED when a reader at this version may need history that a rebuild
+   * lost.
+   */
   check(version: number): void {
     if (version >= this.#firstVersion) return;
     const message = 'The state was damaged and built anew from a later snapshot; begin anew.';
@@ -142,7 +145,7 @@ export class LiveSnapshots {
     return sorted.subarray(0, distinct);
   }
 
-  /** How many history records the store may hold. 0 means none: readers need not look. */
+  /** How many history records the store may hold. 0 means none: readers can skip the history. */
   get historyRecords(): number {
     return Atomics.load(this.#words, historyWord);
   }

@@ -13,7 +13,7 @@ export interface LogReplayOptions {
   readonly stream: number;
   /** Log position to stop at. */
   readonly limit: number;
-  /** Records behind this one are left out. Default: none. */
+  /** Records after this one are left out. Default: none. */
   readonly upTo?: number;
 }
 
@@ -28,7 +28,7 @@ export class LogReplay {
 
   /**
    * Applies about `applyBytesMax` of payloads; false when everything up to the limit is applied.
-   * Throws THEMIS_LOG_CORRUPT when a batch is not sound any more, and what applying throws.
+   * Throws THEMIS_LOG_CORRUPT when a batch has become corrupt, and the applier's errors.
    */
   async step(): Promise<boolean> {
     const { reader, limit } = this.#options;

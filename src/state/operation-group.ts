@@ -2,10 +2,10 @@
  * Operations that wait for one atomic batch: where each lies in memory and its version, and the
  * order of their keys.
  *
- * Sorting compares numbers, not keys: four bytes of the key, taken after what all keys of the
- * group have in common, times 2^20, plus the operation's number. Numbers are sorted without a
- * comparison function in native code; only keys whose four bytes are equal are compared whole.
- * Operations on one key end up next to each other, oldest first.
+ * Sorting compares numbers, not keys: four bytes of the key, taken after the group's common prefix,
+ * times 2^20, plus the operation's number. Numbers are sorted without a comparison function in
+ * native code; only keys whose four bytes are equal are compared whole. Operations on one key end
+ * up next to each other, oldest first.
  */
 import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -18,7 +18,7 @@ assert(groupMax < numberRange, 'operation numbers of a batch fit 20 bits');
 export class OperationGroup {
   memory: Uint8Array = new Uint8Array(0);
   size = 0;
-  /** Bytes of the commands that are in. */
+  /** Total bytes of the commands. */
   bytes = 0;
   offsets = new Int32Array(limits.applyOperationsMax);
   versions = new Float64Array(limits.applyOperationsMax);
@@ -63,7 +63,7 @@ export class OperationGroup {
 
   /**
    * Where in `order` the operations on the same key as that at `at` end. Keys whose four bytes
-   * differ are not looked at again: that would be two cache misses for each operation.
+   * differ are not compared: that would be two cache misses for each operation.
    */
   endOfKey(at: number): number {
     const prefix = Math.floor((this.#numbers[at] as number) / numberRange);
@@ -100,7 +100,6 @@ export class OperationGroup {
     return lengthA - lengthB;
   }
 
-  /** Length of what all keys start with. */
   #commonPrefix(): number {
     if (this.size === 0) return 0;
     const memory = this.memory;

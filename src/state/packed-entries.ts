@@ -1,7 +1,7 @@
 /**
- * Entries as they go to the addon's LevelDB and come back, behind each other in one piece of memory
+ * Entries as they go to the addon's LevelDB and come back, back to back in one buffer
  * (native/leveldb/store.h): the bytes of the key and of the value, each a little-endian u32, then
- * both. `none` stands for the length of a value that there is not.
+ * both. `none` stands for the length of a missing value.
  */
 import { viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -18,7 +18,7 @@ export class PackedEntries implements KeyValueBatch {
   #view = viewOf(this.#memory);
   #length = 0;
 
-  /** What was written; the next change overwrites it. */
+  /** The packed entries; the next change overwrites them. */
   get bytes(): Uint8Array {
     return this.#memory.subarray(0, this.#length);
   }
@@ -58,7 +58,7 @@ export class PackedEntries implements KeyValueBatch {
 
 const nothing = Buffer.alloc(0);
 
-/** The values of entries. Whoever keeps one of several does not keep the others' memory. */
+/** The values of entries, each in its own memory, so that one does not retain the others. */
 export function readValues(bytes: Buffer): (Buffer | undefined)[] {
   const view = viewOf(bytes);
   const values: (Buffer | undefined)[] = [];
@@ -88,8 +88,8 @@ export interface PackedRead {
 }
 
 /**
- * The entries of a scan, and whether they are its last. Whoever keeps one keeps the memory of its
- * neighbours: they are copied to parts of `rangePageBytes`, or of one entry.
+ * The entries of a scan, and whether they are its last. An entry retains the memory of its
+ * neighbours, so they are copied to parts of `rangePageBytes`, or of one entry.
  */
 export function readEntries(bytes: Buffer): PackedRead {
   const view = viewOf(bytes);

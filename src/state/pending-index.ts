@@ -1,5 +1,5 @@
 /**
- * What was written into the ring and is not yet in the applied state, findable by key.
+ * Operations that are in the ring but not yet in the applied state, indexed by key.
  *
  * Everything lies in typed arrays, so that a million entries cost V8's collector nothing. Nodes
  * form a circular pool in the order of their versions; each has the hash of its key, the offset of
@@ -10,10 +10,10 @@
  *   ...|  n4  |  n5  |  n6  |  n7  |  n8  |...        heads: bucket -> slot of its newest node
  *          ^------------' same bucket (older)
  *
- * Freeing takes nodes from the old end and never unlinks them from their chains. A link is dead
- * when it does not lead to an older living node: the age of a slot is its distance from the oldest
- * one, and along a living chain the age falls strictly. A slot that was freed and used again is
- * younger than whatever still links to it, so a stale link always looks younger or dead.
+ * Freeing takes nodes from the old end and never unlinks them from their chains. A link is stale
+ * when it does not lead to an older live node: the age of a slot is its distance from the oldest
+ * one, and along a live chain the age falls strictly. A reused slot is younger than any node that
+ * still links to it, so a stale link always leads to a younger or free slot.
  */
 import { assert, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -25,7 +25,7 @@ const none = -1;
 export class PendingIndex {
   readonly #memory: Uint8Array;
   readonly #capacityMax: number;
-  /** Gets what is released. */
+  /** Receives the released operations. */
   cache: ReadCache | null = null;
   #mask: number;
   #hashes: Int32Array;
@@ -72,8 +72,8 @@ export class PendingIndex {
   }
 
   /**
-   * Remembers the operation at this offset. Versions never fall from one call to the next.
-   * Throws THEMIS_OVERLOADED when capacityMax operations are pending.
+   * Indexes the operation at this offset. Versions never fall from one call to the next. Throws
+   * THEMIS_OVERLOADED when capacityMax operations are pending.
    */
   add(operationOffset: number, version: number): void {
     if (this.#size > this.#mask) this.#grow();
@@ -129,7 +129,7 @@ export class PendingIndex {
     return none;
   }
 
-  /** Forgets the operations up to this version; the ring may then reuse their space. */
+  /** Removes the operations up to this version; the ring may then reuse their space. */
   release(appliedVersion: number): void {
     const mask = this.#mask;
     let oldest = this.#oldest;
@@ -149,8 +149,8 @@ export class PendingIndex {
   }
 
   /**
-   * Forgets the operations above this version, the newest first: they leave their chains as they
-   * came. A head may then be a slot that is dead, or will be another bucket's: its key tells.
+   * Removes the operations above this version, newest first, undoing their insertion. A head may
+   * then be a free slot, or later another bucket's; comparing keys detects that.
    */
   dropAbove(version: number): void {
     const mask = this.#mask;
@@ -170,7 +170,7 @@ export class PendingIndex {
     return true;
   }
 
-  /** Doubles the pool, oldest node first, and links the chains anew. */
+  /** Doubles the pool, oldest node first, and rebuilds the chains. */
   #grow(): void {
     const from = this.#mask + 1;
     const to = from * 2;

@@ -1,12 +1,11 @@
 /**
- * Short ranges that were read lately, so that the next scan of them needs no thread and no disk.
+ * Short ranges that were read recently, so that the next scan of them needs no thread and no disk.
  *
  *   keys      ---[ page )[ page )-----[ page )---->      a gap: not known
  *
  * A page has all records of its interval, which were verified before they came here. Writes change
- * the pages as they leave the pending index. So whoever reads at a version, and has seen everything
- * up to it leave the pending index, finds in a page exactly what the state had at that version,
- * unless the page is of a later one.
+ * the pages as they leave the pending index. So once everything up to a version has left the
+ * pending index, a page holds exactly the state at that version, unless the page is of a later one.
  */
 import { limits } from '../config/index.js';
 import { operationHeaderBytes, operationKeyBytes, operationValueBytes } from './command.js';
@@ -15,20 +14,20 @@ import type { KeyValueEntry } from './key-value-store.js';
 import { type PageRead, RangePage } from './range-page.js';
 import { type CacheMeter, valueKindOf } from './record-cache.js';
 
-/** Shares of the memory: what a page of several records takes at most, and one of a long record. */
+/** Maximum share of the memory for a page of several records, and for one of a long record. */
 const pageShare = 1 / 16;
 const longPageShare = 1 / 8;
 /**
- * Entries that are read here, about 4 ms, until a scan has to ask the state: a loop of scans that
- * never wait would keep the event loop from everything else.
+ * Cached entries (about 4 ms) after which a scan reads the state instead: a loop of scans that
+ * never yields would starve the event loop.
  */
 const turnEntriesMax = 10_000;
-/** Entries that take as long as all else of a read. */
+/** The fixed cost of a read, in entries. */
 const readEntries = 50;
 /**
- * Adding costs a third of what reading the state does. So each read of the cache pays for an add,
- * and the first ones are free; without credit one of several ranges is added, to see whether it is
- * read again.
+ * Adding costs a third of reading the state. So each read of the cache pays for an add, and the
+ * first ones are free; without credit one of several ranges is added, to see whether it is read
+ * again.
  */
 const creditMax = 1_000;
 const addedWithoutCredit = 1 / 8;
@@ -41,12 +40,12 @@ export class RangeCache {
   /** In the order of their keys. */
   readonly #pages: RangePage[] = [];
   #bytes = 0;
-  /** Counts what changes the state under the pages. */
+  /** Counts changes of the state under the pages. */
   #mark = 0;
   #isPaused = false;
-  /** Entries that were read since the state was asked last, which gave the event loop a turn. */
+  /** Entries read since the last read of the state, which yielded to the event loop. */
   #sinceTurn = 0;
-  /** Where the search for pages to drop goes on. */
+  /** Where the search for pages to evict resumes. */
   #hand = 0;
   #credit = creditMax;
 
@@ -60,15 +59,14 @@ export class RangeCache {
     return this.#bytes;
   }
 
-  /** To be asked when a snapshot of the state is taken whose records are to be added. */
+  /** Read it when taking a snapshot of the state whose records are to be added. */
   get mark(): number {
     return this.#mark;
   }
 
   /**
    * Up to `count` entries from the start of an interval (in reverse, its end), perhaps none, and
-   * what is left of it; null where the state has to be asked, which happens now and then for the
-   * event loop's sake.
+   * the rest of the interval; null on a miss, and periodically to yield to the event loop.
    */
   read(interval: KeyInterval, isReverse: boolean, version: number, count: number): PageRead | null {
     const page = isReverse ? this.#pageBelow(interval.to) : this.#pageOf(interval.from);
@@ -88,7 +86,7 @@ export class RangeCache {
   /**
    * Adds all records of an interval, verified and by user key, from a snapshot that was taken at
    * `mark` and has nothing newer than `version`. They are dropped if the state changed since, and
-   * often while what is cached is not read.
+   * mostly while the cache gets no hits.
    */
   add(
     interval: KeyInterval,
@@ -233,7 +231,7 @@ export class RangeCache {
     return page !== undefined && isReaching(page, key) ? page : undefined;
   }
 
-  /** The page that has what lies directly below a key; null is the end. */
+  /** The page with the keys directly below a key; null is the end. */
   #pageBelow(key: Uint8Array | null): RangePage | undefined {
     if (key === null) {
       const last = this.#pages.at(-1);

@@ -14,7 +14,7 @@ import { currentHeaderBytes, expiryAt, kindOfRecord, storedValue } from './state
 import type { VersionedEntry } from './stored-value.js';
 
 const headerBytes = 3;
-/** About what the objects of a page take besides its records. */
+/** Approximate memory of a page's objects, without its records. */
 const overheadBytes = 512;
 
 /** A value as commands and the state have it: its kind, and its bytes [from, to). */
@@ -25,7 +25,7 @@ export interface ValuePlace {
   readonly to: number;
 }
 
-/** Entries, and what is left of the interval that they were read from. */
+/** Entries, and the rest of the interval that they were read from. */
 export interface PageRead {
   readonly entries: VersionedEntry[];
   readonly rest: KeyInterval | null;
@@ -37,7 +37,7 @@ export class RangePage {
   to: Uint8Array | null;
   /** The records are those of every version from this one on. */
   version: number;
-  /** Whether it was read since the cache last looked for something to drop. */
+  /** Whether it was read since the last eviction pass. */
   isUsed = false;
   #bytes = Buffer.alloc(0);
   /** Where each record begins, and the end of the last one. */
@@ -70,7 +70,6 @@ export class RangePage {
     return this.#starts[this.records] as number;
   }
 
-  /** Memory that the page takes. */
   get memoryBytes(): number {
     return overheadBytes + this.#bytes.length + 8 * this.#starts.length;
   }
@@ -195,7 +194,7 @@ export class RangePage {
     this.#bytes.set(value.bytes.subarray(value.from, value.to), valueAt);
   }
 
-  /** Returns where the value belongs. */
+  /** Returns the offset of the value. */
   #writeKey(start: number, key: Uint8Array, kind: number): number {
     const bytes = this.#bytes;
     bytes[start] = key.length;

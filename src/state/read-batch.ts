@@ -1,15 +1,14 @@
 /**
- * Gathers the gets of one turn of the event loop into one call of the store: a thread hop costs ten
- * to thirty microseconds, whatever it carries. Where reads wait for a disk they are shared out
- * among LevelDB's threads, because a disk answers several of them in the time of one.
+ * Gathers the gets of one tick into one call of the store: a thread hop costs ten to thirty
+ * microseconds, whatever it carries. Where reads wait for a disk they are shared out among
+ * LevelDB's threads, because a disk answers several of them in the time of one.
  *
- * Why a caller still gets the value as of its call: the store is asked before the turn ends. A
- * write that follows the get in this turn is not committed before that, since the news of its
- * commit arrives in a later turn; so it is not in the store either, where only committed writes go.
- * What was committed before the call but not yet applied was looked up in the pending index at the
- * call, and what was applied before is in the store. Until the turn ends the store can only gain
- * writes that were under way at the call: a result that is at least as new as the call, and not
- * newer than its answer.
+ * A caller still gets the value as of its call, because the store is read before the tick ends. A
+ * write that follows the get in this tick is not committed by then, since its commit is reported in
+ * a later tick; so it is not in the store, which holds only committed writes. Writes that were
+ * committed but not yet applied at the call were looked up in the pending index, and applied ones
+ * are in the store. Until the tick ends the store can gain only writes that were in flight at the
+ * call: the result is at least as new as the call, and not newer than its answer.
  */
 import { limits } from '../config/index.js';
 import { atEndOfTurn, type Clock, nodeClock } from '../io/index.js';
@@ -22,7 +21,7 @@ interface Waiting {
 
 export interface ReadBatchOptions {
   readonly store: KeyValueStore;
-  /** Runs a task when this turn ends. Default: that of the event loop. */
+  /** Runs a task at the end of this tick. Default: that of the event loop. */
   readonly endOfTurn?: ((task: () => void) => void) | undefined;
   readonly clock?: Clock | undefined;
 }
@@ -48,7 +47,7 @@ export class ReadBatch {
     this.#clock = clock;
   }
 
-  /** The record under a stored key, together with the other gets of this turn. */
+  /** The record under a stored key, together with the other gets of this tick. */
   get(key: Uint8Array): Promise<Buffer | undefined> {
     if (this.#keys.length === 0) this.#endOfTurn(() => this.#send());
     this.#keys.push(key);

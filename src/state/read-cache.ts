@@ -1,4 +1,4 @@
-/** What was read lately, in one amount of memory: half of it for values, half for short ranges. */
+/** The caches of recent reads, in one budget: half for values, half for short ranges. */
 import { RangeCache } from './range-cache.js';
 import { type CacheMeter, RecordCache } from './record-cache.js';
 

@@ -1,5 +1,5 @@
 /**
- * Values that were read lately, by key: a hit needs no thread and no disk. Their records were
+ * Values that were read recently, by key: a hit needs no thread and no disk. Their records were
  * verified before they came here.
  *
  * Everything lies in one circular memory, so that a million records cost V8's collector nothing.
@@ -17,11 +17,11 @@
  *       16     8  version
  *       24        key, value
  *
- * As in the pending index, a link leads to a living record only if that is older than the one that
+ * As in the pending index, a link leads to a live record only if that is older than the one that
  * has the link: memory that was used again is younger.
  *
  * A record is here only while it is the newest that left the pending index. `replaced` keeps that
- * true for writes that leave it, and the mark of `begin` for reads that are under way meanwhile.
+ * true for writes that leave it, and the mark of `begin` for reads that are in flight meanwhile.
  */
 import { limits } from '../config/index.js';
 import type { Counter } from '../telemetry/index.js';
@@ -43,7 +43,7 @@ import type { StoredValue } from './stored-value.js';
 
 const none = -1;
 const headerBytes = 24;
-/** Place of the fields, in units of 4 bytes. */
+/** Field offsets in 4-byte words. */
 const fields = { hash: 0, older: 1, key: 2, value: 3 } as const;
 /** Limits.keyBytesMax is below them. */
 const flags = { kind: 1 << 16, isUsed: 1 << 18, isGone: 1 << 19, isEnd: 1 << 20 } as const;
@@ -54,10 +54,9 @@ const bucketBytes = 128;
 const recordShare = 1 / 64;
 /** Records that one new record moves to the front at most. */
 const movesMax = 8;
-/** Groups of keys whose last write is known, for `begin`. */
+/** Number of key groups whose last write is tracked, for `begin`. */
 const groups = 4096;
 
-/** Reads that found a value here, and those that did not. */
 export interface CacheMeter {
   readonly hits: Counter;
   readonly misses: Counter;
@@ -231,7 +230,7 @@ export class RecordCache {
     this.#heads[bucket] = at;
   }
 
-  /** Room behind the newest record; the oldest ones make way. */
+  /** Reserves room after the newest record, evicting the oldest ones. */
   #reserve(bytes: number): number {
     const { length } = this.#memory;
     for (let moves = 0; ; ) {
@@ -252,7 +251,7 @@ export class RecordCache {
     return at;
   }
 
-  /** A record is in one piece. */
+  /** Pads the end of the memory, because a record never wraps. */
   #fillEnd(bytes: number): void {
     this.#words[(this.#next >> 2) + fields.key] = flags.isEnd;
     this.#advance(bytes);
@@ -291,7 +290,7 @@ export class RecordCache {
     (this.#words[(at >> 2) + fields.key] as number) &= ~flags.isUsed;
   }
 
-  /** Doubles the memory before it is used in a circle. The links of the records are made anew. */
+  /** Doubles the memory before it first wraps, and rebuilds the links. */
   #grow(): void {
     const [memory, used] = [this.#memory, this.#used];
     const least = Math.min(this.#bytesMax, limits.recordCacheBytesMin);

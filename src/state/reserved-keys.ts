@@ -1,7 +1,7 @@
 /**
  * Keys that Themis keeps for records of its own, such as those of transactions. They are ordinary
- * keys of a store's state, so the log, snapshots and replicas need not know of them. Users can
- * neither name nor list them: whatever takes keys from users checks them here.
+ * keys of a store's state, so the log, snapshots and replicas need no special handling. Users can
+ * neither name nor list them: every key from a user is checked here.
  */
 import { compareBytes, ThemisError } from '../base/index.js';
 import type { KeyRange } from './key-value-store.js';
@@ -11,22 +11,22 @@ const prefixBytes = 16;
 /** All keys from here on are reserved. */
 export const reservedKeysStart: Uint8Array = new Uint8Array(prefixBytes).fill(0xff);
 
-/** Under which a shard keeps which slots it has given away. */
+/** The key under which a shard records the slots that it has given away. */
 export const territoryKey: Uint8Array = Buffer.concat([
   reservedKeysStart,
   Buffer.from('territory'),
 ]);
 
-/** Records of sagas begin so. */
+/** Prefix of the records of sagas. */
 export const sagaKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('saga/')]);
 
-/** Records of transactions over several shards begin so. */
+/** Prefix of the records of cross-shard transactions. */
 export const transactionKeysStart: Uint8Array = Buffer.concat([
   reservedKeysStart,
   Buffer.from('transaction/'),
 ]);
 
-/** Which slots a shard has, and its transactions: records that it keeps when slots move. */
+/** Whether a record stays with its shard when slots move: slot ownership and transactions do. */
 export function staysWithShard(key: Uint8Array): boolean {
   if (!isReserved(key)) return false;
   return compareBytes(key, transactionKeysStart) >= 0 || compareBytes(key, territoryKey) === 0;

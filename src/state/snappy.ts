@@ -1,7 +1,7 @@
 /**
  * Decompression of one Snappy block, as LevelDB stores its index blocks.
  *
- *   varint length, then elements; the low two bits of an element's first byte say what it is:
+ *   varint length, then elements; the low two bits of an element's first byte give its type:
  *   00 literal   length - 1 in the upper six bits, or 60..63: in the 1..4 bytes that follow
  *   01 copy      length - 4 in bits 2..4, offset in bits 5..7 (high) and the next byte
  *   10 copy      length - 1 in the upper six bits, offset in the next two bytes
@@ -32,7 +32,7 @@ export function snappyDecompress(input: Uint8Array, most: number): Uint8Array | 
         ? ((tag >>> 5) << 8) | littleEndian(cursor.take(1))
         : littleEndian(cursor.take((tag & 3) === 2 ? 2 : 4));
     if (offset === 0 || offset > filled || filled + count > length) return null;
-    // Byte by byte: a copy may overlap what it writes, which repeats a pattern.
+    // Byte by byte: a copy may overlap its own output, which repeats a pattern.
     for (let i = 0; i < count; i++, filled++) output[filled] = output[filled - offset] as number;
   }
   return cursor.bad || filled !== length ? null : output;

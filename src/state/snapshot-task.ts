@@ -46,8 +46,8 @@ export interface WrittenSnapshot {
 
 /**
  * Writes, syncs, verifies and names a snapshot. Errors: THEMIS_STATE_CORRUPT when a record of the
- * state fails its checks, THEMIS_DISK_FULL, the system's errors; nothing is left behind but a
- * `.partial`, which the next open removes.
+ * state fails its checks, THEMIS_DISK_FULL, the system's errors; nothing remains but a `.partial`,
+ * which the next open removes.
  */
 export async function writeStateSnapshot(options: SnapshotTaskOptions): Promise<WrittenSnapshot> {
   const { store, fileSystem, kernel, directory } = options;

@@ -5,11 +5,10 @@
  * LevelDB does not recover from a table that it could not write. Every later write fails until all
  * handles of the folder are closed, and a store that is served cannot do that. So its batches wait
  * while less is free than a memtable takes when it is written out; they stay in the log, and reads
- * find them in the pending index. Deletes go the same way: the log keeps space back for them.
+ * find them in the pending index. Deletes wait, too: the log reserves space for them.
  *
- * A small batch waits for a while only: it may hold the deletions that make space, while others
- * filled the disk to the end. Whether there is enough for it is tried: a full btrfs says that
- * nothing is free.
+ * A small batch waits only briefly: it may hold the deletions that free space on a disk that others
+ * have filled. A trial write checks for room, because a full btrfs reports no free space.
  */
 import { assert, KiB, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -26,15 +25,17 @@ import type { KeyValueBatch, KeyValueStore, KeyValueStores } from './key-value-s
 
 /** Free space that a batch, and the memtable that it may fill, need. */
 const neededBytes = limits.stateWriteBufferBytes + limits.applyBytesMax;
-/** A small file system is used up to this part. */
+/** On a small file system, at most this fraction is required to be free. */
 const smallestPart = 1 / 32;
 /** Files that LevelDB opens at once for a compaction, of which most are open already. */
 const neededDescriptors = 8;
-/** A look is good for so long: it takes a tenth of a millisecond. */
+/** How long a measurement is reused; taking one costs a tenth of a millisecond. */
 const lookMs = 50;
-/** How long until a write that waits looks again. */
+/** Interval at which a waiting write checks again. */
 const retryMs = 100;
-/** Looks after which a small batch is written when the disk takes so much more. */
+/**
+ * Failed checks after which a small batch is written, if a trial write of `probeBytes` succeeds.
+ */
 const looksMax = 5;
 const smallBatchBytes = 64 * KiB;
 const probeBytes = 4 * smallBatchBytes;
@@ -43,11 +44,11 @@ export interface SpaceGateOptions {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Ends the wait: what is not written stays in the log. */
+  /** Ends the wait; unwritten records stay in the log. */
   readonly isStopping: () => boolean;
 }
 
-/** Stores whose writes wait; one that is stopped meanwhile throws what it waited for. */
+/** Stores whose writes wait; one that is stopped meanwhile throws the shortage. */
 export function gatedStores(stores: KeyValueStores, options: SpaceGateOptions): KeyValueStores {
   return {
     open: async (path) => gated(await stores.open(path), new Gate(path, options)),
@@ -123,8 +124,8 @@ class Gate {
   }
 
   /**
-   * Resolves when there is enough. `check` writes nothing and throws when LevelDB has failed: what
-   * it left can be all that fills the disk.
+   * Resolves when there is enough. `check` writes nothing and throws when LevelDB has failed: its
+   * leftover files may be the only reason that the disk is full.
    */
   async opened(batchBytes: number, check: () => Promise<void>): Promise<void> {
     const release = holdProcess();

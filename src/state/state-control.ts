@@ -1,12 +1,12 @@
 /**
  * Words in shared memory between the main loop and the state thread.
  *
- * The main loop publishes `committed` (a position of the ring) and reads back how far the state
- * is. Words that different threads write lie a cache line apart. As in the ring, a wake-up costs a
- * system call only when somebody sleeps.
+ * The main loop publishes `committed` (a position of the ring) and reads back how far the state is.
+ * Words that different threads write lie a cache line apart. As in the ring, a wake-up costs a
+ * system call only when a thread sleeps.
  *
- * The state thread stores the applied index before the applied position; whoever loads them the
- * other way round gets an index that covers everything before the position.
+ * The state thread stores the applied index before the applied position; a reader that loads them
+ * in reverse order gets an index that covers everything before the position.
  */
 const words = {
   committed: 0,
@@ -24,7 +24,10 @@ const controlBytes = 88 * 8;
 
 export class StateControl {
   readonly buffer: SharedArrayBuffer;
-  /** For waiting on `signalWord`, which changes whenever the state thread has news. */
+  /**
+   * For waiting on `signalWord`, which changes whenever the state thread publishes progress or a
+   * failure.
+   */
   readonly words: Int32Array;
   readonly #longs: BigInt64Array;
   readonly signalWord: number = words.signal;
@@ -35,7 +38,7 @@ export class StateControl {
     this.#longs = new BigInt64Array(buffer);
   }
 
-  /** Where both sides start from: before the state thread does. */
+  /** Sets the starting point of both sides; call it before the state thread starts. */
   reset(position: number, appliedIndex: number): void {
     Atomics.store(this.words, words.committed, position | 0);
     Atomics.store(this.words, words.applied, position | 0);
@@ -57,18 +60,18 @@ export class StateControl {
     return wanted | 0;
   }
 
-  /** The number of the last request that is done; `syncedIndex` says what is durable. */
+  /** The number of the last request that is done; `syncedIndex` is the durable index. */
   get syncDone(): number {
     return Atomics.load(this.words, words.syncDone);
   }
 
-  /** Ends the state thread after what is committed was applied. */
+  /** Ends the state thread once all committed records are applied. */
   requestStop(): void {
     Atomics.store(this.words, words.stop, 1);
     this.wake();
   }
 
-  /** Ends the state thread's sleep; after a snapshot was closed, so that its history goes. */
+  /** Ends the state thread's sleep; after a snapshot was closed, so that its history is pruned. */
   wake(): void {
     if (Atomics.load(this.words, words.sleeping) === 0) return;
     Atomics.add(this.words, words.wake, 1);
@@ -135,7 +138,7 @@ export class StateControl {
 
   /**
    * Waits until woken, unless there is work already (checked after announcing the sleep). The
-   * thread's event loop goes on meanwhile.
+   * thread's event loop keeps running meanwhile.
    */
   async sleep(hasWork: () => boolean): Promise<void> {
     const before = Atomics.load(this.words, words.wake);

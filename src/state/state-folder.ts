@@ -1,8 +1,8 @@
 /**
- * Opens the folder of the applied state, or builds it anew when it cannot be trusted: nothing in
- * it is the only copy of anything. A snapshot of the state and the log after it have it all.
+ * Opens the folder of the applied state, or rebuilds it when it cannot be trusted: nothing in it is
+ * the only copy of anything. A snapshot of the state and the log after it have it all.
  *
- * | what is found                              | what happens                      |
+ * | found                                      | action                            |
  * |--------------------------------------------|-----------------------------------|
  * | no folder                                  | built                             |
  * | damage that an audit found                 | set aside, built                  |
@@ -58,7 +58,7 @@ export interface StateFolderOptions {
   readonly clusterId: Uint8Array;
   /** Another handle has created the folder; nothing was written to it. */
   readonly isNew?: boolean;
-  /** What an audit of the folder's files found, or null. */
+  /** Damage that an audit of the folder's files found, or null. */
   readonly damage: string | null;
   /** The records that the log still has: (logStart, logEnd]. State outside them is of no use. */
   readonly logStart: number;
@@ -73,7 +73,7 @@ export interface StateFolderOptions {
 export interface OpenedState {
   readonly store: KeyValueStore;
   readonly meta: StateMeta;
-  /** Why the state was built anew, or null. */
+  /** Why the state was rebuilt, or null. */
   readonly rebuilt: string | null;
 }
 
@@ -84,7 +84,7 @@ type Found =
 
 /**
  * Opens or builds the state. The log's records after `meta.appliedIndex` are then to be applied.
- * Throws LEVEL_LOCKED, THEMIS_FORMAT_NEWER, and what reading the source throws.
+ * Throws LEVEL_LOCKED, THEMIS_FORMAT_NEWER, and the source's errors.
  */
 export async function openState(options: StateFolderOptions): Promise<OpenedState> {
   const found = await examine(options);
@@ -131,7 +131,7 @@ async function examine(options: StateFolderOptions): Promise<Found> {
   }
 }
 
-/** The meta record, or what is wrong with it. */
+/** The meta record, or its problem. */
 export async function readStateMeta(
   store: KeyValueStore,
   kernel: Kernel,
@@ -188,7 +188,7 @@ async function build(options: StateFolderOptions, rebuilt: string | null): Promi
 
 /**
  * Writes the source's entries; while one batch is written the next one fills. Returns the format
- * that the state has by them.
+ * that these entries require.
  */
 async function fill(store: KeyValueStore, options: StateFolderOptions): Promise<number> {
   const { kernel, source, onProgress } = options;

@@ -1,5 +1,5 @@
 /**
- * Where things lie in the key space of the store that holds the applied state.
+ * The key layout of the store that holds the applied state.
  *
  *   user key               stored key
  *   (anything else)        itself, without a copy
@@ -79,7 +79,7 @@ export function expiryOfKey(stored: Buffer): Expiry | null {
   return { key: stored.subarray(expiryHeaderBytes), expiresMs };
 }
 
-/** The key of what the registry says about a blob. */
+/** The key of a blob's registry record. */
 export function blobKey(blob: number): Uint8Array {
   const stored = new Uint8Array(2 + 8);
   stored[0] = reservedByte;

@@ -202,7 +202,7 @@ export function encodeVersions(
   return record;
 }
 
-/** What the history holds of a key. Throws THEMIS_STATE_CORRUPT. */
+/** The versions of a key in the history. Throws THEMIS_STATE_CORRUPT. */
 export function decodeVersions(kernel: Kernel, key: Uint8Array, record: Uint8Array): VersionSpan[] {
   check(kernel, key, record, crcBytes);
   if ((record.length - crcBytes) % pairBytes !== 0) throw corrupt('a list of versions', key);
@@ -252,7 +252,7 @@ export function decodeMeta(kernel: Kernel, record: Uint8Array): StateMeta {
   };
 }
 
-/** What the registry says about a blob: the manifest, and the key that it is or was the value of. */
+/** A blob's registry record: the manifest, and the key that it is or was the value of. */
 export interface BlobEntry {
   readonly blob: number;
   readonly key: Buffer;
@@ -315,7 +315,7 @@ function hasValidCrc(kernel: Kernel, record: Uint8Array, seed: number): boolean 
   return kernel.crc32c(record, crcBytes, record.length - crcBytes, seed) === u32(record, 0);
 }
 
-/** The error for damage in what is stored of a key. */
+/** The error for a damaged record of a key. */
 export function corrupt(what: string, key: Uint8Array): ThemisError {
   const name = Buffer.from(key.subarray(0, 32)).toString('hex');
   return new ThemisError(

@@ -1,12 +1,12 @@
 /**
- * The loop of the state thread: applies what is committed, tells how far it is, and sleeps.
+ * The loop of the state thread: applies committed records, publishes its progress, and sleeps.
  *
  *   main loop      append to ring ... committed -> publishCommitted --wake-->
  *   state thread   gather committed records -> batch -> LevelDB -> publishApplied --signal-->
  *   main loop      appliedPosition, appliedIndex: free the ring, release pending entries
  *
- * While one batch is written, the next one is gathered; under load batches grow by themselves up to
- * their bounds. Pruning has its turn when nothing waits to be applied.
+ * While one batch is written, the next one is gathered; under load batches grow up to their bounds.
+ * Pruning runs when nothing waits to be applied.
  */
 import { ThemisError } from '../base/index.js';
 import { type RingReader, unitsBetween } from '../wal/index.js';
@@ -20,7 +20,7 @@ export interface StateLoopOptions {
   readonly ring: RingReader;
   readonly applier: Applier;
   readonly liveSnapshots: LiveSnapshots;
-  /** What the log's files have and the state has not; applied before anything of the ring. */
+  /** Records in the log's files that the state lacks; applied before those of the ring. */
   readonly replay?: LogReplay;
 }
 
@@ -49,8 +49,8 @@ export class StateLoop {
 
   /**
    * Applies until the main loop wants it to stop and everything committed is applied. Rejects with
-   * what made applying impossible, after `failed` was published. While there is nothing to do,
-   * other states have the thread.
+   * the error that stopped it, after `failed` was published. While there is nothing to do, other
+   * states have the thread.
    */
   async run(_isShared?: true): Promise<void> {
     const { control } = this.#options;
@@ -66,7 +66,7 @@ export class StateLoop {
     }
   }
 
-  /** Does what there is to do now; false when the loop is to end. */
+  /** Does the pending work; false when the loop is to end. */
   async turn(): Promise<boolean> {
     const { control } = this.#options;
     if (control.failed) {
@@ -75,7 +75,8 @@ export class StateLoop {
     const stopping = control.stopWanted;
     const syncWanted = control.syncWanted;
     if (this.#replay !== null) {
-      // The ring holds what follows the backlog; stopping half way leaves both to the next start.
+      // The ring holds the records after the backlog; stopping half way leaves both to the next
+      // start.
       await this.#stepReplay(this.#replay, stopping);
       return !stopping;
     }
@@ -136,7 +137,7 @@ export class StateLoop {
     const position = this.#position;
     const before = this.#flight;
     const written = applier.flush({ sync: false });
-    // The rejection is taken up in `#land`; until then it must not count as unhandled.
+    // The rejection is handled in `#land`; until then it must not count as unhandled.
     written.catch(() => undefined);
     this.#flight = { written, position, index: applier.appendedIndex };
     if (before !== null) await this.#publish(before);
@@ -159,7 +160,7 @@ export class StateLoop {
     control.publishSynced(request, applier.syncedIndex);
   }
 
-  /** One part of the history, when snapshots were closed since it was last looked through. */
+  /** One part of the history, when snapshots were closed since the last pass. */
   async #prune(): Promise<void> {
     const { applier, liveSnapshots } = this.#options;
     if (!this.#pruneWanted()) return;

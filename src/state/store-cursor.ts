@@ -1,4 +1,4 @@
-/** Cursors over entries in the order of their keys, whatever they read. */
+/** Cursors over entries in the order of their keys. */
 import type { StoredValue } from './stored-value.js';
 
 /** `expiresMs` is there only for a value that expires: milliseconds since 1970. */
@@ -9,7 +9,7 @@ export interface StoreCursor {
   nextv(count: number): Promise<StoreEntry[]>;
   seek(target: Uint8Array): void;
   close(): Promise<void>;
-  /** To be set, where it is there: called when the cursor is closed, by whomever. */
+  /** Where present, called whenever the cursor is closed. */
   onClose?: () => void;
 }
 
@@ -29,7 +29,7 @@ export function filtered(cursor: StoreCursor, passes: (entry: StoreEntry) => boo
   });
 }
 
-/** All that is left, in pages of up to `count` entries; closes the cursor. */
+/** The remaining entries, in pages of up to `count`; closes the cursor. */
 export async function* pagesOf<Entry>(
   cursor: { nextv(count: number): Promise<Entry[]>; close(): Promise<void> },
   count: number,

@@ -1,14 +1,13 @@
 /**
- * What a key holds: its bytes, or the manifest of a blob, whose bytes lie on devices.
+ * A stored value: its bytes, or the manifest of a blob whose bytes lie on devices.
  *
- * The state keeps a manifest as it keeps any value and knows one thing about it: which blob it
- * names, an integer below 2^53 at a fixed place. All else about manifests is the shard layer's.
+ * The state stores a manifest like any value and reads one field of it: the number of the blob, an
+ * integer below 2^53 at a fixed offset. The rest is opaque here.
  */
 import { readU64, viewOf } from '../base/index.js';
 
 /** Where the number of the blob lies in a manifest, as a little-endian u64. */
 export const blobOffset = 8;
-/** What every manifest has at least. */
 export const manifestBytesMin = blobOffset + 8;
 
 /**

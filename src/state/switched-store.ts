@@ -1,9 +1,10 @@
 /**
- * A handle for reads whose store can be exchanged while it is used. An iterator or a
- * snapshot stays with the store that it was taken of, which is closed behind the last of them.
+ * A handle for reads whose store can be exchanged while it is used. An iterator or a snapshot stays
+ * with the store that it was taken of, which is closed after the last of them.
  *
- * A store may have been exchanged for its damage. A get that meets some repeats itself on the new
- * store. An iterator ends with THEMIS_SNAPSHOT_EXPIRED: nobody takes the new one for damaged.
+ * A store may be exchanged because it is damaged. A get that hits the damage is repeated on the new
+ * store. An iterator ends with THEMIS_SNAPSHOT_EXPIRED, so that the new store is not treated as
+ * damaged.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import type {
@@ -15,7 +16,7 @@ import type {
   KeyValueStore,
 } from './key-value-store.js';
 
-/** A store, how many iterators and snapshots it has, and what happens when there are none. */
+/** A store, the count of its iterators and snapshots, and a callback for when that reaches 0. */
 interface Shown {
   readonly store: KeyValueStore;
   users: number;
@@ -26,7 +27,7 @@ function shown(store: KeyValueStore): Shown {
   return { store, users: 0, unused: () => undefined };
 }
 
-/** The `close` of something on a store, which counts until then. */
+/** Counts an iterator or snapshot as a user of the store, and returns its `close`. */
 function closing(at: Shown, inner: { close(): Promise<void> }): () => Promise<void> {
   let isOpen = true;
   at.users++;

@@ -1,6 +1,6 @@
 /**
- * Iterates over the state at a version: over what is cached of the range, then over the store as it
- * was when the cursor was created. A short range that is cached needs neither thread nor disk.
+ * Iterates over the state at a version: over the cached part of the range, then over the store as
+ * it was when the cursor was created. A short range that is cached needs neither thread nor disk.
  */
 import { ThemisError } from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';
@@ -35,7 +35,7 @@ export interface VersionedCursorOptions {
   readonly cache: RangeCache | null;
   /** Nothing in the store is newer when the cursor is created. */
   readonly newest: number;
-  /** Told what a read failed with. */
+  /** Called with the error of a failed read. */
   readonly failed: (error: unknown) => void;
   readonly hasExpired: HasExpired;
 }
@@ -48,7 +48,7 @@ export class VersionedCursor {
   readonly #hasHistory: boolean;
   /** Of the cache, at the snapshot. */
   readonly #mark: number;
-  /** What was not read yet. */
+  /** The part of the range that is not read yet. */
   #rest: KeyInterval | null;
   /** Open once the cache had no more. */
   #records: VersionedRecords | null = null;
@@ -79,7 +79,7 @@ export class VersionedCursor {
     }
   }
 
-  /** Goes on at the first key at or after the target (at or before it, in reverse). */
+  /** Continues at the first key at or after the target (at or before it, in reverse). */
   seek(target: Uint8Array): void {
     this.#rest = this.#range && intervalFrom(this.#range, target, this.#isReverse);
     this.#hasMoved = true;

@@ -1,13 +1,13 @@
 /**
  * Reads of the state at a version: pending entries first, then the store.
  *
- * A version is either held by a live snapshot, and then the history has what was replaced since;
- * or it is that of the latest commit, and then the store has nothing newer at the time of the
- * call. A get of the latest version that waits for its answer may find a value that was committed
+ * A version is either held by a live snapshot, and then the history has the values replaced since;
+ * or it is that of the latest commit, and then the store has nothing newer at the time of the call.
+ * A get of the latest version that waits for its answer may find a value that was committed
  * meanwhile; it returns it, as a get that was issued a moment later would. (An exact answer would
  * need history, and keeping history for every read would cost every write a read.)
  *
- * Pending entries are not merged into iterators: whoever creates one waits until everything up to
+ * Pending entries are not merged into iterators: the creator of one waits until everything up to
  * its version is applied.
  *
  * A value that has expired is read as none, also at a snapshot, whether it was deleted yet or not.
@@ -45,18 +45,18 @@ export interface VersionedReaderOptions {
   readonly liveSnapshots: LiveSnapshots;
   /** Absent where every read asks the store. */
   readonly cache?: ReadCache;
-  /** Told what a read failed with, its cursors' reads included. */
+  /** Called with the error of a failed read, also that of a cursor. */
   readonly failed?: (error: unknown) => void;
   /** Milliseconds since 1970, by which values expire; absent where none does. */
   readonly wallMs?: () => number;
-  /** Runs a task when this turn ends; the simulator has turns of its own. */
+  /** Runs a task at the end of this tick; the simulator injects its own. */
   readonly endOfTurn?: (task: () => void) => void;
   readonly clock?: Clock;
 }
 
 /**
- * Values that are found without the store, about 3 ms, until a read asks it all the same: a loop of
- * reads that never wait would keep the event loop from everything else.
+ * Values served from memory (about 3 ms) after which a read uses the store instead: a loop of reads
+ * that never yields would starve the event loop.
  */
 const turnValuesMax = 1_000;
 /** Stands for a value that has to be read from the store. */
@@ -74,7 +74,7 @@ export class VersionedReader {
   readonly #failed: (error: unknown) => void;
   readonly #wallMs: () => number;
   #sinceTurn = 0;
-  /** The next read that may ask the store does. */
+  /** Forces the next asynchronous read to use the store. */
   #isTurnOwed = false;
 
   constructor(options: VersionedReaderOptions) {
@@ -101,7 +101,9 @@ export class VersionedReader {
     }
   }
 
-  /** The newest value if it is in memory; otherwise, and now and then, `far`: `get` reads it then. */
+  /**
+   * The newest value if it is in memory; otherwise, and periodically, `far`: `get` reads it then.
+   */
   getNear(
     key: Uint8Array,
     version: number,
@@ -296,7 +298,7 @@ export class VersionedReader {
     return values;
   }
 
-  /** Reads at a snapshot; it stays held until the answer is there, even if its owner lets go. */
+  /** Reads at a snapshot; it stays held until the read ends, even if its owner releases it. */
   async #getManyHeld(
     keys: readonly Uint8Array[],
     version: number,
@@ -307,7 +309,7 @@ export class VersionedReader {
       return await Promise.all(keys.map((key) => this.#getExact(key, version, hasExpired)));
     } finally {
       this.#live.release(version);
-      // The state may have been built anew meanwhile.
+      // The state may have been rebuilt meanwhile.
       this.#live.check(version);
     }
   }

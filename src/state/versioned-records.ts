@@ -49,7 +49,7 @@ export class VersionedRecords {
   readonly #options: VersionedRecordsOptions;
   readonly #current: KeyValueIterator;
   readonly #history: KeyValueIterator | null;
-  /** Entries that were read from each side and not yet given out, and whether more may come. */
+  /** Entries that were read from each side and not yet returned, and whether more may come. */
   #currentAhead: VersionedEntry[] = [];
   #currentDone = false;
   #historyAhead: VersionedEntry[] = [];
@@ -114,7 +114,7 @@ export class VersionedRecords {
     }
   }
 
-  /** Gives out the lower of the two heads until one side must be read again. */
+  /** Emits the lower of the two heads until one side must be read again. */
   #mergeAhead(entries: VersionedEntry[], count: number): void {
     const current = this.#currentAhead;
     const old = this.#historyAhead;
