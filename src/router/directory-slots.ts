@@ -1,4 +1,4 @@
-/** The slot map as the leader of the metadata shard has it. */
+/** The slot map, read from the leader of the metadata shard. */
 import { readSlots, type SlotMap } from '../metadata/index.js';
 import type { SlotSource } from './followed-slots.js';
 import type { ShardLeader } from './shard-leader.js';

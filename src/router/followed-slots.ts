@@ -1,9 +1,9 @@
 /**
- * The slot map by which a router goes. A shard that has given slots away refuses calls by the
- * former map. The router then waits for the next one, and takes it in one step:
+ * The slot map that a router uses. A shard that has given slots away refuses calls made with the
+ * former map. The router then waits for the next map, and switches in one step:
  *
- *   1  shards that are gone say which writes are in their logs; later ones wait here
- *   2  from one turn on all calls go by the new map, first those writes, in their order
+ *   1  former shards report which writes are in their logs; later writes wait here
+ *   2  from one tick on all calls use the new map, starting with those writes, in their order
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -12,25 +12,24 @@ import type { SlotMap } from '../metadata/index.js';
 import type { WriteOperation } from '../shard/index.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
 
-/** The slot map as it is known here. */
 export interface SlotSource {
   readonly slots: SlotMap;
-  /** Resolves when the map of now is known. */
+  /** Resolves when `slots` is the current map. */
   refresh(): Promise<void>;
 }
 
 export interface FollowedSlotsDeps {
   readonly source: SlotSource;
   readonly timers: Timers;
-  /** Resolves when the router knows who leads the shard: some calls do not wait for that. */
+  /** Resolves when the shard's leader is found; some calls do not wait for that. */
   readonly found: (shard: number) => Promise<void>;
   /** Undefined for a shard that was never written to. */
   readonly writerOf: (shard: number) => SessionWriter | undefined;
-  /** Writes by the map of now. */
+  /** Writes with the current map. */
   readonly write: (operations: readonly WriteOperation[]) => Promise<void>;
 }
 
-/** Between two looks at the map, in milliseconds. */
+/** Interval between two reads of the map, in milliseconds. */
 const lookMs = 5;
 
 export class FollowedSlots {
@@ -49,8 +48,8 @@ export class FollowedSlots {
   }
 
   /**
-   * Calls again, by the next map, what was asked of a shard that has given slots away. What was
-   * begun by `map` cannot go on: throws THEMIS_UNAVAILABLE.
+   * Repeats a call with the next map when a shard has given slots away. A call that is bound to
+   * `map` cannot be repeated: it throws THEMIS_UNAVAILABLE.
    */
   async call<T>(work: () => Promise<T>, map: SlotMap | null = null): Promise<T> {
     for (;;) {
@@ -65,7 +64,7 @@ export class FollowedSlots {
     }
   }
 
-  /** The same where nobody can wait. */
+  /** The same for synchronous calls, which cannot wait. */
   callNow<T>(work: () => T): T {
     const slots = this.current;
     try {
@@ -77,7 +76,7 @@ export class FollowedSlots {
     }
   }
 
-  /** Resolves when the router goes by a later map. Rejects with THEMIS_UNAVAILABLE. */
+  /** Resolves when the router uses a later map. Rejects with THEMIS_UNAVAILABLE. */
   follow(former: SlotMap): Promise<void> {
     if (this.current !== former) return Promise.resolve();
     this.#following ??= this.#follow(former).finally(() => {
@@ -86,7 +85,7 @@ export class FollowedSlots {
     return this.#following;
   }
 
-  /** The same for who was refused by a shard. */
+  /** The same for a caller that this shard has refused. */
   async moved(shard: number): Promise<void> {
     if (this.current.shards.includes(shard)) return this.follow(this.current);
     const writer = this.#deps.writerOf(shard);
@@ -137,11 +136,11 @@ export class FollowedSlots {
     }
   }
 
-  /** In one turn, so that later calls come behind. */
+  /** Repeats the writes within one tick, so that later calls are ordered after them. */
   #writeAgain(left: readonly LeftWrite[]): void {
     const written: Promise<unknown>[] = [];
     for (const { operations, resolve, reject } of left) {
-      // One without operations is answered behind those before it.
+      // A write without operations is answered after those before it.
       const done = operations.length === 0 ? Promise.all(written) : this.#write(operations);
       done.then(() => resolve(), reject);
       written.push(done.catch(() => undefined)); // Its caller gets the error.

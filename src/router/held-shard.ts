@@ -67,7 +67,7 @@ export class HeldVersion implements HeldShard {
   }
 }
 
-/** A later version would have writes that were called behind this one. */
+/** A later version would contain writes that were called after this snapshot. */
 export function versionLost({ group }: ShardService, error: unknown): unknown {
   if (!isThemisError(error, 'THEMIS_NOT_LEADER')) return error;
   const message = `Shard ${group} got another leader when its version was taken. Take a new one.`;

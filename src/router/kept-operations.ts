@@ -1,6 +1,6 @@
 /**
- * Operations of writes without an answer, as the bytes of commands in shared pieces of memory. They
- * are read back only when a write is repeated; objects of their own would cost each write more.
+ * Stores the operations of unanswered writes as encoded commands in shared buffers. They are
+ * decoded only when a write is repeated; separate objects would cost each write more.
  */
 
 import type { WriteOperation } from '../shard/index.js';
@@ -18,7 +18,7 @@ export class KeptOperations {
   #piece = new Uint8Array(0);
   #used = 0;
 
-  /** Copies operations whose command has so many bytes. */
+  /** Copies operations whose command takes `bytes`. */
   keep(operations: readonly WriteOperation[], bytes: number): KeptCommand {
     if (this.#used + bytes > this.#piece.length) {
       this.#piece = new Uint8Array(Math.max(bytes, pieceBytes));

@@ -1,4 +1,4 @@
-/** Writes that count as those of a version, although the log of the shard has them behind it. */
+/** Writes that belong to a version, although the shard's log has them after it. */
 import { compareBytes, ThemisError } from '../base/index.js';
 import {
   BlobReference,
@@ -27,7 +27,7 @@ export class LaterWrites {
     }
   }
 
-  /** What keys have, of which the version has `values`. Throws THEMIS_VALUE_TOO_LARGE. */
+  /** Overlays these writes on the version's `values`. Throws THEMIS_VALUE_TOO_LARGE. */
   over(
     keys: readonly Uint8Array[],
     values: readonly (Buffer | undefined)[],
@@ -41,7 +41,7 @@ export class LaterWrites {
     });
   }
 
-  /** A cursor over both. */
+  /** Overlays these writes on a cursor of the version. */
   overCursor(cursor: StoreCursor, range: KeyRange): StoreCursor {
     const isReverse = range.reverse === true;
     const own = [...this.#entries]

@@ -1,14 +1,14 @@
 /**
- * One moment of several shards behind connections. A version is an index in the shard's own log, so
+ * A consistent moment of several remote shards. A version is an index in the shard's own log, so
  * two of them cannot be compared. Instead, all shards pause at the same time:
  *
- *   1  each holds its newest version. It goes on committing, and acknowledges nothing behind that
- *   2  when all have answered, they go on. One that did not pause until then refuses
- *   3  what a transaction has committed, and not written in each of its shards, is laid over
+ *   1  each holds its newest version. It keeps committing, but acknowledges no later write
+ *   2  when all have answered, they resume. One whose pause has ended early refuses
+ *   3  committed transactions that some shard has not written yet are overlaid
  *
- * So what a version lacks was not acknowledged before all shards had theirs, and nothing that was
- * called behind it is in any. In the same way no version has what a transaction wrote unless home's
- * has the commit; then all others have its record at least.
+ * So a write that a version lacks was not acknowledged before all shards had their versions, and no
+ * version has a write that was called after it. Likewise no version has a transaction's writes
+ * unless home's has the commit; then all others have at least its record.
  *
  * Reads are sent with 2, so a moment costs one round trip, and another one with 3.
  */
@@ -36,7 +36,7 @@ const recordsAtOnce = 1_000;
 export function holdMoment(leaders: readonly ShardLeader[]): HeldShard[] {
   const held: HeldShard[] = [];
   const moment = new Moment();
-  // Those of one process are held in one turn of its loop.
+  // Shards of one process are held within one tick.
   const isOneTurn = leaders.length === 1 || !leaders.some(({ current }) => current?.isRemote);
   try {
     for (const leader of leaders) {
@@ -67,12 +67,12 @@ class Moment {
   #later: Promise<ReadonlyMap<number, LaterWrites>> = Promise.resolve(new Map());
   #confirmed: Promise<unknown> = Promise.resolve();
 
-  /** Writes that a shard has beside its version; known when all shards have theirs. */
+  /** The writes to overlay on a shard's version; known when all shards have their versions. */
   async laterIn(shard: number): Promise<LaterWrites | undefined> {
     return (await this.#later).get(shard);
   }
 
-  /** Resolves with what `read` gave when it is certain that the versions are of one moment. */
+  /** Resolves with the result of `read` when it is certain that the versions are of one moment. */
   async confirmed<T>(read: Promise<T>): Promise<T> {
     const [result] = await Promise.all([read, this.#confirmed]);
     return result;
@@ -84,7 +84,7 @@ class Moment {
     return shard;
   }
 
-  /** All shards were added. */
+  /** Call it after all shards were added. */
   begin(): void {
     const paused = Promise.all(this.#shards.map((shard) => shard.paused));
     const resume = () => Promise.all(this.#shards.map((shard) => shard.resume()));

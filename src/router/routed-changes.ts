@@ -1,4 +1,4 @@
-/** The changes of a shard, read where it is led, as watches want them. */
+/** The changes of a shard for watches, read at its leader. */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { type ChangeFeed, shardSplit, type WatchedShard } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
@@ -8,11 +8,11 @@ import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 export interface RoutedChangesDeps {
   readonly leader: ShardLeader;
   readonly range: KeyRange;
-  /** Nodes are behind connections: only they know their versions. */
+  /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
   /** The version that a snapshot has of the shard. */
   readonly heldAt: (snapshot: number) => HeldShard['held'];
-  /** Resolves when the router knows who owns the slots that the shard has given away. */
+  /** Resolves when the router has the map with the new owner of the shard's slots. */
   readonly moved: () => Promise<void>;
 }
 
@@ -60,7 +60,7 @@ export class RoutedChanges implements WatchedShard {
     return asked;
   }
 
-  /** Versions of the log say nothing about the one of the next owner. */
+  /** Versions of this log mean nothing in the log of the next owner. */
   async #unlessSplit<T>(call: Promise<T>): Promise<T> {
     try {
       return await call;

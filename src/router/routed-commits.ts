@@ -15,8 +15,8 @@ export function unfinishedAt(leaders: () => readonly ShardLeader[]): UnfinishedT
 
 export function routedCommits(leader: Pick<ShardLeader, 'call' | 'isLost'>): ShardCommits {
   /**
-   * Resolves to what a call failed with, or null. Another one would be refused where the first was
-   * done; and one that comes late would lock keys for a transaction that others have given up.
+   * Makes a call without retries, and resolves to its error or null. A retry would be refused where
+   * the first call succeeded, and a late one would lock keys for an aborted transaction.
    */
   const once = (
     work: (commits: ShardCommits) => Promise<void>,
@@ -59,7 +59,7 @@ export function routedCommits(leader: Pick<ShardLeader, 'call' | 'isLost'>): Sha
   };
 }
 
-/** The transaction is given up, and runs again at the next leader. */
+/** The transaction is aborted, and runs again at the next leader. */
 function notPrepared(error: unknown): unknown {
   if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) return error;
   const message = 'The connection to a shard was lost before the commit; nothing was written.';

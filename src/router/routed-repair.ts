@@ -30,7 +30,7 @@ export class RoutedRepair {
     this.#jobs = new RepairJobs(deps.clock);
   }
 
-  /** Resolves when the job has ended, however. Throws THEMIS_OVERLOADED. */
+  /** Resolves when the job has ended, successfully or not. Throws THEMIS_OVERLOADED. */
   async run(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
     const documentId = request.kind === 'key' ? Buffer.from(request.key).toString('utf8') : '';
     const isFullScan = request.kind === 'scrub';
@@ -75,7 +75,7 @@ export class RoutedRepair {
     while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, tell);
   }
 
-  /** Some shards at a time. */
+  /** Runs a step on all shards, some at a time. */
   async #goThrough(step: RepairStep, tell: Tell): Promise<void> {
     const waiting = [...this.#deps.leaders()];
     let hasFailed = false;

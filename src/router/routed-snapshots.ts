@@ -7,7 +7,7 @@ import { holdMoment } from './moment.js';
 import type { ShardLeader } from './shard-leader.js';
 
 interface HeldMoment {
-  /** Keys that move later are read where they were. */
+  /** Keys that move later are read at their former shard. */
   readonly slots: SlotMap;
   readonly shards: ReadonlyMap<number, HeldShard>;
 }
@@ -37,7 +37,7 @@ export class RoutedSnapshots {
     return [...(this.#held.get(snapshot)?.shards.values() ?? [])];
   }
 
-  /** Throws THEMIS_REVISION_COMPACTED for a shard that is younger. */
+  /** Throws THEMIS_REVISION_COMPACTED for a shard that is younger than the snapshot. */
   versionOf(snapshot: number, shard: number): HeldShard['held'] {
     const held = must(this.#held.get(snapshot), 'the snapshot is open').shards.get(shard);
     if (held === undefined) throw shardSplit();

@@ -44,15 +44,15 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
   readonly source: SlotSource;
-  /** Transactions call leaders behind connections only. Absent: all nodes are in this process. */
+  /** Set when transactions must call leaders over connections; absent when all nodes are local. */
   readonly connected?: Connected;
   /** Reads that need not see the newest writes. Null: the leader of a shard answers all. */
   readonly readNear?: ReadNear | null;
-  /** Absent where nodes behind connections grant them. */
+  /** Absent where remote nodes grant them. */
   readonly leases?: SnapshotLeases;
   /** Absent where no sagas run. */
   readonly sagaMeter?: SagaMeter;
-  /** See TransactionRunnerOptions. */
+  /** See TransactionRunnerDeps. */
   readonly conflicted?: () => void;
 }
 
@@ -66,7 +66,7 @@ const newest = { kind: 'newest' } as const;
 /** Keys that one round of `clear` deletes. */
 const clearKeysMax = 1000;
 
-/** Stores for callers ask their nodes for the rest. */
+/** The stores built on this one get the remaining methods from their nodes. */
 type Routed = Omit<PublicStore, 'status' | 'health' | 'metrics' | 'takeSnapshot'>;
 
 export class RoutedStore implements Routed {
@@ -158,7 +158,7 @@ export class RoutedStore implements Routed {
     return this.#writer.putStream(key, source, expiresMs);
   }
 
-  /** Deletes nothing that others write later, so the router does not repeat it when slots move. */
+  /** Must not delete later writes of others, so the router does not repeat it when slots move. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
     return this.#followed.call(() => this.#clear(range, limit, snapshot), this.#slots);
   }
@@ -194,7 +194,7 @@ export class RoutedStore implements Routed {
     }
   }
 
-  /** What the leader has; it is not asked whether it leads still. */
+  /** Reads at the last known leader, without confirming its leadership. */
   getSync(key: Uint8Array, snapshot?: number): Buffer | undefined {
     const shard = this.#shardOf(key, snapshot);
     if (snapshot !== undefined) return this.#snapshots.shardOf(snapshot, shard).getSync(key);
@@ -235,7 +235,7 @@ export class RoutedStore implements Routed {
     snapshot?: number,
   ): AsyncGenerator<Buffer, void, undefined> {
     const { leader } = this.routeTo(this.#shardOf(key));
-    // While it is open, the value that it has shown is not deleted.
+    // The open cursor keeps its value from being deleted.
     const cursor = this.iterate({ gte: key, lte: key }, snapshot);
     try {
       const [entry] = await cursor.nextv(1);
@@ -244,7 +244,7 @@ export class RoutedStore implements Routed {
       if (value instanceof BlobReference) yield* this.#values.read(leader, value.manifest, range);
       else yield value.subarray(range.start, range.end);
     } catch (error) {
-      // A cursor that has expired at its node keeps nothing from being deleted, and says so.
+      // An expired cursor no longer protects the value: report the expiry instead.
       if (isThemisError(error, 'THEMIS_BLOB_LOST')) await cursor.nextv(1);
       throw error;
     } finally {
@@ -333,12 +333,12 @@ export class RoutedStore implements Routed {
     });
   }
 
-  /** A shard as others ask it about transactions. */
+  /** A shard as a peer in transactions. */
   peerOf(shard: number): TransactionPeer {
     return routedCommits(this.routeTo(shard).leader);
   }
 
-  /** Answers what was called, as far as there are leaders. */
+  /** Waits for the answers to pending writes, as far as there are leaders. */
   async close(): Promise<void> {
     this.transactions.close();
     await this.#writer.close();
@@ -367,7 +367,7 @@ export class RoutedStore implements Routed {
   /** A write that its shard refused, because it does not own the keys any more. */
   #writeMoved(operations: readonly WriteOperation[]): Promise<void> {
     if (this.#shardsOf(operations).size < 2) return this.#write(operations);
-    // Fragments that are kept for one leader are not kept for several.
+    // Staged fragments are kept for one leader only, so they cannot span shards.
     if (operations.some(({ type }) => type === 'blob')) throw movedApart();
     return this.write(operations);
   }
@@ -409,7 +409,7 @@ export class RoutedStore implements Routed {
     return leader.call((service) => service.getMany(keys, newest));
   }
 
-  /** The way to a shard, whether or not the slot map names it. */
+  /** The route to a shard, whether or not the slot map names it. */
   routeTo(shard: number): Route {
     let route = this.#routes.get(shard);
     if (route === undefined) {
@@ -456,7 +456,7 @@ export class RoutedStore implements Routed {
     return { leaders, all, moved: () => this.#followed.follow(slots) };
   }
 
-  /** Places of the keys in the call, by shard. */
+  /** Indexes into `keys`, by shard. */
   #byShard(keys: readonly Uint8Array[], snapshot?: number): Map<number, number[]> {
     const places = new Map<number, number[]>();
     for (const [at, key] of keys.entries()) {

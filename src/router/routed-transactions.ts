@@ -56,7 +56,7 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
         const numbers = only === null ? all() : [only];
         return holdMomentSoon(numbers.map((shard) => routeTo(shard).leader));
       },
-      // Names need no ballot: the session that gives them is one for ever.
+      // Names need no ballot, because a session's number is never reused.
       nameAt: (home: number) => routeTo(home).commits.newName(0),
     };
     const open = (shard: number) => placeOf(routeTo(shard).leader, connected);
@@ -103,7 +103,7 @@ export async function writeOver(
   writers: readonly SessionWriter[],
   operations: readonly WriteOperation[],
 ): Promise<void> {
-  // What was written before comes first in the logs: a commit does not wait in their lines.
+  // Earlier writes must reach the logs first, because a commit bypasses the write queues.
   await Promise.all(writers.map((writer) => writer.written()));
   const commit = (attempt: Attempt) => attempt.commit(operations as TransactionOperation[]);
   await transactions.run({ run: async () => undefined, commit }, usualBudget);

@@ -1,6 +1,6 @@
 /**
  * Large values as routers write and read them: their bytes go to a node, which spreads them, and
- * what is written to the shard is their manifest.
+ * only their manifest is written to the shard.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import type { BlobDraft, ByteRange } from '../blob/index.js';
@@ -49,7 +49,7 @@ export class RoutedValues implements BlobSink {
     this.#staged.delete(blob);
   }
 
-  /** Goes on at another node when one is lost meanwhile. */
+  /** Continues at another node when one is lost meanwhile. */
   async *read(
     leader: ShardLeader,
     manifest: Uint8Array,
@@ -88,7 +88,7 @@ function reached(leader: ShardLeader): Promise<ShardService> {
   });
 }
 
-/** Another node may do what this one did not. */
+/** Whether another node may succeed where this one failed. */
 function isLost(error: unknown): boolean {
   return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_CLOSED');
 }
@@ -112,7 +112,7 @@ export async function wholeOf(chunks: AsyncIterable<Buffer>): Promise<Buffer> {
   return Buffer.concat(read);
 }
 
-/** Those of the values that none of the shards names. */
+/** The values that no shard references. */
 export async function unnamedAt(
   leaders: readonly ShardLeader[],
   values: readonly number[],

@@ -10,7 +10,7 @@ export class SentChunks implements AsyncIterable<Uint8Array> {
   #end: 'open' | 'whole' | 'cut' | 'aborted' = 'open';
   /** The newest reader; an earlier one has lost its node. */
   #reader = 0;
-  /** Chunks that it has taken. */
+  /** Chunks that the newest reader has taken. */
   #taken = 0;
   readonly #changes = new Waiters();
 

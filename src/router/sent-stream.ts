@@ -1,6 +1,6 @@
 /**
  * A stream of a large value on its way to a node, in parts. A part is kept here until nodes have
- * its fragments. So the next leader goes on with the part that a lost one had begun.
+ * its fragments. So the next leader can repeat the part that a lost one had begun.
  */
 import { type BlobDraft, lengthOf } from '../blob/index.js';
 import { limits } from '../config/index.js';
@@ -46,7 +46,7 @@ export class SentStream implements ValueStream {
     this.#begun = null;
   }
 
-  /** Nodes have the whole stripes of the part when it resolves; the next part begins behind them. */
+  /** Nodes have the whole stripes of the part when it resolves; the next part begins after them. */
   async #cut(): Promise<void> {
     const part = this.#chunks;
     const before = this.#begun === null ? 0 : lengthOf(this.#begun.manifest);

@@ -1,10 +1,10 @@
 /**
  * The writes of one session to the leader of a shard. They keep their bytes and numbers until they
- * are answered. When a leader is lost, the session is attached to the next one: what is in the log
- * there was written, and the rest is sent again in order, with the same numbers.
+ * are answered. When a leader is lost, the session is attached to the next one: writes in its log
+ * are answered, and the rest are sent again in order, with the same numbers.
  *
- * A shard that has given slots away takes no write any more that names its former number. Its log
- * says in the same way what was written; the rest stays here until `leave`.
+ * A shard that has given slots away refuses writes that name its former number. Its log shows in
+ * the same way which writes were made; the rest stay here until `leave`.
  */
 import { errorCodes, isThemisError, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -25,7 +25,7 @@ interface OpenWrite {
   readonly reject: (error: unknown) => void;
   /** In the session; 0 before it is sent. */
   sequence: number;
-  /** Who may have it in the log. */
+  /** The attachment whose leader may have logged it. */
   sentTo: Attachment | null;
   isAnswered: boolean;
   /** It names large values. */
@@ -44,7 +44,7 @@ export interface LeftWrite extends Pick<OpenWrite, 'resolve' | 'reject'> {
 }
 
 export interface SessionWriterOptions {
-  /** The shard has given slots away: somebody has to call `leave`. */
+  /** Called when the shard has given slots away; the owner must then call `leave`. */
   readonly moved: () => void;
   /** Memory of writes without an answer. */
   readonly bytesMax?: number;
@@ -52,7 +52,7 @@ export interface SessionWriterOptions {
   readonly sequenceMax?: number;
 }
 
-/** Answered writes that are forgotten at once, at least. */
+/** Minimum number of answered writes that are removed at once. */
 const forgottenMin = 256;
 
 export class SessionWriter {
@@ -61,13 +61,13 @@ export class SessionWriter {
   readonly #bytesMax: number;
   readonly #sequenceMax: number;
   readonly #kept = new KeptOperations();
-  /** In the order of their calls, answered ones among them; those before `#from` all are. */
+  /** In the order of their calls, answered ones included; all before `#from` are answered. */
   readonly #writes: OpenWrite[] = [];
   #from = 0;
   /** Writes without an answer, and their memory. */
   #open = 0;
   #bytes = 0;
-  /** Those that were sent. */
+  /** Unanswered writes that have a sequence number. */
   #sent = 0;
   #client: number | null = null;
   #attached: Attachment | null = null;
@@ -78,9 +78,9 @@ export class SessionWriter {
   #after = 0;
   readonly #onAnswered = new Waiters();
   #closed: ThemisError | null = null;
-  /** The shard takes no writes any more. */
+  /** The shard no longer accepts writes. */
   #isOver = false;
-  /** Called when it is known which of them it has. */
+  /** Woken when it is known which writes are in the shard's log. */
   readonly #onSettled = new Waiters();
 
   constructor(leader: ShardLeader, options: SessionWriterOptions) {
@@ -111,7 +111,7 @@ export class SessionWriter {
     });
   }
 
-  /** Resolves when every write that was called before is committed; null when that is so. */
+  /** Resolves when every write that was called before is committed; null when all are already. */
   written(): Promise<void> | null {
     return this.#open === 0 ? null : this.write([]);
   }
@@ -121,7 +121,7 @@ export class SessionWriter {
     return this.#isOver;
   }
 
-  /** Takes no write to the shard any more; resolves when it is known which are in its log. */
+  /** Stops sending to the shard; resolves when it is known which writes are in its log. */
   settled(): Promise<void> {
     const settled = this.#onSettled.wait();
     this.#endShard();
@@ -138,7 +138,7 @@ export class SessionWriter {
     });
   }
 
-  /** A version behind all writes that were called before. */
+  /** A version that includes all writes that were called before. */
   async mark(): Promise<number> {
     if (this.#attached === null) await this.write([]);
     return this.#leader.call((service) => service.mark());
@@ -184,7 +184,7 @@ export class SessionWriter {
   #failed(attached: Attachment, write: OpenWrite, error: unknown): void {
     const isRefused = !isThemisError(error) || errorCodes[error.code].outcome !== 'unknown';
     if (isRefused && write.sentTo === attached) write.sentTo = null;
-    // Another leader has it by now, or it was answered.
+    // The session was attached again meanwhile, and that attachment settles the write.
     if (this.#attached !== attached) return;
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) {
       this.#endShard();
@@ -193,7 +193,7 @@ export class SessionWriter {
     else if (this.#end(write)) write.reject(error);
   }
 
-  /** Asks the log of the shard what it has. */
+  /** Attaches again, to find out which writes are in the shard's log. */
   #endShard(): void {
     this.#isOver = true;
     this.#detach();
@@ -213,7 +213,7 @@ export class SessionWriter {
     return true;
   }
 
-  /** Answers come in order, mostly. */
+  /** Removes the answered prefix; answers mostly come in order. */
   #forget(): void {
     while (this.#writes[this.#from]?.isAnswered === true) this.#from++;
     if (this.#from < forgottenMin || this.#from * 2 < this.#writes.length) return;
@@ -281,7 +281,7 @@ export class SessionWriter {
     }
   }
 
-  /** Whatever no leader has taken goes on in a new session. */
+  /** Writes that no leader may have logged continue in a new session. */
   #expire(error: unknown): void {
     this.#client = null;
     this.#sequence = 0;
@@ -320,7 +320,7 @@ export class SessionWriter {
   }
 }
 
-/** Another leader, or the same one when the session is attached anew, may take the write. */
+/** Another leader, or the same one when the session is attached again, may take the write. */
 function mayBeRepeated(error: unknown): boolean {
   if (!isThemisError(error)) return false;
   const { code } = error;

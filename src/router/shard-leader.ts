@@ -1,6 +1,6 @@
 /**
- * Finds the node that leads a shard, and calls it. Errors name the next leader now and then; when
- * they do not, all nodes are asked until one answers.
+ * Finds the node that leads a shard, and calls it. Some errors name the next leader; otherwise all
+ * nodes are probed until one answers.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
@@ -15,7 +15,7 @@ export interface ShardLeaderDeps {
   readonly hold: () => () => void;
   /** How long a call waits for a leader, in milliseconds in which the process runs. */
   readonly leaderWaitMs: number;
-  /** Called again and again while none of the nodes leads: the shard may have moved to others. */
+  /** Called repeatedly while none of the nodes leads: the shard may have moved to others. */
   readonly leaderMissing?: (() => void) | undefined;
 }
 
@@ -25,14 +25,14 @@ interface Waiter {
   readonly deadline: RunDeadline;
 }
 
-/** Pause between two rounds of questions, at most, in milliseconds. */
+/** Maximum pause between two rounds of probes, in milliseconds. */
 const pauseMsMax = 32;
 
 export class ShardLeader {
   readonly #deps: ShardLeaderDeps;
   readonly #hold: EventLoopHold;
   readonly #waiters = new Set<Waiter>();
-  /** Whose call answered last, or who was named by an error. */
+  /** The node that answered last, or that an error named. */
   #leader: ShardService | null = null;
   #isNamed = false;
   #isSearching = false;
@@ -55,19 +55,19 @@ export class ShardLeader {
     return this.#deps.services();
   }
 
-  /** The node that leads, as far as is known; the nodes of this process know it. */
+  /** The last known leader; a local node that leads takes precedence. */
   get current(): ShardService | null {
     const served = this.served ?? this.services.find(({ version }) => version !== null);
     return served ?? this.#leader;
   }
 
-  /** The node that answered last, if it is in this process and leads as far as it knows. */
+  /** The node that answered last, if it is in this process and still has the leader role. */
   get served(): ShardService | null {
     const leader = this.#leader;
     return leader !== null && leader.version !== null ? leader : null;
   }
 
-  /** Calls the leader of now. Throws THEMIS_UNAVAILABLE when there is none. */
+  /** Calls the current leader without waiting. Throws THEMIS_UNAVAILABLE when there is none. */
   callNow<T>(work: (service: ShardService) => T): T {
     const { current } = this;
     try {
@@ -79,7 +79,7 @@ export class ShardLeader {
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  /** Holds the process until as many calls of `answered` came. */
+  /** Keeps the process alive until the matching call of `answered`. */
   asked(): void {
     this.#calls++;
     this.#hold.keep();
@@ -89,7 +89,7 @@ export class ShardLeader {
     this.#calls--;
   }
 
-  /** Resolves when a node has answered that leads. Without keys that is all that it says. */
+  /** Resolves when a leader has answered an empty read. */
   async whenFound(): Promise<void> {
     await this.call((service) => service.getMany([], { kind: 'newest' }));
   }
@@ -112,13 +112,15 @@ export class ShardLeader {
     }
   }
 
-  /** True when another node may answer what this one failed with: it is called no more then. */
+  /**
+   * Whether another node may answer the failed call; if so, this node is no longer the leader here.
+   */
   isLost(service: ShardService, error: unknown): boolean {
     if (!isLeaderLost(error)) return false;
     if (this.#leader !== service) return true;
     const { leader } = error.hints;
     const named = this.services.find(({ node }) => node === leader && node !== service.node);
-    // One that was only named may have been named by a node that is cut off.
+    // Follows one hint only: it may have come from a node that is cut off.
     this.#leader = this.#isNamed ? null : (named ?? null);
     this.#isNamed = this.#leader !== null;
     return true;
@@ -171,10 +173,10 @@ export class ShardLeader {
     });
   }
 
-  /** Asks every node for nothing, at the newest version: only a leader answers that. */
+  /** Probes each node with an empty read at the newest version, which only a leader answers. */
   async #search(): Promise<void> {
     this.#isSearching = true;
-    /** Without an answer, which some give late or never. */
+    /** Nodes with a pending probe; some answer late or never. */
     const asked = new Set<ShardService>();
     for (let pauseMs = 1; this.#waiters.size > 0; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
       for (const service of this.services) {
@@ -220,7 +222,7 @@ export class ShardLeader {
   }
 }
 
-/** Another node may answer the call that failed with it. */
+/** Whether another node may answer the call that failed with this error. */
 export function isLeaderLost(error: unknown): error is ThemisError {
   return isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_NOT_LEADER');
 }

@@ -1,4 +1,4 @@
-/** The way of a router to one shard: calls to its leader, writes in their order, commits. */
+/** A router's route to one shard: calls to its leader, ordered writes, commits. */
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import type { ShardService } from '../shard/index.js';

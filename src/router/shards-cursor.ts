@@ -1,6 +1,6 @@
 /**
  * A scan of shards at the nodes that led them when it began, all at one moment. While nothing was
- * returned, it can start over at the next leaders; behind that only these nodes have the versions
+ * returned, it can start over at the next leaders; after that only these nodes have the versions
  * that it reads.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
@@ -12,15 +12,15 @@ import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 
 const newest = { kind: 'newest' } as const;
 const settled = { kind: 'settled' } as const;
-/** Between two attempts to begin, in milliseconds, and how many there are: for ten seconds. */
+/** Pause between two attempts to begin, in milliseconds, and their number: ten seconds in all. */
 const pauseMs = 20;
 const attemptsMax = 500;
 
 /** Where a scan reads, by one slot map. */
 export interface ScannedShards {
-  /** Those of all shards that have keys of the range. */
+  /** Leaders of the shards that have keys of the range. */
   readonly leaders: readonly ShardLeader[];
-  /** Those of every shard. */
+  /** Leaders of all shards. */
   readonly all: readonly ShardLeader[];
   /** Resolves when there is a later map. */
   readonly moved: () => Promise<void>;
@@ -38,7 +38,7 @@ export class ShardsCursor implements StoreCursor {
   #target: Uint8Array | null = null;
   #hasReturned = false;
 
-  /** Reads what is there now, if the leaders are known. */
+  /** Opens at the current versions, if the leaders are known. */
   constructor(find: () => ScannedShards, range: KeyRange) {
     this.#find = find;
     this.#range = range;
@@ -75,13 +75,13 @@ export class ShardsCursor implements StoreCursor {
   async close(): Promise<void> {
     const cursor = this.#cursor;
     this.#cursor = null;
-    // One that failed may fail again, for the reason that was thrown already.
+    // A failed cursor may throw the same error again.
     const closed = cursor?.close().catch(() => undefined);
-    // One that has given nothing may wait for what its leader has lost, and that never comes.
+    // A cursor that has returned nothing may wait forever for a write that its leader lost.
     if (this.#hasReturned) await closed;
   }
 
-  /** Null when a leader was lost meanwhile, or has to end what an earlier one has left. */
+  /** Null when a leader was lost meanwhile, or must first end transactions of an earlier one. */
   async #begin(): Promise<StoreCursor | null> {
     if (this.#hasMoved) {
       await this.#shards.moved();
@@ -121,7 +121,7 @@ export class ShardsCursor implements StoreCursor {
   }
 }
 
-/** Over shards behind connections. */
+/** Opens over remote shards. */
 function openedAcross(leaders: readonly ShardLeader[], range: KeyRange): StoreCursor | null {
   try {
     const held = holdMoment(leaders);
@@ -135,7 +135,7 @@ function openedAcross(leaders: readonly ShardLeader[], range: KeyRange): StoreCu
   }
 }
 
-/** In one turn of the loop, or over one shard. */
+/** Opens within one tick, or over one shard. */
 function openedHere(
   leaders: readonly ShardLeader[],
   range: KeyRange,

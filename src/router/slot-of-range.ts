@@ -1,6 +1,6 @@
 /**
  * The one slot of all keys of a range, where its bounds show it. Keys with the same part in braces
- * have one slot, and all keys between two bounds begin with what both of these begin with.
+ * have one slot, and all keys between two bounds share the common prefix of the bounds.
  */
 import type { Kernel } from '../kernel/index.js';
 import { slotOf } from '../metadata/index.js';

@@ -1,7 +1,7 @@
 /**
  * Commits of transactions at the leader of a shard. A commit holds only for the log that its reads
- * were checked against, so it is never sent again. When its leader is lost, the next one tells by
- * the number of the commit whether it was written.
+ * were checked against, so it is never sent again. When its leader is lost, the commit's sequence
+ * number at the next leader shows whether it was written.
  */
 import { errorCodes, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -12,7 +12,7 @@ import type { ShardLeader } from './shard-leader.js';
 interface CommitSession {
   readonly ballot: number;
   readonly opened: Promise<number>;
-  /** What `opened` resolved to; null before. */
+  /** The result of `opened`; null before. */
   client: number | null;
   /** Number of the newest commit that was proposed. */
   newest: number;
@@ -30,7 +30,7 @@ export class TransactionWrites {
     this.#leader = leader;
   }
 
-  /** A name that no other transaction has: sessions have numbers of their own for ever. */
+  /** A unique name, because a session's number is never reused. */
   newName(ballot: number): Promise<string> | string {
     const session = this.#sessionOf(ballot);
     const nameOf = (client: number) => `${this.#leader.group}-${client}-${++session.names}`;
@@ -78,7 +78,10 @@ export class TransactionWrites {
     }
   }
 
-  /** Whoever waits for one that could not be opened is told; the next commit opens another one. */
+  /**
+   * When opening fails, the waiting commits get the error and the next commit opens another
+   * session.
+   */
   #sessionOf(ballot: number): CommitSession {
     const known = this.#session;
     if (known?.ballot === ballot && known.newest < limits.sessionWritesMax) return known;

@@ -16,13 +16,13 @@ interface OverShardsDeps {
   readonly withinShard: Transactions;
   readonly shards: RemoteShards;
   readonly timers: Timers;
-  /** See TransactionRunnerOptions; of transactions within one shard, too. */
+  /** See TransactionRunnerDeps; also called for transactions within one shard. */
   readonly conflicted?: () => void;
 }
 
 /** Longest pause between two attempts, in milliseconds. */
 const pauseMsMax = 50;
-/** As many transactions in a row change what is expected of the next one, at most. */
+/** Upper bound of the score, so that a few transactions can change the prediction. */
 const habitMax = 3;
 
 type Ended<T> =
@@ -80,7 +80,7 @@ export class TransactionsOverShards implements Transactions {
     }
   }
 
-  /** Rejects with what ended the transaction, other than a conflict. */
+  /** Rejects with any error but a conflict. */
   async #runOnce<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<Ended<T>> {
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     const attempt = new VersionedAttempt(this.#deps.shards, protocol);

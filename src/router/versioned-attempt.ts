@@ -1,10 +1,10 @@
 /**
  * One run of a callback over several shards behind connections. Values are read with their
- * versions, and ranges at versions of their shards; the commit shows that nothing of it was written
- * since. So the shards record nothing meanwhile.
+ * versions, and ranges at versions of their shards; the commit validates that none of them has
+ * changed. So the shards record nothing meanwhile.
  *
- * Reads of different shards may be of different moments. Then the callback runs again, whatever it
- * made of them.
+ * Reads of different shards may be of different moments. Then the callback runs again, whether it
+ * returned or threw.
  */
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
@@ -33,11 +33,11 @@ export interface RemoteShards {
   commitsOf(shard: number): ShardCommits;
   /** One moment of the shards that have keys of the range. */
   hold(range: KeyRange): Promise<readonly HeldShard[]>;
-  /** A name for a transaction whose home is this shard; no other one has it. */
+  /** A unique name for a transaction whose home is this shard. */
   nameAt(home: number): Promise<string> | string;
 }
 
-/** A part of a shard that a cursor has read; it grows with that. */
+/** The span of a shard that a cursor has read; it grows as the cursor reads. */
 interface SpanRead {
   readonly shard: HeldShard;
   readonly span: KeySpan;
@@ -122,7 +122,7 @@ export class VersionedAttempt implements Attempt {
       track: (span) => {
         for (const shard of held) this.#spans.push({ shard, span });
       },
-      // The commit does.
+      // The commit validates the spans.
       check: () => undefined,
       closed: () => this.#cursors.delete(cursor),
     });
@@ -135,7 +135,6 @@ export class VersionedAttempt implements Attempt {
     for (const operation of operations) this.#writes.add(operation);
   }
 
-  /** The callback is over: what it still calls is refused, because the commit would miss it. */
   endCallback(): void {
     this.#isCommitting = true;
   }
@@ -207,7 +206,7 @@ export class VersionedAttempt implements Attempt {
     return held;
   }
 
-  /** A cursor whose nodes may be lost: others answer when the callback runs again. */
+  /** Turns the loss of a node into a conflict, so that the callback runs again at other nodes. */
   #watched(cursor: StoreCursor): StoreCursor {
     return readBy(cursor, async (count) => {
       try {
@@ -289,7 +288,7 @@ async function certain(
     await call;
   } catch (error) {
     if (isRefused(error)) throw error;
-    // The shard may have forgotten what was committed and ended, so only a yes is an answer.
+    // The shard may have deleted the record of an ended transaction, so only a yes is certain.
     const [isDone = false] = await areDone().catch(() => []);
     if (!isDone) throw outcomeUnknown(error);
   }

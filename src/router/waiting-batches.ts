@@ -1,12 +1,12 @@
 /**
  * Batches over several shards, which take turns where they have common keys. One that finds no
- * leader for long is refused, and with it those of the same shards that have waited all the while:
- * each would wait for as long again.
+ * leader for long is refused, and with it those of the same shards that waited meanwhile: each
+ * would wait as long again.
  */
 import { isThemisError, type ThemisError } from '../base/index.js';
 
 interface Batch {
-  /** Of `called`. */
+  /** From `called`. */
   readonly number: number;
   readonly shards: ReadonlySet<number>;
 }

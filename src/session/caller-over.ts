@@ -3,7 +3,7 @@
 import { Caller } from '../frames/index.js';
 import { EventLoopHold, type EventLoopHoldDeps, type FramePort } from '../io/index.js';
 
-/** Calls over a connection; the process lives until they are answered. */
+/** Calls over a connection; the process stays alive until they are answered. */
 export function callerOver(
   port: FramePort,
   loop: Pick<EventLoopHoldDeps, 'timers' | 'hold'>,

@@ -1,8 +1,8 @@
 /**
  * Calls to a store behind a connection, and how their arguments and answers are written.
  *
- * Calls of the first block go to one shard, whose group comes first; group 0 is a whole store. What
- * a caller has open (cursors, streams, transactions) has a number that the caller chose.
+ * Calls of the first block go to one shard, whose group comes first; group 0 is a whole store. Each
+ * open resource (cursors, streams, transactions) has a number that the caller chose.
  */
 import { ThemisError } from '../base/index.js';
 import {
@@ -57,7 +57,7 @@ export const methods = {
   stageValue: 37,
   keepValues: 38,
   abandonValue: 39,
-  /** `writeInSession` whose last arguments say which of its values are manifests. */
+  /** `writeInSession` whose last arguments list which of its values are manifests. */
   writeValuesInSession: 60,
   isCommitted: 70,
   finishCommit: 71,
@@ -298,7 +298,7 @@ export function readRepair(body: BodyReader): RepairRequest {
   return kind === 'key' ? { kind, key: Buffer.from(body.rest()) } : { kind };
 }
 
-/** Closes what was opened under a number; nobody waits for it. */
+/** Closes the resource with this number, without waiting for the answer. */
 export function closeResource(caller: Caller, number: number): void {
   if (caller.ended !== null) return;
   caller.beginAlways(methods.close).varint(number);

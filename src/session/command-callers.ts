@@ -1,6 +1,7 @@
 /**
- * Other processes that use the store of a command. A command ends with its work, which would end
- * their calls: it serves them to their end first, and lets new ones wait for its own.
+ * Other processes that use the store of a CLI command. A command exits when its work is done, which
+ * would cut off their calls: it first serves its callers until they finish, and makes new ones wait
+ * for its exit.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -12,12 +13,12 @@ let isCommand = false;
 let isEnding = false;
 let lastEnded: () => void = () => undefined;
 
-/** Says that this process ends with its work. */
+/** Declares that this process exits when its work is done. */
 export function declareCommand(): void {
   isCommand = true;
 }
 
-/** A connection leaves a command alone that is young, or ends; otherwise it uses the store now. */
+/** Registers a connection as a caller, unless this command is young or ending: then it waits. */
 export function greetCaller(connection: object): { isCommand: boolean; ageMs: number } {
   const ageMs = isEnding ? 0 : Math.floor(process.uptime() * 1000);
   if (isCommand && ageMs >= limits.ownerCommandMs) callers.add(connection);

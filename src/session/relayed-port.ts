@@ -1,4 +1,4 @@
-/** A connection to a node that leads through another one. */
+/** A connection to a node, relayed by another node. */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Caller } from '../frames/index.js';
@@ -18,7 +18,7 @@ export class RelayedPort implements FramePort {
   #resumed: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null;
   listener = noListener;
 
-  /** `caller`: of the node between. Throws why its connection has ended. */
+  /** `caller`: the connection to the relaying node. Throws when that has ended. */
   constructor(caller: Caller, node: number) {
     this.#caller = caller;
     this.#node = node;
@@ -42,7 +42,7 @@ export class RelayedPort implements FramePort {
         (error: unknown) => this.#end(error),
       );
     } catch (error) {
-      // The one who sends does not expect its end within the call.
+      // Deferred, because the sender does not expect the port to end inside `send`.
       Promise.resolve().then(() => this.#end(error));
     }
     this.#isFull ||= this.#bytes >= limits.frameBytesMax;
@@ -67,7 +67,7 @@ export class RelayedPort implements FramePort {
     this.#end(null);
   }
 
-  /** Frames are asked for ahead, and come in the order in which they were asked for. */
+  /** Frames are requested ahead, and arrive in order. */
   async #receive(opened: Promise<void>): Promise<void> {
     await opened;
     const asked: Promise<Buffer>[] = [];
@@ -101,7 +101,7 @@ export class RelayedPort implements FramePort {
     this.listener.ended(error === null ? null : this.#failureOf(error));
   }
 
-  /** Another way may lead there, unless the caller has no right to the call. */
+  /** Another route may work, unless the caller has no right to the call. */
   #failureOf(error: unknown): ThemisError {
     if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;

@@ -40,7 +40,7 @@ const reads: Codec<VersionedReads> = fields({
 
 const operations: Codec<readonly CommandOperation[]> = {
   write: writeOperations,
-  // They are kept until the transaction ends, and the message is not.
+  // Copied, because they outlive the message.
   read: (body) => {
     return readOperations(body).map((operation) => {
       const key = Buffer.from(operation.key);
@@ -52,7 +52,7 @@ const operations: Codec<readonly CommandOperation[]> = {
 
 const request: Codec<CommitRequest> = fields({ home: varintOrNull, reads, operations });
 
-/** The caller knows the keys. */
+/** The answer omits the keys, which the caller has. */
 const valuesRead = {
   write: (body: BodyWriter, read: readonly ValueRead[]): void => {
     for (const { version, expiresMs = 0 } of read) {
@@ -96,7 +96,7 @@ const calls: CallTable<ShardCommits> = {
   resolve: { method: methods.resolveCommit, takes: [text], gives: json() },
 };
 
-/** The same for one transaction: nodes of version 0.1 know no other calls. */
+/** The same for one transaction: nodes of version 0.1 have no other calls. */
 const singleCalls: CallTable<Pick<ShardCommits, 'areCommitted' | 'areStaged' | 'finishAll'>> = {
   areCommitted: { method: methods.isCommitted, takes: [allOf(text)], gives: allOf(flag) },
   areStaged: { method: methods.isStaged, takes: [allOf(text)], gives: allOf(flag) },

@@ -3,7 +3,7 @@ import type { Caller } from '../frames/index.js';
 import type { StoreCursor, StoreEntry } from '../state/index.js';
 import { closeResource, entries, methods } from './calls.js';
 
-/** Reads of so many entries or more are taken for those of a scan. */
+/** Reads of at least this many entries count as a scan. */
 const scanEntriesMin = 100;
 
 export class RemoteCursor implements StoreCursor {
@@ -13,7 +13,7 @@ export class RemoteCursor implements StoreCursor {
   readonly #readsAhead: boolean;
   readonly #unpin: () => void;
   #target: Uint8Array | null = null;
-  /** Entries that came and were not handed out. */
+  /** Entries that were received and not yet returned. */
   #entries: StoreEntry[] = [];
   /** The page that was asked for ahead. */
   #ahead: Promise<StoreEntry[]> | null = null;

@@ -10,7 +10,7 @@ interface RemoteFeedDeps {
 }
 
 export class RemoteFeed implements ChangeFeed {
-  /** As it was when the feed was asked for. */
+  /** The version when the feed was opened. */
   readonly version: number;
   readonly #deps: RemoteFeedDeps;
   readonly #range: KeyRange;
@@ -49,7 +49,7 @@ export class RemoteFeed implements ChangeFeed {
     return caller.read((answer) => Array.from(answer?.rest() ?? [], (byte) => byte === 1));
   }
 
-  /** Called once, by the next commit, or when nobody can tell any more. */
+  /** Calls the listener once: at the next commit, or when the call fails. */
   follow(listener: () => void): () => void {
     const { caller, group } = this.#deps;
     if (caller.ended !== null) {
@@ -73,7 +73,7 @@ export class RemoteFeed implements ChangeFeed {
     };
   }
 
-  /** The call that waits for a commit does that. */
+  /** The pending `follow` call already keeps the process alive. */
   hold(): () => void {
     return () => undefined;
   }

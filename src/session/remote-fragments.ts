@@ -13,7 +13,7 @@ export interface RemoteFragmentsOptions {
   readonly remote: RemoteNode;
   /** See FragmentNode. */
   readonly isLeaving: boolean;
-  /** Whether the node was heard just now; on a busy machine it may not be for a moment. */
+  /** Whether the node's heartbeats arrive; on a busy machine they may pause briefly. */
   readonly isHeard: () => boolean;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -72,7 +72,7 @@ export class RemoteFragments implements FragmentNode {
     });
   }
 
-  /** A lost connection is made again, if the node is there; each call may be made twice. */
+  /** Reconnects while the node is reachable; every call is safe to repeat. */
   async #call<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
     const { remote, clock, timers } = this.#options;
     const beganMs = clock.monotonicMs();

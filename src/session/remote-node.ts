@@ -1,6 +1,6 @@
 /**
- * A node behind a connection, which is made when it is needed, and again when it was lost. It is
- * closed when nobody needs it: an open one would keep the process alive.
+ * A remote node. The connection is made on demand, and closed when idle: an open one would keep the
+ * process alive.
  */
 import { limits } from '../config/index.js';
 import type { Caller } from '../frames/index.js';
@@ -15,7 +15,7 @@ export interface RemoteNodeOptions {
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
   readonly connect: () => FramePort;
-  /** The connection ended by itself. */
+  /** Called when the connection ends without `close`. */
   readonly lost: () => void;
 }
 
@@ -33,7 +33,7 @@ export class RemoteNode {
     return this.#options.number;
   }
 
-  /** The connection of now. */
+  /** The current connection; connects if there is none. */
   caller(): Caller {
     this.#wasIdle = false;
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;

@@ -21,7 +21,7 @@ import { remoteSpace } from './space-calls.js';
 export class RemoteReads implements ServedShard {
   readonly #caller: Caller;
   readonly #group: number;
-  /** Releases each version that is held, as often as it is. */
+  /** For each held version, one release function per hold. */
   readonly #held = new Map<number, (() => void)[]>();
   readonly space: StoreSpace;
   readonly transactions: Transactions;

@@ -33,7 +33,7 @@ export class RemoteShard implements ShardService {
   readonly isRemote = true;
   readonly #node: RemoteNode;
   #current: { readonly caller: Caller; readonly reads: RemoteReads } | null = null;
-  /** Connections that hold a version, as often as they do; it is lost with them. */
+  /** Connections that hold a version, once per hold; the version is lost with them. */
   readonly #holders = new Map<number, RemoteReads[]>();
 
   readonly values: ValueService;
@@ -104,7 +104,7 @@ export class RemoteShard implements ShardService {
   }
 
   iterate(range: KeyRange, point: ScanPoint): StoreCursor {
-    // The node takes all its callers for those of `settled`.
+    // The node treats every remote `newest` scan as `settled`.
     const at = point.kind === 'settled' ? newest : point;
     const cursor = this.#readsAt(at).iterate(range, at);
     return readBy(cursor, (count) => this.#answered(() => cursor.nextv(count)));

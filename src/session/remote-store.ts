@@ -46,7 +46,7 @@ export class RemoteStore implements PublicStore {
   readonly transactions: Transactions;
   readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter = silentSagaMeter;
-  /** The process that has the store open ends what is held for too long. */
+  /** The process that has the store open expires the leases. */
   readonly leases = new SnapshotLeases({
     clock: nodeClock(),
     timers: nodeTimers(),

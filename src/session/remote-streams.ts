@@ -1,4 +1,4 @@
-/** Values in chunks over a connection, a bounded number of them on their way. */
+/** Values in chunks over a connection, a bounded number of them in flight. */
 import { limits } from '../config/index.js';
 import type { Caller } from '../frames/index.js';
 import type { StreamSource } from '../shard/index.js';
@@ -57,7 +57,7 @@ export async function sendChunks(
     }
     if (!isOver) await (isCut() ? cutValue(caller, number) : endValue(caller, number));
   } catch (error) {
-    // Cut off, it replaces nothing.
+    // An incomplete value replaces nothing.
     closeResource(caller, number);
     throw error;
   }

@@ -103,7 +103,7 @@ const questions: {
   resolveTransaction: (store, { id }) => unfinishedOf(store).resolve(id),
 };
 
-/** How far a repair is. It goes on when its caller is gone. */
+/** Progress of a repair. The repair continues when its caller is gone. */
 class Progress implements Resource {
   #latest: RepairJob | null = null;
   #isClosed = false;
@@ -114,7 +114,7 @@ class Progress implements Resource {
     this.#changes.wake();
   }
 
-  /** What was not told yet; null when the caller has enough. */
+  /** The next unreported state; null after `close`. */
   async next(): Promise<RepairJob | null> {
     while (this.#latest === null && !this.#isClosed) await this.#changes.wait();
     const job = this.#latest;

@@ -1,6 +1,6 @@
 /**
  * Answers the calls of one connection that go to a shard: reads, streams, watches, transactions.
- * What its caller left open is closed with the connection.
+ * Open resources are closed with the connection.
  */
 import { ThemisError } from '../base/index.js';
 import {
@@ -191,7 +191,8 @@ export class ServedCalls {
     const leases = [...(this.#held.get(at.version) ?? [])];
     const lease = leases.findLast(({ hasExpired }) => !hasExpired) ?? leases[0];
     if (lease !== undefined) {
-      // At once: behind a refusal, the caller's next call finds nothing that is open.
+      // Throws synchronously, so that the caller's next call finds no open resource after a
+      // refusal.
       lease.check();
       return lease.use(() => read(at, lease));
     }
@@ -232,13 +233,13 @@ export class ServedCalls {
     this.resources.add(number, new ServedCursor(new LeasedCursor(cursor, this.leases, holder)));
   }
 
-  /** Keeps a resource for the caller, who may have gone meanwhile. */
+  /** Registers a resource, or closes it if the connection has ended meanwhile. */
   keep(number: number, resource: Resource): void {
     if (this.#isClosed) resource.close();
     else this.resources.add(number, resource);
   }
 
-  /** `mayLast`: the caller may say, by another argument, that it is for a backup. */
+  /** `mayLast`: an extra argument may mark the hold as a backup. */
   async hold(body: BodyReader, mayLast = false): Promise<Uint8Array> {
     const shard = this.#shard(body);
     const number = body.varint();

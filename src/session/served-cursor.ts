@@ -14,7 +14,7 @@ export class ServedCursor implements Resource {
   /** Entries that were read and did not fit the last page. */
   #ahead: StoreEntry[] = [];
   #aheadAt = 0;
-  /** Pages are read one after the other, whatever the caller does. */
+  /** Serializes the reads of pages. */
   readonly #pages = new Turns();
 
   constructor(cursor: LeasedCursor) {
@@ -46,7 +46,7 @@ export class ServedCursor implements Resource {
     return page.at === 0 ? undefined : page.view();
   }
 
-  /** Replaces the entries, which are all sent. The cursor may return a few where there are more. */
+  /** Refills the buffer once all of it is sent. The cursor may return fewer entries than exist. */
   async #read(count: number): Promise<StoreEntry | undefined> {
     this.#ahead = await this.#cursor.nextv(Math.min(count, entriesMax));
     this.#aheadAt = 0;

@@ -33,15 +33,15 @@ export interface ServedNodeOptions {
   /** Throws THEMIS_UNAVAILABLE while the node does not take part. */
   readonly engine: () => ServedEngine;
   readonly report: () => NodeReport;
-  /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for one that is none. */
+  /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for a non-member. */
   readonly openPeer: (node: number) => FramePort;
 }
 
 export interface ServedEngine {
   readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
-  /** Of what callers have open here. */
+  /** Leases of the callers' open resources. */
   readonly leases: SnapshotLeases;
-  /** Of all states here. */
+  /** Takes a snapshot of every local state. */
   takeSnapshot(): Promise<void>;
 }
 
@@ -103,7 +103,9 @@ export class ServedNode {
     this.#open.add(answerer);
   }
 
-  /** Resolves when every call has its answer, or after `answersWaitMs`: some wait for news. */
+  /**
+   * Resolves when every call has its answer, or after `answersWaitMs`: watches wait indefinitely.
+   */
   answered(): Promise<void> {
     const { timers } = this.#options;
     return new Promise((resolve) => {
@@ -117,7 +119,7 @@ export class ServedNode {
     });
   }
 
-  /** Tells all callers to go on at other nodes. */
+  /** Ends all connections with an error that sends callers to other nodes. */
   close(): void {
     const message = 'The node is stopping; another one answers.';
     const error = new ThemisError('THEMIS_UNAVAILABLE', message);
@@ -173,7 +175,7 @@ export class ServedNode {
   }
 }
 
-/** Transactions of a router name keys of one shard only: it has looked. */
+/** The router has checked that the transaction names keys of one shard only. */
 function onlyShard(service: ShardService): TransactionShards {
   return {
     shardOf: () => 0,
@@ -183,7 +185,7 @@ function onlyShard(service: ShardService): TransactionShards {
         return service.transactionShard();
       } catch (error) {
         if (!isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
-        // Another attempt here would meet the same: the caller goes to the next leader.
+        // Another attempt here would fail, too: the caller must go to the next leader.
         throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error, error.hints);
       }
     },
@@ -202,7 +204,7 @@ function servedShard(service: ShardService, transactions: TransactionRunner): Se
     hold: async () => {
       const version = await service.hold();
       try {
-        // It leads still, so the version has all that was acknowledged before.
+        // Confirms leadership, so that the version has all writes acknowledged before.
         await service.getMany([], newest);
       } catch (error) {
         service.release(version);

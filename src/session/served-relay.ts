@@ -1,6 +1,6 @@
 /**
- * Passes the frames of a client on to another node, which the client cannot reach. That node takes
- * the calls for ours, so the rights of the client are checked here.
+ * Passes the frames of a client on to another node, which the client cannot reach. That node treats
+ * the calls as this node's, so the rights of the client are checked here.
  */
 import { ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -59,7 +59,7 @@ class Relay implements Resource {
     while (!this.#hasRoom && this.#ended === null) await this.#changes.wait();
   }
 
-  /** The next frame of the other node. Throws why there is none. */
+  /** The next frame of the other node. Throws when the connection has ended. */
   async next(): Promise<Uint8Array> {
     for (;;) {
       const frame = this.#frames.shift();

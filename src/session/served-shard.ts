@@ -1,4 +1,4 @@
-/** What a caller reads and watches alike in a shard of a cluster and in a whole store. */
+/** The read and watch calls common to a shard of a cluster and a whole store. */
 
 import type { PublicStore, ReadPoint, ScanPoint, ShardService } from '../shard/index.js';
 import type { Transactions } from '../transaction/index.js';

@@ -3,7 +3,7 @@ import { ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Resource } from '../frames/index.js';
 
-/** The caller asks for each chunk; what it has not asked for is not read. */
+/** The caller requests each chunk; nothing is read ahead. */
 export class ServedValue implements Resource {
   readonly #pieces: AsyncGenerator<Uint8Array, undefined, undefined>;
 
@@ -11,7 +11,7 @@ export class ServedValue implements Resource {
     this.#pieces = piecesOf(chunks);
   }
 
-  /** The next chunk; undefined behind the last. */
+  /** The next chunk; undefined after the last. */
   async next(): Promise<Uint8Array | undefined> {
     return (await this.#pieces.next()).value;
   }

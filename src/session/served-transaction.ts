@@ -1,7 +1,7 @@
 /**
- * A transaction whose callback runs at the caller. The attempt is here, at the store: what was
- * read, the check at the commit, and the turns after a conflict. Writes stay at the caller until
- * they are committed.
+ * A transaction whose callback runs at the caller. The attempt is here, at the store: its reads,
+ * the check at the commit, and the turns after a conflict. Writes stay at the caller until they are
+ * committed.
  *
  *   caller                                   here
  *   transaction ---------------------------> runs attempt 1
@@ -22,7 +22,7 @@ import {
   type Transactions,
 } from '../transaction/index.js';
 
-/** What a callback wrote; null when it threw. */
+/** A callback's writes; null when it threw. */
 export type AttemptEnd = readonly TransactionOperation[] | null;
 
 interface Running {
@@ -66,7 +66,7 @@ export class ServedTransaction implements Resource {
     return !this.#isOver;
   }
 
-  /** The caller is gone, unless it is over. */
+  /** Abandons the running attempt, if any. */
   close(): void {
     this.#isOver = true;
     this.#running?.end(null);
@@ -87,7 +87,7 @@ export class ServedTransaction implements Resource {
   }
 }
 
-/** The caller has what its callback threw. */
+/** The caller itself has the callback's error. */
 function abandoned(): ThemisError {
   return new ThemisError('THEMIS_ABORTED', 'The callback of the transaction failed.');
 }

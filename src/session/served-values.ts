@@ -44,7 +44,7 @@ export function chunkHandlers({ resources }: ServedCalls): Handlers {
   return {
     [methods.nextChunk]: (body) => resources.get(body.varint(), ServedValue).next(),
     [methods.addChunk]: async (body) => {
-      // Of a value that has failed, more may be on its way.
+      // Chunks of a failed value may still arrive.
       const value = resources.find(body.varint(), ArrivingValue);
       await value?.add(body.rest());
     },

@@ -2,7 +2,7 @@
 import type { Resource } from '../frames/index.js';
 import type { ChangeFeed } from '../shard/index.js';
 
-/** Waits for a commit, or until the caller has enough. */
+/** Waits for a commit, or until the caller cancels. */
 export class Followed implements Resource {
   #isClosed = false;
   #wake: () => void = () => undefined;

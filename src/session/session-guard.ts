@@ -1,4 +1,4 @@
-/** What the caller of a session may do there. Calls have the names of calls.ts. */
+/** Authorizes the calls of a session, by their names in calls.ts. */
 import { ThemisError } from '../base/index.js';
 import type { BodyReader } from '../frames/index.js';
 import { groupOf } from '../metadata/index.js';
@@ -70,8 +70,8 @@ export class CallCheck {
   }
 
   /**
-   * The same for a call that another node gets; `body` begins with the method. What belongs in the
-   * audit log, with the outcome, is refused.
+   * The same for a call that another node gets; `body` begins with the method. Calls whose outcome
+   * must be audited are refused.
    */
   relay(body: BodyReader): void {
     const method = body.u8();

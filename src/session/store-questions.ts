@@ -7,7 +7,7 @@ export interface Greeting {
   /** Of Themis. */
   readonly version: string;
   readonly process: number;
-  /** It ends with its work. */
+  /** The process exits when its work is done. */
   readonly isCommand: boolean;
   /** How long that process has run. */
   readonly ageMs: number;
@@ -23,7 +23,7 @@ type Nothing = Readonly<Record<string, never>>;
 
 export interface StoreQuestions {
   greet: Call<Nothing, Greeting>;
-  /** Answers after so long, if the process lives. */
+  /** Answers after this delay, unless the process is ending. */
   rest: Call<{ readonly ms: number }, null>;
   status: Call<Nothing, StoreStatus>;
   health: Call<Nothing, Health>;

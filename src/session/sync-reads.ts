@@ -1,4 +1,4 @@
-/** Why `getSync` is refused where the store is behind a connection. */
+/** Refuses `getSync` on a remote store. */
 import { ThemisError } from '../base/index.js';
 
 export function noSyncReads(): never {
