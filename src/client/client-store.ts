@@ -22,7 +22,7 @@ export interface ClientStoreDeps {
   readonly hold: () => () => void;
   /** A session with the node at an address; it ends with an error when there is none. */
   readonly openSession: (address: string) => FramePort;
-  /** Closes what sessions are made of. */
+  /** Closes the transport of the sessions. */
   readonly close: () => Promise<void>;
   /** Metrics of this client in Prometheus' text format; each node serves its own. */
   readonly metrics: () => Promise<string>;
@@ -197,7 +197,7 @@ export class ClientStore extends RoutedStore {
     await this.#deps.close();
   }
 
-  /** A node that does not answer is part of the answer. */
+  /** An unreachable node is reported with its error. */
   #reports(): Promise<NodeAnswer[]> {
     const asked = this.#nodes.all().map(async (node): Promise<NodeAnswer> => {
       try {

@@ -1,4 +1,4 @@
-/** State and health of a cluster, put together of what its nodes tell. */
+/** Status and health of a cluster, assembled from the reports of its nodes. */
 import { clusterHealth } from '../cluster/index.js';
 import type {
   GroupStatus,

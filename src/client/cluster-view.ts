@@ -1,4 +1,4 @@
-/** The nodes of a cluster, as one of them told last. */
+/** The nodes of a cluster, from the newest description that a node has sent. */
 import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
@@ -29,7 +29,7 @@ export class ClusterView {
   #isRefreshing = false;
   #isClosed = false;
 
-  /** Rejects with the reason why no node tells. */
+  /** Rejects when no node answers. */
   static async open(options: ClusterViewOptions): Promise<ClusterView> {
     return new ClusterView(options, await options.describe());
   }
@@ -44,7 +44,7 @@ export class ClusterView {
     return this.#newest;
   }
 
-  /** Asks again, soon: a node could not be reached. Calls meanwhile are one. */
+  /** Schedules a refresh after a node was unreachable. Concurrent calls share one. */
   refresh(): void {
     if (this.#isRefreshing || this.#isClosed) return;
     this.#isRefreshing = true;

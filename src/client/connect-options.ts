@@ -12,7 +12,7 @@ export interface ConnectOptions {
   readonly insecure?: boolean | undefined;
   /** Where this client runs: nodes of the same zone come first. */
   readonly zone?: string | undefined;
-  /** Who answers `get`, `getMany` and `has`: the leader (default), or the nearest replica. */
+  /** Which replica answers `get`, `getMany` and `has`: the leader (default), or the nearest. */
   readonly readPreference?: 'leader' | 'nearest' | undefined;
   /** How old the answer of the nearest replica may be, in milliseconds. Default 1000. */
   readonly maxStalenessMs?: number | undefined;

@@ -1,8 +1,8 @@
 /**
- * Reads at any replica of a shard, never older than allowed. Now and then the leader is asked for a
- * version that has all that was acknowledged until then. A replica that has applied this version
- * may answer until the question is too old: no clock but this one is needed, and a replica that is
- * cut off refuses, or answers with what is new enough.
+ * Reads at any replica of a shard, with bounded staleness. The client periodically asks the leader
+ * for a version that has all acknowledged writes. A replica that has applied this version may
+ * answer until that request is too old: only the client's clock is needed, and a replica that is
+ * cut off either refuses or has data that is new enough.
  */
 import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -34,7 +34,7 @@ export interface Replicas {
   readonly replicasOf: (group: number) => readonly NearReplica[];
 }
 
-/** What the leader had committed when it was asked. */
+/** The leader's committed version, and when it was requested. */
 interface Proof {
   readonly askedMs: number;
   readonly version: number;
@@ -53,7 +53,7 @@ export class NearReads {
     this.#replicas = replicas;
   }
 
-  /** What was acknowledged `maxStalenessMs` before the call, or later, is in the answer. */
+  /** The answer includes every write that was acknowledged `maxStalenessMs` before the call. */
   async getMany(leader: ShardLeader, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     let shard = this.#shards.get(leader.group);
     if (shard === undefined) {
@@ -127,7 +127,7 @@ class NearShard {
     const [oldest] = this.#proofs;
     if (oldest !== undefined) return oldest.version;
     const { askedMs, version } = await must(this.#asking, 'without a proof one is asked for');
-    // Others may have asked long before this read.
+    // A shared request may have begun long before this read.
     return nowMs - askedMs <= maxStalenessMs ? version : this.#version();
   }
 

@@ -52,7 +52,7 @@ export class NodeWay {
   }
 }
 
-/** Says once whether anything came before the connection ended. */
+/** Reports once whether a frame arrived before the connection ended. */
 class WatchedPort implements FramePort {
   readonly #port: FramePort;
   #told: ((hasAnswered: boolean) => void) | null;

@@ -53,7 +53,7 @@ export function thisMachine(): ClientMachine {
 
 /**
  * While no node is reached it tries again, for `waitMs`: they may start when their client does.
- * Nodes that found their cluster get longer.
+ * Nodes that are founding their cluster get more time.
  */
 export async function openClientStore(
   places: readonly string[],
@@ -69,7 +69,7 @@ export async function openClientStore(
       try {
         return await openOnce(places, options, machine);
       } catch (error) {
-        // A node that has no cluster yet takes the question, and does not answer.
+        // A node that has no cluster yet accepts the request, and does not answer.
         const isSilent = isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED');
         if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
         const passedMs = clock.monotonicMs() - startMs;

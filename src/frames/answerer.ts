@@ -12,12 +12,12 @@ import { kinds, writeError } from './message.js';
 /** Body of the answer; undefined for none. */
 export type Answer = Promise<Uint8Array | undefined> | Promise<void>;
 
-/** Begins a call. The arguments may be read until it returns; what it throws is answered, too. */
+/** Begins a call. The arguments may be read until it returns; a thrown error becomes the answer. */
 export type Serve = (method: number, body: BodyReader) => Answer;
 
 export interface AnswererOptions extends ConnectionOptions {
   readonly serve: Serve;
-  /** The caller is gone: ends what it left open. */
+  /** Called when the caller is gone, to close its open resources. */
   readonly ended: () => void;
 }
 
@@ -52,7 +52,7 @@ export class Answerer {
     return this.#isEnded ? 0 : this.#open;
   }
 
-  /** Ends the connection behind the answers that are there. */
+  /** Ends the connection after the queued answers. */
   close(error: ThemisError): void {
     this.#connection.fail(error);
   }

@@ -1,4 +1,4 @@
-/** Reads what a BodyWriter wrote. Throws THEMIS_MESSAGE_INVALID for what cannot be a body. */
+/** Reads the output of a BodyWriter. Throws THEMIS_MESSAGE_INVALID for a malformed body. */
 import { ThemisError } from '../base/index.js';
 
 /** Bytes are copied unless they are a good part of the memory that came with them: a view keeps it. */
@@ -51,12 +51,12 @@ export class BodyReader {
     return this.#bytes.subarray(start, start + length);
   }
 
-  /** A view of bytes behind their length. */
+  /** A view of length-prefixed bytes. */
   blob(): Buffer {
     return this.take(this.varint());
   }
 
-  /** A view of all that is left. */
+  /** A view of the remaining bytes. */
   rest(): Buffer {
     const start = this.#at;
     this.#at = this.#end;

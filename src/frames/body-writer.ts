@@ -1,4 +1,4 @@
-/** Writes numbers and bytes one behind the other, into memory that grows. */
+/** Writes numbers and bytes in sequence, into memory that grows. */
 import { bufferOf } from '../base/index.js';
 
 /** Longest varint. */
@@ -14,7 +14,7 @@ export class BodyWriter {
     this.#bytes = typeof room === 'number' ? Buffer.allocUnsafeSlow(room) : room;
   }
 
-  /** Memory behind what was written. */
+  /** The unused rest of the memory. */
   get left(): Buffer {
     return this.#bytes.subarray(this.at);
   }
@@ -37,7 +37,7 @@ export class BodyWriter {
     this.at += 4;
   }
 
-  /** Replaces what was written. */
+  /** Overwrites four bytes that were written before. */
   setU32(at: number, value: number): void {
     const bytes = this.#bytes;
     bytes[at] = value;
@@ -66,7 +66,7 @@ export class BodyWriter {
     this.#bytes[this.at++] = rest;
   }
 
-  /** Bytes behind their length. */
+  /** Writes length-prefixed bytes. */
   blob(bytes: Uint8Array): void {
     this.varint(bytes.length);
     this.rest(bytes);
@@ -83,7 +83,7 @@ export class BodyWriter {
     this.blob(Buffer.from(text));
   }
 
-  /** What was written, as a view. */
+  /** A view of the written bytes. */
   view(from = 0, to = this.at): Buffer {
     return this.#bytes.subarray(from, to);
   }

@@ -1,7 +1,7 @@
 /** A call that failed at the node that answers it, as operators see it. */
 export interface CallFailure {
   readonly method: string;
-  /** Who called: name and address. */
+  /** The caller's name and address. */
   readonly peer: string;
   readonly code: string;
   readonly message: string;

@@ -1,6 +1,6 @@
 /**
  * A service at the other end of a connection, described once: the table of its calls makes the
- * object that is called at one end, and what answers at the other.
+ * object that is called at one end, and the handlers at the other.
  */
 import type { Answer } from './answerer.js';
 import { BodyReader } from './body-reader.js';
@@ -13,7 +13,7 @@ import type { Method } from './message.js';
 export type Handler = (body: BodyReader) => Answer;
 export type Handlers = Readonly<Record<Method, Handler>>;
 
-/** Gives work the connection of now, and says what the loss of that means. */
+/** Runs work on the current connection, and translates the error when that is lost. */
 export type Answered = <T>(work: (caller: Caller) => Promise<T>) => Promise<T>;
 
 type Arguments = readonly unknown[];
@@ -41,7 +41,7 @@ export type CallTable<Service> = {
 
 const noAnswer = new BodyReader();
 
-/** `begin` writes what stands before the arguments of every call. */
+/** `begin` writes the prefix of every call. */
 export function remoteCalls<Service>(
   table: CallTable<Service>,
   answered: Answered,
@@ -62,7 +62,7 @@ export function remoteCalls<Service>(
   return Object.fromEntries(calls) as Service;
 }
 
-/** `serviceOf` reads what stands before the arguments. */
+/** `serviceOf` reads the prefix. */
 export function servedCalls<Service>(
   table: CallTable<Service>,
   serviceOf: (body: BodyReader) => Service,

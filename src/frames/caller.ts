@@ -14,7 +14,7 @@ import { kinds, type Method, readError } from './message.js';
 export type Decode<T> = (body: BodyReader | null) => T;
 
 export interface CallerOptions extends ConnectionOptions {
-  /** To be called for every call: the process lives until it is answered. */
+  /** To be called for every call: keeps the process alive until it is answered. */
   readonly keep: () => void;
 }
 
@@ -57,7 +57,7 @@ export class Caller {
     return this.#pins;
   }
 
-  /** Says that the connection is needed until the returned function is called. */
+  /** Marks the connection as in use until the returned function is called. */
   pin(): () => void {
     this.#pins++;
     let isPinned = true;
@@ -77,14 +77,14 @@ export class Caller {
     return ++this.#resources;
   }
 
-  /** Why the connection ended; null while it lives. */
+  /** Why the connection ended; null while it is open. */
   get ended(): ThemisError | null {
     return this.#ended;
   }
 
   /**
-   * Begins a call: its arguments are written next, and then `read` or `write` is called. Throws why
-   * the connection ended, and THEMIS_OVERLOADED.
+   * Begins a call: its arguments are written next, and then `read` or `write` is called. Throws the
+   * error that ended the connection, and THEMIS_OVERLOADED.
    */
   begin(method: Method): BodyWriter {
     if (this.#ended !== null) throw this.#ended;

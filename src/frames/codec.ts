@@ -1,6 +1,6 @@
 /**
- * How a value is written as bytes, and read again. What consists of others is made of their codecs:
- * the parts stand one behind the other. What is read is a copy.
+ * Encodes and decodes a value. Composite codecs write their parts in sequence. Decoded values are
+ * copies.
  */
 import type { BodyReader } from './body-reader.js';
 import type { BodyWriter } from './body-writer.js';
@@ -40,7 +40,7 @@ export const text: Codec<string> = {
   read: (body) => body.text(),
 };
 
-/** Behind their length. */
+/** Prefixed with their length. */
 export const bytes: Codec<Uint8Array> = {
   write: (body, value) => body.blob(value),
   read: (body) => Buffer.from(body.blob()),
@@ -70,7 +70,7 @@ export function orNull<T>({ write, read }: Codec<T>): Codec<T | null> {
   };
 }
 
-/** Behind their count. */
+/** Prefixed with their count. */
 export function listOf<T>({ write, read }: Codec<T>): Codec<T[]> {
   return {
     write: (body, values) => {

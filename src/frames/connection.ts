@@ -1,9 +1,9 @@
 /**
- * One end of a connection: takes frames apart, says hello, and shows that it lives. Both ends, the
- * caller's and the one that answers, are built on it.
+ * One end of a connection: parses frames, and sends the hello and heartbeats. Both ends are built
+ * on it.
  *
- * A frame is checked as a whole before anything in it is done. One that is no frame of this
- * protocol ends the connection.
+ * A frame is checked as a whole before any of its messages is handled. A malformed one ends the
+ * connection.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -21,13 +21,16 @@ export interface ConnectionOptions {
 export interface ConnectionListener {
   /** A message of one of the kinds that carry calls. The body may be read during the call only. */
   received(kind: number, number: number, body: BodyReader): void;
-  /** Whether the other end is to wait until what was sent has been read. */
+  /** Whether to stop reading until the other end has read the pending output. */
   readonly isBusy: boolean;
-  /** The last call. `error` says why, for calls that are open. */
+  /** The last callback. Open calls fail with `error`. */
   ended(error: ThemisError): void;
 }
 
-/** Silence is looked for so often in the time that is allowed, so that a suspended process is not. */
+/**
+ * The idle timeout is counted in this many checks, so that time in a suspended process does not
+ * count.
+ */
 const looks = 4;
 
 interface Parts {
@@ -68,7 +71,7 @@ export class Connection {
     this.out.end();
   }
 
-  /** Ends the connection behind what was sent. */
+  /** Ends the connection after flushing its output. */
   close(error = new ThemisError('THEMIS_CLOSED', 'The connection was closed.')): void {
     if (this.#error !== null) return;
     this.#error = error;
@@ -77,7 +80,7 @@ export class Connection {
     this.#end(error);
   }
 
-  /** Ends the connection, and tells the other end why. */
+  /** Ends the connection, and sends the error to the other end. */
   fail(error: ThemisError): void {
     if (this.#error !== null) return;
     writeError(this.out.begin(kinds.farewell, 0), error);

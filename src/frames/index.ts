@@ -1,19 +1,19 @@
 /**
- * frames: calls over a connection that carries frames, in whatever way it does.
+ * frames: calls over a connection that carries frames, with any transport.
  *
  *   message       the format, and how errors travel
- *   outbox        what waits goes out together; long answers take turns
- *   connection    one end: hello, checks of form, signs of life, backpressure
+ *   outbox        batches outgoing messages; interleaves long answers
+ *   connection    one end: hello, checks of form, heartbeats, backpressure
  *   caller        makes calls, many at a time
  *   answerer      begins them in their order
  *   codec         how the parts of a body are written
  *   call-table    a service of which one table makes both ends
- *   resources     what a caller has open at the other end, until it closes it or is gone
+ *   resources     a caller's open resources at the other end, until it closes them or is gone
  *
  * Invariants: a call is answered once or fails with the connection; one that may have changed
  * something fails with THEMIS_OUTCOME_UNKNOWN then. Nothing of a frame is done unless all of it has
- * the right form. Everything that waits is bounded. What the calls are is up to the callers.
- * May import: base, config, io.
+ * the right form. Everything that waits is bounded. The layers above define the methods. May
+ * import: base, config, io.
  */
 export { type Answer, Answerer } from './answerer.js';
 export { BodyReader } from './body-reader.js';

@@ -1,16 +1,15 @@
 /**
- * Messages of a connection. A frame holds any number of them, one behind the other, integers
- * little-endian:
+ * Messages of a connection. A frame holds any number of them, in sequence, integers little-endian:
  *
  *   | length u32 | kind u8 | number u32 | body |
  *
  *   hello     first of both ends; `number` is the mark: | oldest protocol u8 | newest u8 |
  *   call      `number` is chosen by the caller; | method u8 | arguments |
  *   done      calls from `number` on succeeded and answer nothing: | count u32 |
- *   answer    what a call answers
+ *   answer    the result of a call
  *   failure   | code | text | hints as JSON |
  *   part      beginning of the body of the next message with this number
- *   beat      the sender lives
+ *   beat      heartbeat
  *   farewell  why the sender ends the connection, as in a failure
  */
 import { isErrorCode, isThemisError, messageOf, ThemisError } from '../base/index.js';
@@ -36,7 +35,7 @@ export const mark = 0x53_4d_48_54;
 /** Protocols that this version speaks. The first one was JSON. */
 export const protocols = { oldest: 2, newest: 2 } as const;
 
-/** Which method a call names; the methods are up to who answers. */
+/** The method of a call; the answering end defines the methods. */
 export type Method = number;
 
 export function writeError(out: BodyWriter, error: unknown): void {

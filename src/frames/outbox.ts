@@ -1,16 +1,16 @@
 /**
- * What one end of a connection sends. Messages of one turn of the loop share frames. Long answers
- * are sent in parts, in turns, and each part behind the short messages that wait: so no answer
- * holds up the others for long.
+ * The output of one end of a connection. Messages of one tick share frames. Long answers are sent
+ * in parts, round-robin, each part after the waiting short messages: so no answer delays the others
+ * for long.
  */
 import { limits } from '../config/index.js';
 import type { FramePort } from '../io/index.js';
 import { BodyWriter } from './body-writer.js';
 import { headBytes, kinds } from './message.js';
 
-/** A frame is sent when it has so many bytes, or when the turn of the loop ends. */
+/** A frame is sent when it has this many bytes, or when the tick ends. */
 const frameBytes = 64 * 1024;
-/** Frames share memory: most are short, and V8 collects its heap for much that is allocated. */
+/** Frames share memory: most are short, and large allocations trigger V8's collector. */
 const roomBytesMin = 4 * 1024;
 
 /** An answer that is sent in parts. */
@@ -45,9 +45,9 @@ export class Outbox {
     return this.#waitingBytes + this.#open.at;
   }
 
-  /** Begins a message; the body is written next, and then `end` called, both in this turn. */
+  /** Begins a message; the body is written next, and then `end` called, both in this tick. */
   begin(kind: number, number: number): BodyWriter {
-    // Whoever wrote the one before has thrown.
+    // The writer of the previous message threw: discard that message.
     if (this.#isOpen) this.#open.at = this.#messageAt;
     this.#isOpen = true;
     if (this.#open.at >= frameBytes) this.#seal();
@@ -104,7 +104,7 @@ export class Outbox {
     this.flush();
   }
 
-  /** Sends what waits, as far as the connection takes it. */
+  /** Sends queued frames until the connection applies backpressure. */
   flush(): void {
     while (this.#hasRoom) {
       if (this.#full.length === 0 && this.#open.at > 0) this.#sealOpen();

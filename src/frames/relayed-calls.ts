@@ -1,4 +1,4 @@
-/** Looks at the calls in frames that are passed on to another end. */
+/** Inspects the calls in frames that are relayed to another end. */
 import { BodyReader } from './body-reader.js';
 import { checkForm } from './connection.js';
 import { headBytes, kinds } from './message.js';
@@ -9,7 +9,7 @@ export class RelayedCalls {
   /** Calls of which a part was passed on, and more follows. */
   readonly #inParts = new Set<number>();
 
-  /** `begun` gets the method and the first arguments of each call; what it throws is thrown. */
+  /** `begun` gets the method and the first arguments of each call; its errors propagate. */
   constructor(begun: (body: BodyReader) => void) {
     this.#begun = begun;
   }

@@ -1,9 +1,9 @@
-/** What a caller has open at the answering end, by the numbers that the caller chose. */
+/** A caller's open resources at the answering end, by the numbers that the caller chose. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 
 export interface Resource {
-  /** Releases what it holds; nobody waits for it. */
+  /** Releases the resource without waiting. */
   close(): void;
 }
 
@@ -42,7 +42,7 @@ export class Resources {
     throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
   }
 
-  /** A number that is not open is none that can be closed: it may have closed itself. */
+  /** Ignores a number that is not open: the resource may have closed itself. */
   close(number: number): void {
     const resource = this.#open.get(number);
     this.#open.delete(number);

@@ -14,7 +14,7 @@ export interface BlobSource {
   stat(reference: BlobReference): Promise<ValueStat>;
   readonly devices: readonly DeviceStatus[];
   readonly reports: readonly ShardHealthReport[];
-  /** Why what nothing names any more could not be forgotten, or null. */
+  /** The last failure to delete unreferenced blobs, or null. */
   readonly garbageFailure: ThemisError | null;
   repair(what: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob>;
   addDevice(path: string, isSpare: boolean): Promise<DeviceStatus>;

@@ -2,7 +2,7 @@
 import type { KeyRange } from '../state/index.js';
 import type { ChangePage } from './change-page.js';
 
-/** Where a watch goes on: behind a version, at the position that the page before gave. */
+/** Where a watch continues: after a version, at the position that the previous page returned. */
 export interface ChangePlace {
   readonly after: number;
   readonly position: number | null;
@@ -25,6 +25,6 @@ export interface ChangeFeed {
 export interface WatchedShard {
   readonly shard: number;
   changes(): Promise<ChangeFeed>;
-  /** The newest version in its log, or that of a snapshot; null while nobody knows. */
+  /** The newest version in its log, or that of a snapshot; null while it is unknown. */
   versionAt(snapshot?: number): number | null | Promise<number | null>;
 }

@@ -23,7 +23,7 @@ export interface ChangePage {
   readonly commands: readonly { readonly version: number; readonly end: number }[];
   /** Every command of the range up to this version is in the page, or before it. */
   readonly upTo: number;
-  /** Where the next page is read from; null when that need not be said. */
+  /** Where the next page is read from; null when no position is needed. */
   readonly position: number | null;
 }
 
@@ -33,10 +33,10 @@ export type LoggedChange =
   /** A put whose value lies on devices. */
   | { readonly kind: 'large'; readonly key: Uint8Array }
   | { readonly kind: 'delete'; readonly key: Uint8Array }
-  /** It deletes a value whose time is over, and does nothing where that was replaced. */
+  /** Deletes an expired value; has no effect where the value was replaced. */
   | { readonly kind: 'expire'; readonly key: Uint8Array };
 
-/** A page takes no further commands when it has so many bytes. */
+/** A page is full at this many bytes. */
 const pageBytes = 1 << 20;
 
 export class ChangePageBuilder {
@@ -46,7 +46,7 @@ export class ChangePageBuilder {
   #bytes = 0;
   #upTo: number;
 
-  /** For the commands behind `after`. */
+  /** For the commands after `after`. */
   constructor(range: KeyRange, after: number) {
     this.#range = range;
     this.#upTo = after;
@@ -60,7 +60,7 @@ export class ChangePageBuilder {
     return this.#bytes >= pageBytes;
   }
 
-  /** Takes the next command; earlier ones are passed over. Throws THEMIS_REVISION_COMPACTED. */
+  /** Takes the next command; earlier ones are skipped. Throws THEMIS_REVISION_COMPACTED. */
   add(version: number, command: Uint8Array): void {
     if (version <= this.#upTo) return;
     if (version !== this.#upTo + 1) throw changesGone(this.#upTo, version - 1);
@@ -72,7 +72,7 @@ export class ChangePageBuilder {
     this.#commands.push({ version, end: this.#bytes });
   }
 
-  /** Commands up to this version are none of the store's. */
+  /** Skips the entries up to this version, which are not commands of the store. */
   skipTo(version: number): void {
     this.#upTo = Math.max(version, this.#upTo);
   }
@@ -127,7 +127,10 @@ function* changesIn(
   }
 }
 
-/** It says what a shard has given away, or deletes that: its owner has it still. */
+/**
+ * Whether the command records or deletes slots that were given away; their keys still exist at the
+ * new owner.
+ */
 function isOfTerritory(command: Uint8Array): boolean {
   if (commandOperations(command, 0) === 0) return false;
   const keyAt = commandHeaderBytes + operationHeaderBytes;
@@ -138,7 +141,7 @@ function isOfTerritory(command: Uint8Array): boolean {
   );
 }
 
-/** `kept`: changes behind this version are there. */
+/** `kept`: changes after this version are available. */
 export function changesGone(since: number, kept: number): ThemisError {
   const message =
     `Changes since version ${since} are not kept any more, only those since ${kept}. Read the ` +

@@ -1,6 +1,6 @@
 /**
- * Fragments of large values at one node of a cluster, in this process or behind a connection: what
- * a device is to a store without replicas. Calls fail with a ThemisError when the node is away.
+ * Fragments of large values at one node of a cluster, in this process or behind a connection: the
+ * cluster's counterpart of a device. Calls fail with a ThemisError when the node is unreachable.
  */
 import type { BlobExtent, SharedSlab } from '../blob/index.js';
 import type { ExpectedFragment, FragmentMemory, FragmentName } from '../device/index.js';
@@ -20,8 +20,8 @@ export interface SealedRoom {
 }
 
 /**
- * The leadership under which fragments are repaired. A node that was asked under a later ballot
- * refuses an earlier one, so that two leaders never take different copies for the ones too many.
+ * The leadership under which fragments are repaired. A node that has seen a later ballot refuses an
+ * earlier one, so that two leaders never delete different copies as surplus.
  */
 export interface RepairFence {
   readonly group: number;
@@ -32,7 +32,7 @@ export interface FragmentNode {
   readonly node: number;
   /** False while its heartbeats do not arrive. */
   readonly isReachable: boolean;
-  /** It leaves the cluster: what it has is to be kept elsewhere. */
+  /** The node is leaving the cluster, so its fragments must move elsewhere. */
   readonly isLeaving: boolean;
   /** Resolves when the fragment is durable; its memory stays as it is until then. */
   append(name: FragmentName, sealed: SealedBytes): Promise<void>;

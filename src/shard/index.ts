@@ -1,5 +1,5 @@
 /**
- * shard: what every store offers, whichever form it has: interfaces, operations, cursors, status.
+ * shard: the parts common to every form of store: interfaces, operations, cursors, status.
  * Invariants: no file here opens a folder, a thread or a connection.
  */
 

@@ -1,4 +1,4 @@
-/** A cursor that somebody may leave open: it ends when its lease expires. */
+/** A cursor with a lease: if its user leaves it open, it closes when the lease expires. */
 import type { StoreCursor, StoreEntry } from '../state/index.js';
 import type { LeaseHolder, SnapshotLease, SnapshotLeases } from './snapshot-leases.js';
 
@@ -30,7 +30,7 @@ export class LeasedCursor implements StoreCursor {
     return entries;
   }
 
-  /** Reads what an entry names while the cursor keeps it from being deleted. */
+  /** Reads an entry's large value while the cursor keeps it from being deleted. */
   use<T>(read: () => Promise<T>): Promise<T> {
     return this.#lease.use(read);
   }

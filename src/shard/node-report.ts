@@ -1,11 +1,11 @@
-/** What a node tells clients of itself. */
+/** A node's status report for clients. */
 import type { ShardHealthReport } from '../blob/index.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
 import type { ReplicaStatus } from './status.js';
 
 export interface NodeReport {
   readonly kernel: string;
-  /** Sentences about what is not well. */
+  /** One sentence for each problem. */
   readonly findings: readonly string[];
   readonly groups: readonly (Omit<ReplicaStatus, 'node' | 'lag'> & {
     readonly group: number;
@@ -13,6 +13,6 @@ export interface NodeReport {
   })[];
   /** Large values of the shards that it leads. Earlier releases leave it out. */
   readonly shards?: readonly ShardHealthReport[];
-  /** Of all that callers of the node have open. Earlier releases leave it out. */
+  /** The oldest lease of the node's callers. Earlier releases leave it out. */
   readonly oldestSnapshot?: OldestSnapshot | null;
 }

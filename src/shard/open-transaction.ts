@@ -15,7 +15,7 @@ import type { LeaderTransaction, ShardTransactions } from './shard-transactions.
 /** The leader of a shard, as a transaction found it. */
 export interface TransactionPlace {
   readonly transactions: ShardTransactions;
-  /** True when another leader may answer what this one failed with. */
+  /** True when another leader may succeed where this one failed. */
   isLost(error: unknown): boolean;
 }
 
@@ -25,7 +25,7 @@ export interface TransactionPlaces {
   /** Number of the shard that holds all keys of a range, or null when there are several. */
   shardOfRange(range: KeyRange): number | null;
   open(shard: number): Promise<TransactionPlace>;
-  /** See TransactionRunnerOptions. */
+  /** See TransactionRunnerDeps. */
   readonly conflicted?: () => void;
 }
 
@@ -92,7 +92,7 @@ export class OpenTransaction {
     return work((this.#opened ?? (await this.#open())).transaction);
   }
 
-  /** Commits what an attempt wrote; resolves to false if it has to run again. */
+  /** Commits an attempt's writes; resolves to false if it has to run again. */
   async commit(attempt: number, operations: readonly TransactionOperation[]): Promise<boolean> {
     this.bind(operations.map(({ key }) => key));
     // It has read and written nothing.
@@ -102,13 +102,16 @@ export class OpenTransaction {
     return true;
   }
 
-  /** Resolves when another attempt has begun; otherwise rejects with what ended the transaction. */
+  /**
+   * Resolves when another attempt has begun; otherwise rejects with the error that ended the
+   * transaction.
+   */
   async giveUp(attempt: number, error: unknown): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     if (this.#opening === null) throw error;
     if (await this.#end(attempt, null)) return;
     await this.#opened?.transaction.outcome.catch((failure: unknown) => {
-      // It was given up for this error, unless something else came before.
+      // THEMIS_ABORTED only echoes this error; any other failure came first.
       if (!isThemisError(failure, 'THEMIS_ABORTED')) throw failure;
     });
     throw error;
@@ -145,7 +148,7 @@ export class OpenTransaction {
   }
 }
 
-/** The router runs the callback again, in its way for several shards. */
+/** The router catches this error and runs the callback again across shards. */
 export function acrossShards(): ThemisError {
   const message = 'The transaction uses several shards; it runs again in the way for that.';
   return new ThemisError('THEMIS_ACROSS_SHARDS', message);

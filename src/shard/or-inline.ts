@@ -1,6 +1,6 @@
 /**
- * Values that the log can carry go there while too few nodes take fragments: some are away, or run
- * an earlier version.
+ * Values that the log can carry go there while too few nodes take fragments: some are unreachable,
+ * or run an earlier version.
  */
 import { isThemisError } from '../base/index.js';
 import type { BlobDraft } from '../blob/index.js';

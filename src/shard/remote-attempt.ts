@@ -24,7 +24,7 @@ export class RemoteAttempt implements Attempt {
   readonly #expiries = new Map<string, number>();
   #state: AttemptState = { kind: 'open' };
   #conflict: ThemisError | null = null;
-  /** The other end was told how the attempt ended. */
+  /** The end of the attempt was sent to the leader. */
   isSettled = false;
 
   constructor(transaction: OpenTransaction, number: number) {
@@ -87,7 +87,7 @@ export class RemoteAttempt implements Attempt {
       open: () => this.#read(() => this.#openCursor(range)),
       range,
       own: this.#writes.entriesIn(range),
-      // The other end does both.
+      // The leader tracks and checks the reads.
       track: () => undefined,
       check: () => undefined,
       closed: () => undefined,
@@ -110,7 +110,6 @@ export class RemoteAttempt implements Attempt {
     throw this.#conflict;
   }
 
-  /** The callback is over: what it still calls is refused, because the commit would miss it. */
   endCallback(): void {
     if (this.#state.kind === 'open') this.#state = { kind: 'committing' };
   }
@@ -128,7 +127,7 @@ export class RemoteAttempt implements Attempt {
     return this.#read(() => this.#transaction.call(work));
   }
 
-  /** What a conflict refused is refused from then on: the callback never sees two versions. */
+  /** After a conflict every read fails, so the callback never sees two versions. */
   async #read<T>(work: () => Promise<T>): Promise<T> {
     try {
       const result = await work();

@@ -54,7 +54,7 @@ export class RemoteTransactions implements Transactions {
       } catch (error) {
         attempt.endCallback();
         if (transaction.isOverShards) {
-          // The callback runs again in another way, and need not wait for the end of this one.
+          // The callback runs again across shards, without waiting for this abort.
           if (!attempt.isSettled) transaction.giveUp(number, error).catch(() => undefined);
           throw error;
         }

@@ -1,12 +1,12 @@
 /**
- * Repair of a shard's large values that somebody asked for. The caller goes from value to value, so
- * its work outlives a leader: the next one goes on where the caller is.
+ * A requested repair of a shard's large values. The caller steps from value to value, so the repair
+ * survives a change of leader: the next one continues at the caller's position.
  */
 
 export interface RepairPlace {
   /** All values up to this one are done. */
   readonly after: number;
-  /** So many stripes of this later value are verified. */
+  /** A later value, and how many of its stripes are verified. */
   readonly value: number;
   readonly stripes: number;
 }
@@ -14,14 +14,14 @@ export interface RepairPlace {
 export const repairStart: RepairPlace = { after: 0, value: 0, stripes: 0 };
 
 /**
- * `count`: only says how much there is. `survey`: rebuilds fragments that no node has. `scrub`: the
+ * `count`: only measures the work. `survey`: rebuilds fragments that no node has. `scrub`: the
  * same, after the nodes have read and verified theirs.
  */
 export const repairSteps = ['count', 'survey', 'scrub'] as const;
 export type RepairStep = (typeof repairSteps)[number];
 
 export interface RepairStepReport {
-  /** Null when there are no values behind. */
+  /** Null after the last value. */
   readonly next: RepairPlace | null;
   readonly values: number;
   /** Bytes of fragments: that there should be, or that were read. */
@@ -33,7 +33,7 @@ export interface RepairStepReport {
   readonly why: string | null;
 }
 
-/** Of a shard that has no large values, or none behind the place. */
+/** Of a shard that has no large values, or none after the place. */
 export const nothingRepaired: RepairStepReport = {
   next: null,
   values: 0,

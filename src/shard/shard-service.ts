@@ -1,7 +1,8 @@
 /**
- * One group at one node, in this process or behind a connection: all that a router knows of nodes.
+ * One group at one node, in this process or behind a connection: a router's only interface to
+ * nodes.
  *
- * Calls take effect in their order: a write that is called behind a read or a `hold` is not in it.
+ * Calls take effect in their order: a write that is called after a read or a `hold` is not in it.
  * They reject with THEMIS_NOT_LEADER where only the leader may answer (its hints name that one),
  * and with THEMIS_SLOT_MOVED where the shard has given slots away since it had this number.
  */
@@ -19,13 +20,13 @@ import type { WriteOperation } from './write-operation.js';
 
 /** Which version a read sees. */
 export type ReadPoint =
-  /** The newest one, after the node has shown that it leads: reads are linearizable. */
+  /** The newest one, after the node has confirmed its leadership: reads are linearizable. */
   | { readonly kind: 'newest' }
   /** That of `hold`, at the node that holds it. */
   | { readonly kind: 'held'; readonly version: number }
   /**
-   * What the node has applied, whoever leads. It rejects with THEMIS_NOT_LEADER unless that reaches
-   * to this version, of `confirm`.
+   * The node's applied state, whether or not it leads. Rejects with THEMIS_NOT_LEADER unless that
+   * state has reached `from`, a result of `confirm`.
    */
   | { readonly kind: 'applied'; readonly from: number };
 
@@ -33,7 +34,7 @@ export type ReadPoint =
 export type ScanPoint =
   | ReadPoint
   /**
-   * The newest, for a caller in another process than some who write. A transaction may be committed
+   * The newest, for a caller in another process than some writers. A transaction may be committed
    * at another shard and not here: then it rejects with THEMIS_TRANSACTION_CONFLICT.
    */
   | { readonly kind: 'settled' };
@@ -47,7 +48,7 @@ export interface SessionWrite {
   /**
    * Sequence of the write before this one; refused writes do not count. A leader whose newest write
    * of the session is another one refuses this one with THEMIS_SESSION_GAP: so nothing is written
-   * behind a refusal of which the caller has not learned.
+   * after a refusal that the caller has not seen.
    */
   readonly after: number;
   readonly operations: readonly WriteOperation[];
@@ -56,11 +57,11 @@ export interface SessionWrite {
 /** Where a session of writes stands in the log. */
 export interface SessionPlace {
   readonly client: number;
-  /** Every write up to this sequence is committed, and none behind it is in the log. */
+  /** Every write up to this sequence is committed, and no later one is in the log. */
   readonly newest: number;
 }
 
-/** A shard whose newest version is held, while it acknowledges and shows nothing behind that. */
+/** A shard whose newest version is held, while it acknowledges and serves no later write. */
 export interface PausedShard {
   readonly version: number;
   /** Whether transactions over several shards were committing there. */
@@ -85,22 +86,25 @@ export interface SlotPage {
 export interface SlotMoves {
   /**
    * Begins a generation of the shard, without some of its slots, and refuses earlier ones. Resolves
-   * with the version behind everything that was written in those.
+   * with a version that includes all writes to those slots.
    */
   end(generation: number, slots: readonly number[]): Promise<number>;
-  /** Entries of slots behind a key. */
+  /** Entries of slots after a key. */
   entries(after: Uint8Array | null, slots: readonly number[]): Promise<SlotPage>;
-  /** Commands of the log behind a version; null: none, and the newest version. */
+  /** Commands of the log after a version; null: none, and the newest version. */
   changes(after: number | null): Promise<ChangePage>;
-  /** Deletes a page of what the shard has given away, behind a key; resolves with its end. */
+  /**
+   * Deletes one page of the entries that the shard has given away, after a key; resolves with its
+   * end.
+   */
   clear(after: Uint8Array | null): Promise<Uint8Array | null>;
 }
 
 export interface ShardService {
-  /** Number of the shard, of which the node may know a later generation. */
+  /** Number of the shard, which may have a later generation at the node. */
   readonly group: number;
   readonly node: number;
-  /** Behind a connection: two shards are not called in one turn of their loops. */
+  /** The node is remote, so two shards cannot be called within one tick. */
   readonly isRemote: boolean;
   /** The newest committed version where that is known without a call, or null. */
   readonly version: number | null;
@@ -116,14 +120,16 @@ export interface ShardService {
    */
   write(write: SessionWrite): Promise<void>;
   getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]>;
-  /** The node has shown that it leads: a version with all that was acknowledged before the call. */
+  /**
+   * Confirms leadership; resolves with a version that has all writes acknowledged before the call.
+   */
   confirm(): Promise<number>;
-  /** What the node has now, at a version that it holds or the newest; only within a process. */
+  /** Reads the node's state, at a held version or the newest; only within a process. */
   getSync(key: Uint8Array, held: number | null): Buffer | undefined;
   iterate(range: KeyRange, at: ScanPoint): StoreCursor;
   /**
    * Keeps the newest version readable at this node; returns it, or resolves with it. Versions of
-   * all shards of a process that are held in one turn of the loop are those of one moment.
+   * all shards of a process that are held in one tick are those of one moment.
    */
   hold(): number | Promise<number>;
   release(version: number): void;
@@ -132,10 +138,10 @@ export interface ShardService {
    * paused at the same time are those of one moment.
    */
   pause(): Promise<PausedShard>;
-  /** A version behind everything that was called before, and before everything behind. */
+  /** A version that includes all earlier calls and no later ones. */
   mark(): Promise<number>;
   /**
-   * Deletes those keys, of a range or of a list, that were not written behind the version `upTo`;
+   * Deletes those keys, of a range or of a list, that were not written after the version `upTo`;
    * resolves with how many.
    */
   clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number>;

@@ -1,13 +1,13 @@
 /**
- * What keeps old versions readable, since when, and for whom. LevelDB keeps everything that is
- * written while an iterator is open, so a lease expires at an age: what it holds is released behind
- * the read that is under way, and later reads fail.
+ * Leases on old versions, with their age and holder. LevelDB keeps everything that is written while
+ * an iterator is open, so a lease expires at a maximum age: its version is released after the reads
+ * in flight, and later reads fail.
  */
 import { ThemisError } from '../base/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 
-/** Values of the label `kind`. A backup takes as long as it takes: its lease does not expire. */
+/** Values of the label `kind`. A backup's lease does not expire. */
 export const leaseKinds = ['snapshot', 'iterator', 'stream', 'transaction', 'backup'] as const;
 
 export type LeaseKind = (typeof leaseKinds)[number];
@@ -32,7 +32,7 @@ export interface SnapshotLeasesOptions {
   readonly timers: Pick<Timers, 'every'>;
   /** Age at which a lease expires; 0 for never. */
   readonly secondsMax: number;
-  /** Told of each lease that expires. */
+  /** Called for each lease that expires. */
   readonly expired?: (error: ThemisError) => void;
 }
 
@@ -77,7 +77,7 @@ export class SnapshotLeases {
     return ages;
   }
 
-  /** Ends what is too old; a timer calls it. */
+  /** Expires the leases that are too old; a timer calls it. */
   look(): void {
     const { clock, secondsMax, expired } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -134,7 +134,7 @@ export class SnapshotLease {
     if (this.#error !== null) throw this.#error;
   }
 
-  /** Reads what the lease holds: that stays until the answer is there. */
+  /** Runs a read; the version stays held until the read ends. */
   async use<T>(read: () => Promise<T>): Promise<T> {
     this.check();
     this.#reads++;
@@ -152,7 +152,7 @@ export class SnapshotLease {
     this.#releaseExpired();
   }
 
-  /** True when the holder has to release what it holds; false when that has happened. */
+  /** True when the holder must release the version; false when that has happened already. */
   close(): boolean {
     this.#held.delete(this);
     const isOwed = !this.#isReleased;
@@ -183,7 +183,7 @@ function expiredError(kind: LeaseKind, ageMs: number, secondsMax: number): Themi
   return new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
 }
 
-/** Hands on chunks that are read from an old version, until the lease expires. */
+/** Yields chunks that are read from an old version, until the lease expires. */
 export async function* leasedChunks<T>(
   leases: SnapshotLeases,
   holder: LeaseHolder,

@@ -1,8 +1,8 @@
-/** What the store tells about itself: for people, the command line and tests. */
+/** A store's status, for operators, the command line and tests. */
 import type { ShardHealthReport } from '../blob/index.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
 
-/** Why the state was rebuilt, and from what. */
+/** The reason and the source of a rebuild of the state. */
 export interface StateRebuildReport {
   readonly why: string;
   readonly from: string;
@@ -36,7 +36,7 @@ export interface StoreStatus {
   readonly durability: 'sync' | 'buffered';
   /** How the log syncs here: `direct`, `dsync`, `fdatasync` or `buffered`. */
   readonly syncMode: string;
-  /** Of large values, in words: `4+2`, `MIRROR:3` or `NONE`; and of keys that begin so. */
+  /** Of large values, in words: `4+2`, `MIRROR:3` or `NONE`; and by key prefix. */
   readonly redundancy: string;
   readonly redundancyByPrefix: Readonly<Record<string, string>>;
   readonly committedIndex: number;
@@ -47,7 +47,7 @@ export interface StoreStatus {
   readonly ringUsedBytes: number;
   readonly ringBytes: number;
   readonly liveSnapshots: number;
-  /** What keeps replaced values on disk for the longest time; null: nothing is open. */
+  /** The oldest open snapshot, which keeps replaced values on disk; null when none is open. */
   readonly oldestSnapshot: OldestSnapshot | null;
   /** Index of the newest snapshot on disk, 0 when there is none. */
   readonly snapshotIndex: number;
@@ -93,18 +93,18 @@ export interface DeviceStatus {
   /** Why it is not healthy; empty when it is. */
   readonly why: string;
   readonly fragments: number;
-  /** What its fragments take, what compaction will give back, and what is free, in bytes. */
+  /** Bytes that its fragments occupy, that compaction can free, and that are free. */
   readonly liveBytes: number;
   readonly deadBytes: number;
   readonly freeBytes: number;
 }
 
-/** What is to be repaired. */
+/** The scope of a repair. */
 export type RepairRequest =
   | { readonly kind: 'survey' | 'scrub' }
   | { readonly kind: 'key'; readonly key: Uint8Array };
 
-/** What a key holds. */
+/** Size and placement of a key's value. */
 export interface ValueStat {
   readonly bytes: number;
   /** How a large value is kept; null for one that lies in the log and the state. */
@@ -121,9 +121,9 @@ export interface ValueStat {
 
 export interface Health {
   readonly verdict: 'healthy' | 'degraded' | 'failed';
-  /** One sentence for each thing that is not well; empty when healthy. */
+  /** One sentence for each problem; empty when healthy. */
   readonly findings: readonly string[];
-  /** The devices of large values, and how whole those are; empty while there are none. */
+  /** The devices and the health of large values; empty while there are none. */
   readonly devices: readonly DeviceStatus[];
   readonly shards: readonly ShardHealthReport[];
 }

@@ -1,4 +1,4 @@
-/** Cursors over the state as the store hands them out: at once, held, or behind what is applied. */
+/** Cursors that hold a version, or that open later. */
 import { isThemisError } from '../base/index.js';
 import type { StoreCursor, StoreEntry } from '../state/index.js';
 
@@ -62,7 +62,7 @@ export class WaitingCursor implements StoreCursor {
   }
 }
 
-/** For waits that a failure or a close ends: the error reaches whoever depends on the result. */
+/** For waits that a failure or a close ends: the error reaches the callers that use the result. */
 function ignoreClosed(error: unknown): undefined {
   if (isThemisError(error)) return undefined;
   throw error;

@@ -17,9 +17,9 @@ export interface StoreContents extends KeyTotals {
 }
 
 export interface StoreSpace {
-  /** Bytes of files that [start, end) takes; what was written last may not be in it. */
+  /** Bytes of files that [start, end) takes; recent writes may be missing. */
   approximateSize(start: Uint8Array, end: Uint8Array): Promise<number>;
-  /** Gives back the space of what was replaced or deleted in [start, end). */
+  /** Frees the space of replaced and deleted entries in [start, end). */
   compact(start: Uint8Array, end: Uint8Array): Promise<void>;
   totals(): Promise<KeyTotals>;
 }

@@ -1,7 +1,7 @@
 /**
  * The caller's stream behind a value, read chunk by chunk. It ends early when the caller's signal
- * says so, when it is longer than it may be, and when it gives nothing while the store closes: one
- * stalled upload does not keep the store open.
+ * fires, when it exceeds its size limit, and when it stalls while the store closes: one stalled
+ * upload does not keep the store open.
  */
 import { Readable } from 'node:stream';
 import { bufferOf, ThemisError } from '../base/index.js';
@@ -12,9 +12,11 @@ type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
 export interface PutStreamOptions extends Lifetime {
-  /** Gives the value up: THEMIS_ABORTED. No effect once all of it was read. */
+  /** Aborts the write: THEMIS_ABORTED. No effect once all of it was read. */
   readonly signal?: AbortSignal | undefined;
-  /** Longest value that is taken, in bytes: THEMIS_VALUE_TOO_LARGE. Default: the longest there is. */
+  /**
+   * Longest value that is taken, in bytes: THEMIS_VALUE_TOO_LARGE. Default: the store's own limit.
+   */
   readonly bytesMax?: number | undefined;
 }
 
@@ -26,16 +28,16 @@ export class StreamSource {
   readonly #iterator: ChunkIterator;
   readonly #signal: AbortSignal | undefined;
   readonly #bytesMax: number;
-  /** True when somebody read the stream before, perhaps to its end. */
+  /** True when the stream was read before, perhaps to its end. */
   readonly #wasRead: boolean;
   #bytes = 0;
   #isEmpty = true;
-  /** Ends the read that is under way; null while none is. */
+  /** Ends the pending read; null while there is none. */
   #reject: ((error: ThemisError) => void) | null = null;
   /** True when `giveUpIfStalled` was called since the read began. */
   #isSuspected = false;
 
-  /** Throws THEMIS_CONFIG_INVALID for what is no stream, and for invalid options. */
+  /** Throws THEMIS_CONFIG_INVALID for an invalid source or invalid options. */
   constructor(source: Chunks, { signal, bytesMax }: PutStreamOptions = {}) {
     checkOptions(signal, bytesMax);
     // Its iterator listens for errors only while it reads. One that comes before or later, when
@@ -49,15 +51,15 @@ export class StreamSource {
     readBefore.add(this.#iterator);
   }
 
-  /** The caller's; fires when the value is given up. */
+  /** The caller's; fires when the value is aborted. */
   get signal(): AbortSignal | undefined {
     return this.#signal;
   }
 
   /**
    * The next chunk, or null at the end. Throws the stream's own error, and THEMIS_CONFIG_INVALID
-   * for what is neither bytes nor text, or for a stream of which somebody else read everything: a
-   * value must not be replaced by nothing because a parser had the request first.
+   * for a chunk that is neither bytes nor text, or for a stream that was already consumed: a value
+   * must not be replaced by nothing because a parser had the request first.
    */
   async next(): Promise<Uint8Array | null> {
     const result = await this.#read();
@@ -78,9 +80,9 @@ export class StreamSource {
   }
 
   /**
-   * Ends a stream that nobody reads on. What is left of an upload is read and dropped instead: a
-   * request that is destroyed takes its connection with it, and a part of a form that is destroyed
-   * stops the parser, so that the client would get no answer.
+   * Ends a stream early. The rest of an upload is read and dropped instead: a request that is
+   * destroyed takes its connection with it, and a part of a form that is destroyed stops the
+   * parser, so that the client would get no answer.
    */
   cancel(): void {
     const source = this.#source;
@@ -136,7 +138,7 @@ function iteratorOf(source: unknown): ChunkIterator {
   if (typeof source === 'string' || source instanceof Uint8Array) {
     throw invalid('A stream is needed, not its bytes; write those with put.');
   }
-  // `cancel` says what becomes of the stream.
+  // Only `cancel` may destroy the stream.
   if (source instanceof Readable) return source.iterator({ destroyOnReturn: false });
   if (isIterable<AsyncIterable<unknown>>(source, Symbol.asyncIterator)) {
     return source[Symbol.asyncIterator]();

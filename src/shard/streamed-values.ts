@@ -17,7 +17,7 @@ export class StreamedValue {
     return this.#isReplaced;
   }
 
-  /** Resolves when the later writes of now have an outcome; null when all have one. */
+  /** Resolves when the pending later writes have an outcome; null when all have one. */
   decided(): Promise<void> | null {
     if (this.#undecided === 0 || this.#isReplaced) return null;
     return this.#decisions.wait();

@@ -1,6 +1,6 @@
 /**
- * The option `ttlMs` of writes: checked once, and made the time when the value expires. That time
- * is what the log has, so every replica deletes the same values.
+ * The option `ttlMs` of writes: checked once, and converted to an expiry time. The log stores that
+ * time, so every replica deletes the same values.
  */
 import { inspect } from 'node:util';
 import { ThemisError } from '../base/index.js';
@@ -64,7 +64,7 @@ export function isTime(value: unknown): value is number {
   return value >= expiresMsMin && value <= expiresMsMax;
 }
 
-/** As abstract-level hands it over: encoded, among whatever else the caller gave it. */
+/** As abstract-level hands it over: encoded, with any other fields that the caller set. */
 export type TimedOperation =
   | (Lifetime & { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array })
   | { readonly type: 'del'; readonly key: Uint8Array; readonly expiresMs?: undefined };

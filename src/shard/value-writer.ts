@@ -1,12 +1,12 @@
 /**
- * Where a value goes: a small one into the log, a large one to the devices first and its manifest
- * into the log when it is durable there. Data first, then the name.
+ * Routes values: a small one goes into the log; a large one goes to the devices first, and its
+ * manifest into the log once the data is durable.
  *
  * The order of writes, whatever the size of their values:
  * - Writes that share a key are proposed in the order of their calls. A write that has to wait, for
  *   its own data or for an earlier write, holds back later writes of its keys and no others. A
- *   batch waits for all of its keys at once, so there are no circles.
- * - A write that fails has no effect on those behind it.
+ *   batch waits for all of its keys at once, so there is no deadlock.
+ * - A write that fails has no effect on later ones.
  * - No write waits for a stream: see streamed-values.ts.
  * - Writes without a common key are in the log in the order in which they became ready.
  * - The bytes of a value are those at the call.
@@ -24,7 +24,7 @@ import { type StreamedValue, StreamedValues } from './streamed-values.js';
 import { WaitingWrites } from './waiting-writes.js';
 import { checkKey, checkPieceBytes, copyOf, type WriteOperation } from './write-operation.js';
 
-/** Fragments that wait for their name; or the bytes of a value that has to go to the log after all. */
+/** Staged fragments, or the bytes of a value that has to go to the log after all. */
 export type WrittenValue = BlobDraft | { readonly inline: Uint8Array };
 
 /** A value that is written in chunks; see BlobWriteStream. */
@@ -126,8 +126,7 @@ export class ValueWriter {
   }
 
   /**
-   * Writes in a way of its own, behind the earlier writes of its keys and before the later ones:
-   * those wait until `write` has ended.
+   * Runs a custom write after the earlier writes of its keys; later ones wait until it has ended.
    */
   writeInTurn(
     operations: readonly WriteOperation[],
@@ -156,9 +155,8 @@ export class ValueWriter {
   }
 
   /**
-   * Resolves when every write that was called is proposed or has failed. Streams that give nothing
-   * meanwhile fail with THEMIS_CLOSED, and a log that answers nothing, on a full disk, is not
-   * awaited.
+   * Resolves when every write that was called is proposed or has failed. Streams that stall
+   * meanwhile fail with THEMIS_CLOSED, and a stalled log, on a full disk, is not awaited.
    */
   async close(): Promise<void> {
     const { committer, timers } = this.#deps;
@@ -185,7 +183,7 @@ export class ValueWriter {
     return operation.type === 'put' && operation.value.length > this.#deps.inlineBytesMax;
   }
 
-  /** A small write while others wait: behind those of its own keys. */
+  /** A small write while others wait: it is ordered after those of its own keys. */
   #writeSmall(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
     const keys = operations.map(({ key }) => key);
     const written =
@@ -233,7 +231,7 @@ export class ValueWriter {
     return written;
   }
 
-  /** Puts the manifests in the place of the values when all are durable, or keeps none. */
+  /** Replaces the values with their manifests when all are durable, or abandons all. */
   async #whenDurable(
     operations: readonly WriteOperation[],
     writing: readonly (Promise<WrittenValue> | null)[],
@@ -310,7 +308,7 @@ export class ValueWriter {
     await written;
   }
 
-  /** Proposes a write behind the earlier ones of its keys, which `prepare` has to await. */
+  /** Proposes a write after the earlier ones of its keys, which `prepare` has to await. */
   async #inOrder(
     keys: readonly Uint8Array[],
     leave: () => void,
@@ -321,7 +319,7 @@ export class ValueWriter {
     const ended = new Promise<void>((resolve) => {
       end = resolve;
     });
-    // One that fails early still keeps those behind it after those before it.
+    // A write that fails early must still keep later writes after earlier ones.
     this.#order.enter(keys, before === null ? ended : before.then(() => ended));
     let answered: Promise<void>;
     try {
@@ -349,7 +347,7 @@ export class ValueWriter {
     try {
       await written;
     } catch (error) {
-      // After a failure of the log the name may be there or not; the next open finds out.
+      // After a failure of the log the manifest may be logged or not; the next open finds out.
       const isUnknown = !isThemisError(error) || mayBeWritten(error.code);
       const outcome = isUnknown ? 'committed' : 'abandoned';
       for (const draft of drafts) blobs.settle(draft, outcome);
@@ -393,7 +391,7 @@ const unknownOutcomes: ReadonlySet<string> = new Set([
   'THEMIS_STATE_CORRUPT',
 ]);
 
-/** What a write says of a value; its draft, if it has one, joins the others. */
+/** The type and value of the operation; adds the value's draft, if any, to `drafts`. */
 function named(written: WrittenValue, drafts: BlobDraft[]) {
   if ('inline' in written) return { type: 'put', value: written.inline } as const;
   drafts.push(written);

@@ -12,7 +12,7 @@ export class WaitingWrites {
   }
 
   /**
-   * Takes in a write with so many bytes of keys and values, until the returned function is called.
+   * Admits a write with this many bytes of keys and values, until the returned function is called.
    * Throws THEMIS_OVERLOADED when too many wait; one alone may have any length.
    */
   enter(bytes: number): () => void {

@@ -1,12 +1,12 @@
 /**
- * Where a watch goes on after a restart: the version of the last commit of each shard that it
+ * Where a watch continues after a restart: the version of the last commit of each shard that it
  * reads, as text. Versions of different shards cannot be compared.
  *
  *   "52"             the only shard
  *   "1:52,2:17"      shards 1 and 2
  *
  * A shard that came from a split has a log of its own, or only a part of its keys in the log: its
- * number is always said.
+ * number is always included.
  */
 import { ThemisError } from '../base/index.js';
 import { generationOf } from '../metadata/index.js';
@@ -47,7 +47,7 @@ export function versionsOf(position: string, shards: readonly number[]): Version
   return versions;
 }
 
-/** It has other keys than the shard that had its log, or its keys, in the beginning. */
+/** Whether the shard's keys have changed through a split. */
 export function isSplit(shard: number): boolean {
   return generationOf(shard) > 0;
 }

@@ -19,7 +19,7 @@ export function sizeOf(operations: readonly WriteOperation[], bytes: number): Wr
   return { count: operations.length, bytes, isDelete };
 }
 
-/** Bytes of the command; throws when a limit forbids it. */
+/** Bytes of the command; throws when it exceeds a limit. */
 export function checkedBytes(
   operations: readonly WriteOperation[],
   commandBytesMax: number,
