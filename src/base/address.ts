@@ -8,7 +8,7 @@ export interface HostPort {
 
 const pattern = /^(?:\[([\da-fA-F:.]+)\]|([^\s:[\]/]+)):(\d{1,5})$/;
 
-/** The parts of an address; null for anything else. */
+/** Splits an address; null if it is malformed. */
 export function hostPortOf(address: string): HostPort | null {
   const match = pattern.exec(address);
   const port = Number(match?.[3]);
@@ -16,7 +16,7 @@ export function hostPortOf(address: string): HostPort | null {
   return host === undefined || port > 65_535 ? null : { host, port };
 }
 
-/** True for hosts that no other machine reaches. */
+/** True for hosts that no other machine can reach. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));
 }

@@ -27,8 +27,8 @@ let slab = new ArrayBuffer(slabBytes);
 let slabUsed = 0;
 
 /**
- * Zeroed memory. Small pieces are cut from a slab, because an allocation by itself costs more than
- * filling them; a piece that stays holds its slab of 8 KiB, as Node's own small buffers do.
+ * Zeroed memory. Small arrays are cut from a slab, because a separate allocation costs more than
+ * filling them. A live array retains its 8 KiB slab, as Node's own small buffers do.
  */
 export function smallBytes(length: number): Uint8Array {
   if (length > pieceBytesMax) return new Uint8Array(length);
@@ -46,7 +46,7 @@ export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   return Buffer.compare(a, b);
 }
 
-/** From this many bytes on one call that compares them all is quicker than a loop. */
+/** From this length on, one native comparison is faster than a loop. */
 const comparedBytesMin = 512;
 
 export function isZero(bytes: Uint8Array): boolean {

@@ -1,11 +1,11 @@
 /**
- * The registry of error codes: alphabetical, never reused, one line on when each is raised.
- * A code exists because a caller can react to it. Messages say what is wrong and what to do.
- * `LEVEL_*` codes are abstract-level's own, kept where Level already has one.
+ * The registry of error codes: alphabetical, never reused, one line on when each is raised. A code
+ * exists because a caller can react to it. Messages state the problem and the remedy. `LEVEL_*`
+ * codes are abstract-level's own, kept where Level already has one.
  */
 import { constants } from 'node:os';
 
-/** Names of gRPC's status codes: what an error is for callers that do not know Themis. */
+/** Names of gRPC's status codes: how an error appears to generic gRPC clients. */
 export type StatusName =
   | 'CANCELLED'
   | 'UNKNOWN'
@@ -24,10 +24,10 @@ export type StatusName =
   | 'UNAUTHENTICATED';
 
 export interface ErrorTraits {
-  /** The same call may succeed later without anybody repairing anything. */
+  /** The same call may succeed later without any repair. */
   readonly retryable: boolean;
   readonly status: StatusName;
-  /** A write that failed with it may have happened. */
+  /** A write that failed with this code may still have been applied. */
   readonly outcome?: 'unknown';
 }
 
@@ -35,12 +35,12 @@ const registry = {
   LEVEL_ABORTED: { retryable: false, status: 'CANCELLED' }, // An iterator's AbortSignal fired.
   LEVEL_LOCKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another process or handle has the folder, or a device, open.
   THEMIS_ABORTED: { retryable: false, status: 'CANCELLED' }, // The caller's AbortSignal fired before the work was done.
-  THEMIS_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A watch of a store that another process has open needs several shards, and works within one.
+  THEMIS_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A watch through another process's store spans several shards; it works within one only.
   THEMIS_ASSERTION: { retryable: false, status: 'INTERNAL' }, // A defect in Themis; please report it.
-  THEMIS_BATCH_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // The keys of a batch came to several shards while it was written; write it again.
+  THEMIS_BATCH_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A slot move spread the keys of a batch over several shards during the write; write it again.
   THEMIS_BATCH_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A batch exceeds the bytes or operations of one command.
-  THEMIS_BLOB_LOST: { retryable: false, status: 'DATA_LOSS' }, // Too few fragments of a large value are left; the message names the missing.
-  THEMIS_CALL_UNKNOWN: { retryable: false, status: 'UNIMPLEMENTED' }, // The node does not have the call; it runs another version of Themis.
+  THEMIS_BLOB_LOST: { retryable: false, status: 'DATA_LOSS' }, // Too few fragments of a large value are left; the message names the missing ones.
+  THEMIS_CALL_UNKNOWN: { retryable: false, status: 'UNIMPLEMENTED' }, // The node does not implement the call; it runs another version of Themis.
   THEMIS_CERTIFICATE_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // A certificate, its key or a revocation list cannot be used; the message names the file.
   THEMIS_CLOSED: { retryable: false, status: 'UNAVAILABLE' }, // The component was closed before or during the call.
   THEMIS_CONFIG_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // An option is unknown, of the wrong type or out of range.
@@ -50,47 +50,47 @@ const registry = {
   THEMIS_DEVICE_FAILED: { retryable: false, status: 'INTERNAL' }, // A device does not work; its fragments are rebuilt elsewhere.
   THEMIS_DEVICE_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A device has no room for a fragment; deleting frees some.
   THEMIS_DISK_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // No space is left; the write was refused, nothing was lost.
-  THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // A resource has seen a higher epoch, or does not know of this one.
+  THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // A resource has seen a higher epoch, or has not seen this one.
   THEMIS_FOLDER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The folder's files belong to another cluster or node.
   THEMIS_FOLDER_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // Not a folder, not writable, or not a Themis folder.
   THEMIS_FORMAT_NEWER: { retryable: false, status: 'FAILED_PRECONDITION' }, // Written by a newer Themis; upgrade to open it.
-  THEMIS_INCARNATION_STALE: { retryable: false, status: 'DATA_LOSS' }, // The files are older than what this node already promised.
+  THEMIS_INCARNATION_STALE: { retryable: false, status: 'DATA_LOSS' }, // The files are older than this node's earlier promises.
   THEMIS_IO: { retryable: false, status: 'INTERNAL' }, // A system call failed; `cause` has the system's error.
   THEMIS_KERNEL_ARGUMENT: { retryable: false, status: 'INTERNAL' }, // A range outside the buffer, or a wrong type, given to a kernel.
   THEMIS_KERNEL_UNAVAILABLE: { retryable: false, status: 'INTERNAL' }, // The kernel tier that was forced cannot run here.
-  THEMIS_KEY_NOT_FOUND: { retryable: false, status: 'NOT_FOUND' }, // A command line asked for a key that is not there.
+  THEMIS_KEY_NOT_FOUND: { retryable: false, status: 'NOT_FOUND' }, // A command asked for a key that does not exist.
   THEMIS_KEY_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A key longer than keyBytesMax.
   THEMIS_LOG_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // Acknowledged log records are damaged; the message names file and offset.
   THEMIS_LOG_FAILED: { retryable: false, status: 'UNAVAILABLE' }, // A write or sync of the log failed; this process must restart.
   THEMIS_LOG_UNKNOWN: { retryable: false, status: 'DATA_LOSS' }, // The end of the log is damaged and may have held acknowledged records.
-  THEMIS_MESSAGE_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // A peer's message or a stored block of entries is not what it says.
-  THEMIS_NOT_LEADER: { retryable: true, status: 'UNAVAILABLE' }, // This replica does not lead its group; the message names who does, if known.
+  THEMIS_MESSAGE_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // A peer's message or a stored block of entries is malformed.
+  THEMIS_NOT_LEADER: { retryable: true, status: 'UNAVAILABLE' }, // This replica does not lead its group; the message names the leader, if known.
   THEMIS_OUTCOME_UNKNOWN: { retryable: false, status: 'UNKNOWN', outcome: 'unknown' }, // Leadership was lost before the answer: the write may or may not survive.
   THEMIS_OVERLOADED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A bounded queue is full; retry later.
   THEMIS_PERMISSION_DENIED: { retryable: false, status: 'PERMISSION_DENIED' }, // The certificate does not give the role that the call needs.
-  THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is taken, or may not be listened on.
-  THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened to be read only.
-  THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system has no file descriptor or memory to spare for a moment; nothing was lost.
-  THEMIS_REVISION_COMPACTED: { retryable: false, status: 'OUT_OF_RANGE' }, // What a revision read is not kept any more; the message says from where on.
+  THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is in use, or listening on it is not permitted.
+  THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.
+  THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.
+  THEMIS_REVISION_COMPACTED: { retryable: false, status: 'OUT_OF_RANGE' }, // The revision was compacted; the message names the oldest one that is kept.
   THEMIS_REVISION_FUTURE: { retryable: true, status: 'OUT_OF_RANGE' }, // The revision is not committed here yet.
-  THEMIS_SAGA_COMPENSATED: { retryable: false, status: 'ABORTED' }, // A step of a saga failed, and what the steps had done was compensated.
-  THEMIS_SAGA_PARKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A saga cannot go on by itself; the message says why, and how to resume it.
+  THEMIS_SAGA_COMPENSATED: { retryable: false, status: 'ABORTED' }, // A step of a saga failed, and the earlier steps were compensated.
+  THEMIS_SAGA_PARKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A saga needs intervention; the message says why, and how to resume it.
   THEMIS_SESSION_EXPIRED: { retryable: false, status: 'UNKNOWN', outcome: 'unknown' }, // A client's session was ended or evicted; a retried write may have been applied.
-  THEMIS_SESSION_GAP: { retryable: true, status: 'ABORTED' }, // The write before it was refused; attach the session again and repeat it.
-  THEMIS_SHARDS_MISSING: { retryable: false, status: 'INTERNAL' }, // Too few shards of a stripe are left; the message names the missing.
+  THEMIS_SESSION_GAP: { retryable: true, status: 'ABORTED' }, // The session's previous write was refused; attach the session again and retry.
+  THEMIS_SHARDS_MISSING: { retryable: false, status: 'INTERNAL' }, // Too few shards of a stripe are left; the message names the missing ones.
   THEMIS_SLOT_MOVED: { retryable: true, status: 'UNAVAILABLE' }, // The shard does not own the key any more; read the slot map again.
   THEMIS_SNAPSHOT_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // A snapshot file failed its checks.
   THEMIS_SNAPSHOT_EXPIRED: { retryable: false, status: 'ABORTED' }, // A snapshot, an iterator or a stream was open for longer than snapshotSecondsMax, or since before the state was rebuilt.
   THEMIS_SNAPSHOT_LIMIT: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // Too many open snapshots; close one first.
   THEMIS_STATE_CORRUPT: { retryable: true, status: 'DATA_LOSS' }, // The applied state is damaged; it is rebuilt from snapshot and log.
-  THEMIS_SUPERBLOCK_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // Too few copies of what this node promised are intact.
-  THEMIS_TASK_FAILED: { retryable: true, status: 'INTERNAL' }, // A pool task failed or its thread died; the message names the task.
-  THEMIS_TRANSACTION_CONFLICT: { retryable: true, status: 'ABORTED' }, // Other writes came between in every attempt; nothing was written.
+  THEMIS_SUPERBLOCK_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // Too few copies of the superblock, which holds this node's promises, are intact.
+  THEMIS_TASK_FAILED: { retryable: true, status: 'INTERNAL' }, // A pool task failed or its thread exited; the message names the task.
+  THEMIS_TRANSACTION_CONFLICT: { retryable: true, status: 'ABORTED' }, // Every attempt conflicted with other writes; nothing was written.
   THEMIS_TRANSACTION_ENDED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was used after its callback had ended, or resolved after its end.
-  THEMIS_TRANSACTION_NESTED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was begun inside of another one.
-  THEMIS_UNAUTHENTICATED: { retryable: false, status: 'UNAUTHENTICATED' }, // The certificate of a peer is missing or revoked, or names nobody of this cluster.
+  THEMIS_TRANSACTION_NESTED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A transaction was started inside another one.
+  THEMIS_UNAUTHENTICATED: { retryable: false, status: 'UNAUTHENTICATED' }, // A peer's certificate is missing or revoked, or names no identity of this cluster.
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
-  THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A command line that cannot be understood.
+  THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
   THEMIS_VALUE_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value longer than valueBytesMax.
   THEMIS_VERSION_CONFLICT: { retryable: false, status: 'ABORTED' }, // A compare-and-set expected another version; read it again.
 } as const satisfies Record<string, ErrorTraits>;
@@ -99,9 +99,9 @@ export type ErrorCode = keyof typeof registry;
 
 export const errorCodes: Readonly<Record<ErrorCode, ErrorTraits>> = registry;
 
-/** Beside the message of an error, for the programs that react to it. */
+/** Machine-readable details of an error. */
 export interface ErrorHints {
-  /** Of THEMIS_NOT_LEADER: the node that leads, if it is known. */
+  /** For THEMIS_NOT_LEADER: the leader, if known. */
   readonly leader?: number | undefined;
   /** How long to wait before the same call may succeed, in milliseconds. */
   readonly retryAfterMs?: number | undefined;
@@ -118,7 +118,7 @@ const errorNames: ReadonlyMap<unknown, string> = new Map(
 const unnamed = /^(UNKNOWN|Unknown system error -\d+)$/;
 const unnamedText = /^(UNKNOWN: unknown error|Unknown system error.*: Unknown system error -\d+)/;
 
-/** What all copies of this module know a ThemisError by: a process may have loaded several. */
+/** Identifies a ThemisError across copies of this module: a process may have loaded several. */
 const brand = Symbol.for('themis.error');
 
 const noHints: ErrorHints = {};

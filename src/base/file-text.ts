@@ -1,4 +1,4 @@
-/** Text files as people save them: editors and shells add a byte-order mark or write UTF-16. */
+/** Decodes text files from editors and shells, which may add a byte-order mark or write UTF-16. */
 import { ThemisError } from './errors.js';
 
 /** UTF-8, or UTF-16 with its mark as PowerShell writes it. Throws THEMIS_USAGE for other bytes. */

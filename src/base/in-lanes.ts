@@ -1,7 +1,6 @@
 /**
- * Calls `work` with 0 to count - 1, in this order, as far as `lanes` of them are under way at once.
- * Resolves when all of them ended. After one that fails, no other begins; those that run are waited
- * for, and the first failure is thrown.
+ * Calls `work` with 0 to count - 1 in order, at most `lanes` calls at a time. After a failure it
+ * starts no further call, waits for the running ones and throws the first failure.
  */
 export async function inLanes(
   count: number,

@@ -1,27 +1,26 @@
-/** A key, or its text of one character a byte. */
+/** A key as bytes, or as a Latin-1 string. */
 type OrderedKey = Uint8Array | string;
 
 /**
- * Keeps the writes of one key in the order of their calls. Some take a while before they propose: a
- * large value goes to the devices first, a compare-and-set reads first. A write to the same key
- * that is called meanwhile waits for it, and one to another key does not. Whoever waits for several
- * keys enters all of them at once, so nobody waits in a circle. Nothing is kept, and nothing costs,
- * while no such write is under way.
+ * Keeps writes to one key in call order. Some writes are delayed before they propose: a large value
+ * goes to the devices first, a compare-and-set reads first. A later write to the same key waits for
+ * them; writes to other keys do not. A write with several keys enters them all at once, which rules
+ * out deadlock. Costs nothing while no delayed write is in flight.
  */
 export class KeyOrder {
-  /** The last write under way of each key that was entered. */
+  /** The latest write in flight for each key. */
   readonly #last = new Map<string, Promise<void>>();
 
   get isEmpty(): boolean {
     return this.#last.size === 0;
   }
 
-  /** The keys that have a write under way. */
+  /** The keys that have a write in flight. */
   keys(): Buffer[] {
     return Array.from(this.#last.keys(), (name) => Buffer.from(name, 'latin1'));
   }
 
-  /** Resolves when no write of these keys is under way; null when none is. */
+  /** Resolves when the writes in flight to these keys have ended; null if there are none. */
   before(keys: readonly OrderedKey[]): Promise<unknown> | null {
     if (this.#last.size === 0) return null;
     let waited: Promise<void>[] | null = null;
@@ -34,7 +33,7 @@ export class KeyOrder {
     return waited === null ? null : Promise.all(waited);
   }
 
-  /** A write of these keys is under way until `ended` resolves; it never rejects. */
+  /** Registers a write to these keys until `ended` resolves. `ended` must not reject. */
   enter(keys: readonly OrderedKey[], ended: Promise<void>): void {
     const names = keys.map(nameOf);
     for (const name of names) this.#last.set(name, ended);

@@ -1,4 +1,4 @@
-/** Work that takes turns: each begins when the one before has ended, whatever came of that. */
+/** Runs tasks one at a time: each starts when the previous one has resolved or rejected. */
 export class Turns {
   #last: Promise<unknown> = Promise.resolve();
 
@@ -9,7 +9,7 @@ export class Turns {
     return done;
   }
 
-  /** Resolves when all that was called has ended. */
+  /** Resolves when all tasks queued so far have ended. */
   async ended(): Promise<void> {
     await this.#last;
   }

@@ -1,4 +1,4 @@
-/** Those who wait for the next change of something. */
+/** A condition variable for promises. */
 export class Waiters {
   #resolves: (() => void)[] = [];
 

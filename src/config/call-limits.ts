@@ -1,51 +1,50 @@
 /** Bounds of calls to other processes: retries, breakers, connections, discovery. */
 import { KiB, MiB } from '../base/index.js';
 
-/** Times that a call to a peer is sent again ... */
+/** Retries of a call to a peer. */
 export const retriesMax = 3;
-/** ... after a random delay up to so many milliseconds, doubled for each further retry ... */
+/** Upper bound of the random delay before the first retry; doubles with each further one. */
 export const retryDelayMs = 100;
-/** ... up to so many. */
+/** Upper bound of that delay after doubling. */
 export const retryDelayMsMax = 10_000;
-/** Retries and hedges of a client, in percent of its calls ... */
+/** A client's budget for retries and hedges, in percent of its calls. */
 export const retryPercent = 10;
-/** ... and how many it may send beside that ... */
+/** Retries and hedges allowed on top of that budget. */
 export const retryReserve = 10;
-/** ... within so many milliseconds, counted in so many slots. */
+/** The budget's sliding window, and the number of slots that it is counted in. */
 export const retryWindowMs = 10_000;
 export const retryWindowSlots = 10;
-/** Latencies of reads that the delay of hedges is taken from ... */
+/** Read latencies from which the hedge delay is computed. */
 export const latencyWindow = 256;
-/** ... and that delay until there are some, in milliseconds. */
+/** The hedge delay until there are samples. */
 export const firstHedgeMs = 1_000;
-/** So many failures of a peer ... */
+/** Failures of a peer within `breakerWindowMs` that open its breaker. */
 export const breakerFailures = 5;
-/** ... within so many milliseconds open its breaker ... */
 export const breakerWindowMs = 60_000;
-/** ... for so many, or for fewer if a call has no other peer ... */
+/** How long a breaker stays open; the shorter time applies if a call has no other peer. */
 export const breakerOpenMs = 30_000;
 export const breakerLastResortMs = 1_000;
-/** ... and so many successes close it. */
+/** Successes that close a half-open breaker. */
 export const breakerSuccesses = 2;
-/** A peer that did not answer within less is not to blame, in milliseconds. */
+/** A timeout shorter than this does not count as a failure of the peer. */
 export const breakerPatienceMs = 1_000;
-/** Breakers of a client that are not closed, or count failures. */
+/** Breakers of a client that are not closed, or have recorded failures. */
 export const breakersMax = 1_024;
-/** Connections of a client ... */
+/** Connections of a client. */
 export const connectionsMax = 100;
-/** ... calls at once on each ... */
+/** Concurrent calls on one connection. */
 export const connectionCallsMax = 100;
-/** ... and calls that may wait for a place. */
+/** Calls that may wait for a connection. */
 export const leasesWaitingMax = 4_096;
-/** How often connections are checked, in milliseconds ... */
+/** Interval between checks of a connection. */
 export const connectionCheckEveryMs = 30_000;
-/** ... how long the peer may take to answer ... */
+/** Timeout of such a check. */
 export const connectionCheckMs = 10_000;
-/** ... and how long one without calls is kept. */
+/** How long an idle connection is kept. */
 export const connectionIdleMs = 300_000;
-/** What a failed call adds to the latency of a peer, in milliseconds ... */
+/** Penalty that a failed call adds to a peer's latency. */
 export const failureCostMs = 1_000;
-/** ... which halves in so many while nobody asks the peer. */
+/** Half-life of a peer's latency estimate while it gets no calls. */
 export const latencyHalfLifeMs = 1_000;
 
 /** Endpoints that a client takes from its discovery; it ignores further ones. */
@@ -54,13 +53,13 @@ export const endpointsMax = 100;
 export const endpointsFileBytesMax = 64 * KiB;
 /** Longest line of a JSON answer over HTTP, in characters. */
 export const jsonLineMax = 4 * MiB;
-/** How often endpoints are looked up, in milliseconds ... */
+/** Interval between lookups of endpoints. */
 export const discoveryMs = 30_000;
-/** ... how often at most when they change ... */
+/** Shortest interval between lookups while endpoints change. */
 export const discoveryMsMin = 1_000;
-/** ... and how long a lookup may take. */
+/** Timeout of a lookup. */
 export const discoveryTimeoutMs = 5_000;
-/** How long etcd lists a node that has ended, in seconds. */
+/** How long etcd still lists a node that has exited. */
 export const announcementSeconds = 30;
-/** How long a client waits for nodes that start or found their cluster, in milliseconds. */
+/** How long a client waits for nodes that are starting or bootstrapping their cluster. */
 export const clientOpenMs = 30_000;

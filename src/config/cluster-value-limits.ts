@@ -1,21 +1,21 @@
 /** Bounds of the large values of clusters; part of `limits`. */
 import { MiB } from '../base/index.js';
 
-/** Longest value of a cluster that travels in its log; fragments of longer ones go to the nodes. */
+/** Longest value that a cluster stores in its log; longer ones go to the nodes as fragments. */
 export const clusterInlineBytesMax = 1 * MiB;
 /** Memory of a node for fragments that arrive from others. */
 export const fragmentsArrivingBytes = 32 * MiB;
-/** A node that was not heard for so long is not asked for fragments of large values ... */
+/** A node that has been silent for this long is not asked for fragments. */
 export const fragmentNodeAwayMs = 2_000;
-/** ... and one that takes so long to say which it has is read around, in milliseconds. */
+/** How long a read waits for a node's list of fragments before it uses other nodes. */
 export const findFragmentsMs = 1_000;
-/** Stripes of a value that nodes verify in one call of a scrub ... */
+/** Stripes of a value that nodes verify in one call of a scrub. */
 export const verifiedStripesMax = 16;
-/** ... and how long that may take a node, in milliseconds. */
+/** Timeout of that call. */
 export const verifyFragmentsMs = 60_000;
-/** How often nodes look whether there is something to do for large values, in milliseconds. */
+/** Interval at which nodes poll for maintenance work on large values. */
 export const valueLookMs = 1_000;
-/** Shards whose large values are repaired at the same time, when somebody asks for it. */
+/** Shards whose large values a requested repair handles concurrently. */
 export const shardsRepairedAtOnce = 4;
-/** How long the fragments of a value are kept that no write names yet, in milliseconds. */
+/** How long the fragments of a value are kept while no write references them. */
 export const unnamedValueMs = 600_000;

@@ -1,9 +1,8 @@
 /** The one place of the engine that reads environment variables. */
 
-/** Prefix of the variables that are Themis's. */
 export const environmentPrefix = 'THEMIS_';
 
-/** All variables that start with THEMIS_, as they are now, frozen. */
+/** A frozen copy of all variables that start with THEMIS_. */
 export function environment(): Readonly<Record<string, string>> {
   const own: Record<string, string> = {};
   for (const [name, value] of Object.entries(process.env)) {

@@ -1,14 +1,14 @@
-/** How much memory there is, and defaults that leave most of it to the application. */
+/** The available memory, and defaults that leave most of it to the application. */
 import { totalmem } from 'node:os';
 import { KiB, MiB } from '../base/index.js';
 
-/** Of the container, where that has a limit (cgroups), or of the machine. */
+/** The container's limit (cgroups) if it has one, otherwise the machine's memory. */
 export const memoryBytes = Math.min(
   totalmem(),
   process.constrainedMemory() || Number.POSITIVE_INFINITY,
 );
 
-/** Memory for which one more thread is started. */
+/** Memory required for each thread. */
 const bytesPerThread = 256 * MiB;
 
 /**

@@ -1,4 +1,4 @@
-/** "Did you mean": the known word nearest to what was typed. */
+/** "Did you mean": the known word nearest to a mistyped one. */
 
 /** The known word with the fewest edits (at most a third of its letters), or null. */
 export function nearestWord(typed: string, known: readonly string[]): string | null {
@@ -14,7 +14,7 @@ export function nearestWord(typed: string, known: readonly string[]): string | n
   return best;
 }
 
-/** Letters that are inserted, deleted, replaced, or exchanged with the next one. */
+/** Edit distance: insertions, deletions, substitutions and transpositions. */
 function editsBetween(a: string, b: string): number {
   let before: readonly number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);

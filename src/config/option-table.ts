@@ -8,7 +8,7 @@ import * as limits from './limits.js';
 import { threadsFor } from './memory.js';
 import { prefixesText, redundancyText } from './redundancy-option.js';
 
-/** What values an option takes. */
+/** The values that an option accepts. */
 export type OptionRange =
   | { readonly kind: 'boolean' }
   | { readonly kind: 'text' }

@@ -1,6 +1,7 @@
 /**
- * The options of the public API: validated once, defaults filled in, frozen. What is unknown, of
- * the wrong type or out of range is THEMIS_CONFIG_INVALID, which names option, value and range.
+ * The options of the public API: validated once, defaults filled in, frozen. An option that is
+ * unknown, of the wrong type or out of range throws THEMIS_CONFIG_INVALID, which names option,
+ * value and range.
  */
 import type { Transcoder } from 'abstract-level';
 import { GiB, KiB, MiB, must, ThemisError } from '../base/index.js';
@@ -31,7 +32,7 @@ export interface ThemisOptions {
   readonly keyEncoding?: EncodingOption | undefined;
   readonly valueEncoding?: EncodingOption | undefined;
   /**
-   * 1, 3 or 5: a cluster in this process, on so many folders `node-1`, `node-2`, ... in the data
+   * 1, 3 or 5: a cluster in this process, in the folders `node-1`, `node-2`, ... of the data
    * folder. A minority of them may be lost. Absent: one log and no cluster.
    */
   readonly replicas?: number | undefined;
@@ -42,8 +43,8 @@ export interface ThemisOptions {
   /** Refuse a folder that exists already. Default false. */
   readonly errorIfExists?: boolean | undefined;
   /**
-   * Read what the folder holds and write nothing to it: for read-only disks and folders. Writes are
-   * refused with THEMIS_READ_ONLY. Default false.
+   * Open without writing to the folder: for read-only disks and folders. Writes are refused with
+   * THEMIS_READ_ONLY. Default false.
    */
   readonly readOnly?: boolean | undefined;
   /** Wait for `open()` instead of opening at the next tick. Default false. */
@@ -53,17 +54,17 @@ export interface ThemisOptions {
    * the disk every 100 ms; a power cut may lose the end, a killed process nothing.
    */
   readonly durability?: 'sync' | 'buffered' | undefined;
-  /** How the log reaches the disk. Default `auto`: the fastest that the file system knows. */
+  /** How the log reaches the disk. Default `auto`: the fastest that the file system supports. */
   readonly syncMode?: 'auto' | 'direct' | 'dsync' | 'fdatasync' | undefined;
   /** Forces an implementation of the checksums, such as `portable` or `addon/sse42`. */
   readonly kernel?: string | undefined;
   /** Forces an implementation of the erasure coding, such as `wasm` or `addon/avx2`. */
   readonly coder?: string | undefined;
   /**
-   * When records of the log are damaged and nothing else has them: `refuse` (default) to open, or
-   * `accept-loss`: cut the log there, keep what follows in the folder `aside`. With replicas,
-   * `unsafe-recover`: when a majority of the nodes is lost for good, go on from what the others
-   * have; what only the lost ones had is gone, and `health` says so.
+   * For damaged log records that have no other copy: `refuse` (default) to open, or `accept-loss`:
+   * truncate the log there and move the rest to the folder `aside`. With replicas,
+   * `unsafe-recover`: after the permanent loss of a majority of the nodes, continue from the
+   * remaining ones. Writes that only the lost nodes had are gone, and `health` reports that.
    */
   readonly recovery?: 'refuse' | 'accept-loss' | 'unsafe-recover' | undefined;
   /** Memory for blocks of the state that were read, in bytes. Default 64 MiB. */
@@ -71,8 +72,8 @@ export interface ThemisOptions {
   /** Threads for snapshots and audits. Default 2. */
   readonly computeThreads?: number | undefined;
   /**
-   * Size of one file of the log, in bytes; a multiple of 64 KiB. Default: what the store was made
-   * with, 64 MiB for a new one.
+   * Size of one file of the log, in bytes; a multiple of 64 KiB. Default: the size that the store
+   * was created with, 64 MiB for a new one.
    */
   readonly segmentBytes?: number | undefined;
   /** Memory for writes that are not applied yet, in bytes; a power of two. Default 64 MiB. */
@@ -81,7 +82,7 @@ export interface ThemisOptions {
   readonly snapshotLogBytes?: number | undefined;
   /**
    * Seconds after which an open snapshot, iterator or stream ends with THEMIS_SNAPSHOT_EXPIRED, so
-   * that one that was forgotten does not keep replaced values on disk. Default 0: never.
+   * that a leaked one does not keep replaced values on disk. Default 0: never.
    */
   readonly snapshotSecondsMax?: number | undefined;
   /** Folders for large values, each on a drive of its own. Default: six inside the data folder. */
@@ -89,11 +90,11 @@ export interface ThemisOptions {
   /** Empty folders that take the place of devices that fail. */
   readonly spares?: readonly string[] | undefined;
   /**
-   * How much of a large value may be lost. Default: what the store had at its last open, at first
-   * `4+2`, which is any two of six devices.
+   * How many fragments of a large value may be lost. Default: the setting of the last open,
+   * initially `4+2`, which survives the loss of any two of six devices.
    */
   readonly redundancy?: RedundancyInput | undefined;
-  /** Another redundancy for keys that begin so. Default: as at the last open. */
+  /** Overrides `redundancy` for keys with these prefixes. Default: as at the last open. */
   readonly redundancyByPrefix?: Readonly<Record<string, RedundancyInput>> | undefined;
   /** Values up to this size travel in the log, larger ones go to the devices. Default 64 KiB. */
   readonly inlineBytesMax?: number | undefined;
@@ -122,7 +123,7 @@ type Optional =
   | 'spares'
   | 'metricsPort';
 
-/** Options whose values were brought into one shape. */
+/** Options whose values are normalized. */
 interface Shaped {
   readonly redundancy?: RedundancyOption;
   readonly redundancyByPrefix?: Readonly<Record<string, RedundancyOption>>;
@@ -141,7 +142,7 @@ export type OptionSource = 'default' | 'file' | 'environment' | 'flag';
 export interface OptionInputs {
   /** Texts or values from a command line, by the option's name; undefined is not given. */
   readonly flags?: Readonly<Record<string, unknown>>;
-  /** What `environment()` returns, or any variables; only those in the table are looked at. */
+  /** The result of `environment()`, or any variables; only those in the table are read. */
   readonly env?: Readonly<Record<string, string | undefined>>;
   /** A parsed configuration file, by the option's name. */
   readonly file?: Readonly<Record<string, unknown>>;
@@ -154,9 +155,9 @@ export function validateOptions(location: string, options: ThemisOptions = {}): 
 }
 
 /**
- * Puts options together, defaults < file < environment < flags, and says where each came from.
- * Texts are understood where numbers and booleans are meant (`64MiB`, `true`). Throws
- * THEMIS_CONFIG_INVALID, naming the place of what is wrong.
+ * Merges options, defaults < file < environment < flags, and records the source of each. Parses
+ * strings for numbers and booleans (`64MiB`, `true`). Throws THEMIS_CONFIG_INVALID, naming the
+ * source of the invalid value.
  */
 export function resolveOptions(inputs: OptionInputs): {
   readonly options: ValidatedOptions;
@@ -173,7 +174,7 @@ export function resolveOptions(inputs: OptionInputs): {
       ['environment', env[option.environment], option.environment],
       ['file', file[option.name], `${option.name} in the configuration file`],
     ] as const;
-    // A mistake in a place that another one overrides is a mistake all the same.
+    // An invalid value is an error even if another source overrides it.
     const given = candidates.flatMap(([source, raw, place]) =>
       raw === undefined ? [] : [{ source, value: checked(option, raw, place) }],
     );

@@ -1,15 +1,12 @@
-/**
- * How much of a large value may be lost, as options say it: in words (`NONE`, `MIRROR:3`, `4+2`) or
- * as an object.
- */
+/** The redundancy of large values in options: a string (`NONE`, `MIRROR:3`, `4+2`) or an object. */
 
-/** `data + parity` fragments, any `data` of which are the value; or whole copies; or nothing extra. */
+/** `data + parity` fragments, any `data` of which restore the value; whole copies; or none. */
 export type RedundancyOption =
   | { readonly mode: 'NONE' }
   | { readonly mode: 'MIRROR'; readonly copies: number }
   | { readonly mode: 'PARITY'; readonly data: number; readonly parity: number };
 
-/** What `open` takes; the mode need not be named. */
+/** The form that `open` accepts; the mode is optional. */
 export type RedundancyInput =
   | RedundancyOption
   | 'NONE'
@@ -22,10 +19,10 @@ export const redundancyText =
   'NONE, MIRROR:copies or data+parity (such as 4+2), 256 fragments at most';
 export const prefixesText = `prefixes with their redundancy, such as logs/=MIRROR:3,img/=8+3`;
 
-/** One fragment a device, and elements of GF(2^8) tell them apart. */
+/** One fragment per device, each identified by an element of GF(2^8). */
 const fragmentsMax = 256;
 
-/** The redundancy that is meant, or null. */
+/** Parses a redundancy; null if it is invalid. */
 export function redundancyOf(raw: unknown): RedundancyOption | null {
   if (typeof raw === 'string') return ofText(raw);
   if (!isRecord(raw)) return null;
@@ -89,7 +86,7 @@ function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
-/** In words, as `redundancyOf` reads them. */
+/** The string form that `redundancyOf` parses. */
 export function redundancyInWords(redundancy: RedundancyOption): string {
   switch (redundancy.mode) {
     case 'NONE':

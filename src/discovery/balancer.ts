@@ -1,4 +1,4 @@
-/** Chooses among the endpoints of now, by one strategy. */
+/** Chooses among the current endpoints, by one strategy. */
 import type { Clock, RandomStream } from '../io/index.js';
 import type { Outcome, PeerChoice } from '../resilience/index.js';
 import type { Endpoint } from './endpoint.js';
@@ -41,7 +41,7 @@ export class Balancer implements PeerChoice {
     this.#strategy = zone === null ? strategy : zoneAware(zone, strategy);
   }
 
-  /** Peers that stay keep what is known of them. */
+  /** Peers that remain keep their statistics. */
   update(endpoints: readonly Endpoint[]): void {
     this.#peers = endpoints.map((endpoint) => {
       const known = this.#byAddress.get(endpoint.address);
@@ -64,7 +64,7 @@ export class Balancer implements PeerChoice {
   ended(peer: string, tookMs: number, outcome: Outcome): void {
     const view = this.#byAddress.get(peer);
     if (view === undefined) return;
-    // A peer that left and came back has not begun what ends now.
+    // A peer that was removed and added again has not counted the start of this call.
     view.inFlight = Math.max(0, view.inFlight - 1);
     view.observe(tookMs, outcome);
   }

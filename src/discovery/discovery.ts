@@ -11,7 +11,7 @@ export interface DiscoveryOptions {
   readonly resolver: Resolver;
   readonly timers: Timers;
   readonly random: RandomStream;
-  /** The endpoints are others than before. */
+  /** Called when the endpoints have changed. */
   readonly found: (endpoints: readonly Endpoint[]) => void;
 }
 
@@ -20,7 +20,7 @@ export class Discovery {
   #known = '';
   #next: TimerHandle | null = null;
   #isSoon = false;
-  /** Ends the lookup or the watch under way. */
+  /** Aborts the running lookup or watch. */
   #controller = new AbortController();
   #isStopped = false;
 
@@ -34,7 +34,7 @@ export class Discovery {
     this.#wait();
   }
 
-  /** Looks again soon: a caller found nobody at the endpoints. */
+  /** Schedules an early lookup: a caller reached none of the endpoints. */
   refresh(): void {
     if (this.#next === null || this.#isSoon) return;
     this.#isSoon = true;
@@ -52,7 +52,7 @@ export class Discovery {
   #wait(): void {
     if (this.#isStopped) return;
     const { resolver, random, timers } = this.#options;
-    // Clients that started together do not ask together.
+    // Jitter, so that clients that started together do not look up together.
     const delayMs = Math.ceil(limits.discoveryMs * (0.5 + random.float()));
     this.#next = timers.after(delayMs, () => this.#lookAgain());
     this.#controller = new AbortController();
@@ -91,7 +91,7 @@ export class Discovery {
   }
 }
 
-/** A lookup in the DNS cannot be stopped; its result is dropped then. */
+/** A DNS lookup cannot be cancelled; after an abort its result is dropped. */
 function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
     const abort = (): void => reject(unavailable('The discovery does not answer.'));

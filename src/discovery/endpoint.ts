@@ -7,10 +7,10 @@ export interface Endpoint {
   readonly zone: string | null;
 }
 
-/** Gives all endpoints of now. Rejects when it cannot tell; the last known ones stay in use then. */
+/** Returns all current endpoints. If it rejects, the last known ones stay in use. */
 export interface Resolver {
   resolve(signal: AbortSignal): Promise<readonly Endpoint[]>;
-  /** Resolves when `resolve` may give something new; rejects when it cannot tell any more. */
+  /** Resolves when the endpoints may have changed; rejects when the watch fails. */
   changed?(signal: AbortSignal): Promise<void>;
 }
 

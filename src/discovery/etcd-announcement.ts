@@ -1,6 +1,6 @@
 /**
- * Lists a node in etcd for as long as it runs: a key with a lease, which the node renews. If it
- * ends without a farewell, etcd deletes the key half a minute later.
+ * Lists a node in etcd while it runs: a key with a lease, which the node renews. If the node exits
+ * without revoking the lease, etcd deletes the key half a minute later.
  */
 import { limits } from '../config/index.js';
 import type { JsonCalls, TimerHandle, Timers } from '../io/index.js';
@@ -30,7 +30,7 @@ export class EtcdAnnouncement {
     });
   }
 
-  /** After the attempt under way: whether etcd lists the node. */
+  /** Waits for the running attempt, then returns whether etcd lists the node. */
   async isListed(): Promise<boolean> {
     await this.#renewing;
     return this.#lease !== null;
@@ -41,13 +41,14 @@ export class EtcdAnnouncement {
     this.#renewals.cancel();
     await this.#renewing;
     if (this.#lease === null) return;
-    await this.#call('/v3/lease/revoke', { ID: this.#lease }).catch(() => undefined); // It expires.
+    // If this fails, the lease expires.
+    await this.#call('/v3/lease/revoke', { ID: this.#lease }).catch(() => undefined);
     this.#lease = null;
   }
 
   /** The cluster works without etcd: a failure is left to the next renewal. */
   #tryToRenew(): Promise<void> {
-    return this.#renew().catch(() => undefined); // `isListed` tells.
+    return this.#renew().catch(() => undefined); // `isListed` reports the failure.
   }
 
   async #renew(): Promise<void> {

@@ -18,7 +18,7 @@ export function etcdResolver(calls: JsonCalls, { hosts, prefix }: EtcdAddress): 
       if (!Number.isSafeInteger(revision) || !Array.isArray(entries)) throw unexpected();
       return entries.map((entry) => endpointOf(entry, prefix));
     },
-    /** Ends without a change when etcd ends the watch, or has forgotten the revision. */
+    /** Also resolves without a change, when etcd ends the watch or has compacted the revision. */
     async changed(signal) {
       const request = { create_request: { ...range, start_revision: revision + 1 } };
       for await (const value of gateway.stream('/v3/watch', request, signal)) {

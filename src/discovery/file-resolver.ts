@@ -1,5 +1,5 @@
 /**
- * Endpoints from a file, one a line, optionally with a zone behind it:
+ * Endpoints from a file, one a line, optionally followed by a zone:
  *
  *   # production
  *   db-1.example.org:7101  zone-a

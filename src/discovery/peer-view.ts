@@ -22,7 +22,7 @@ export class PeerView {
     this.#observedMs = clock.monotonicMs();
   }
 
-  /** The usual latency, in milliseconds. It fades, so that a peer that was slow is tried again. */
+  /** The typical latency. It decays, so that a peer that was slow is tried again. */
   get latencyMs(): number {
     const ageMs = this.#clock.monotonicMs() - this.#observedMs;
     return this.#latencyMs * 0.5 ** (ageMs / limits.latencyHalfLifeMs);

@@ -1,5 +1,5 @@
 /**
- * What users write to say where nodes are:
+ * Parses the addresses that users give for a cluster:
  *
  *   host:port                          a node; several make a list
  *   file:/etc/themis/nodes             a file with one a line

@@ -1,4 +1,4 @@
-/** Each peer in its turn. For peers that are alike, and calls that are, too. */
+/** Round robin. For peers of equal capacity and calls of equal cost. */
 import type { PeerView } from './peer-view.js';
 import type { Strategy } from './strategy.js';
 

@@ -1,4 +1,6 @@
-/** A peer in the client's own zone, while one there takes calls: traffic between zones costs. */
+/**
+ * Prefers a peer in the client's zone while one accepts calls: traffic between zones costs more.
+ */
 import type { Strategy } from './strategy.js';
 
 /** `among` chooses within the zone, and among all when the zone has no peer left. */

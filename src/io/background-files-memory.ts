@@ -1,4 +1,4 @@
-/** The same over any FileSystem: the twin for tests and simulations. */
+/** BackgroundFiles over any FileSystem, for tests and simulations. */
 import { dirname } from 'node:path';
 import type { BackgroundFiles } from './background-files.js';
 import type { FileSystem } from './file-system.js';

@@ -6,7 +6,7 @@ import { codeOf } from '../base/index.js';
 import type { BackgroundFiles } from './background-files.js';
 import { SystemError } from './system-error.js';
 
-/** New files are the owner's alone. */
+/** New files are private to their owner. */
 const fileMode = 0o600;
 
 export function nodeBackgroundFiles(): BackgroundFiles {
@@ -17,7 +17,7 @@ async function read(path: string, bytesMax: number): Promise<Uint8Array | null> 
   const handle = await openIfThere(path);
   if (handle === null) return null;
   try {
-    // One byte more than allowed: a file may grow after its size was asked for.
+    // One byte more than allowed: the file may have grown since the stat.
     const bytes = Buffer.allocUnsafeSlow(bytesMax + 1);
     let length = 0;
     while (length < bytes.length) {
@@ -47,7 +47,7 @@ async function append(path: string, bytes: Uint8Array): Promise<number> {
     await handle.appendFile(bytes);
     await handle.datasync();
     const { size } = await handle.stat();
-    // It may be new.
+    // The file may be new, so its name needs a sync too.
     if (size === bytes.length) await syncFolder(dirname(path));
     return size;
   } finally {

@@ -18,7 +18,7 @@ export interface ByteSocket {
   uncork(): void;
   write(chunk: Uint8Array): boolean;
   destroy(error?: Error): unknown;
-  /** Ends behind what was written. */
+  /** Closes after flushing the written bytes. */
   destroySoon(): void;
   setTimeout(ms: number, callback: () => void): unknown;
   setKeepAlive(isOn: boolean, idleMs: number): unknown;

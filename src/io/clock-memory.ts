@@ -1,4 +1,4 @@
-/** A clock that moves when a test or the simulator says so, and rings alarms on its way. */
+/** A clock that only a test or the simulator advances. It fires alarms as it passes them. */
 import { assert } from '../base/index.js';
 import type { Clock, TimerHandle } from './clock.js';
 
@@ -7,7 +7,9 @@ interface Alarm {
   readonly ring: () => void;
 }
 
-/** Invariant: time never passes an alarm without ringing it; equal times ring in setting order. */
+/**
+ * Invariant: time never passes an alarm without firing it; ties fire in the order they were set.
+ */
 export class ManualClock implements Clock {
   #nowMs: number;
   #wallOffsetMs: number;
@@ -26,7 +28,7 @@ export class ManualClock implements Clock {
     return this.#nowMs + this.#wallOffsetMs;
   }
 
-  /** Moves both clocks on, ringing every alarm that falls due, those set on the way included. */
+  /** Advances both clocks and fires every alarm that falls due, including those set meanwhile. */
   advance(durationMs: number): void {
     assert(durationMs >= 0 && Number.isFinite(durationMs), 'time moves forward');
     const targetMs = this.#nowMs + durationMs;

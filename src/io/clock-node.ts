@@ -4,8 +4,8 @@ import type { Clock } from './clock.js';
 import { hrtime } from './real-timers.js';
 
 /**
- * Monotonic times of all threads of a process share one start, to within microseconds:
- * performance.now() alone starts anew in every thread, process.hrtime() allocates at every call.
+ * Monotonic times of all threads of a process share one origin, to within microseconds:
+ * performance.now() alone restarts in every thread, and process.hrtime() allocates at every call.
  */
 export function nodeClock(): Clock {
   const [seconds, nanoseconds] = hrtime();

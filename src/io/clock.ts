@@ -14,7 +14,7 @@ export interface TimerHandle {
 export interface Timers {
   after(delayMs: number, callback: () => void): TimerHandle;
   every(periodMs: number, callback: () => void): TimerHandle;
-  /** Runs a task behind the present turn of the loop, in order. */
+  /** Runs a task after the current tick of the event loop, in order. */
   defer(task: () => void): void;
 }
 

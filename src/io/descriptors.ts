@@ -1,12 +1,11 @@
-/**
- * File descriptors for work that must go on while the rest of the process has used up all others,
- * usually for a moment.
- */
+/** Reserves file descriptors for work that must continue while the process has run out of them. */
 import { devNull } from 'node:os';
 import { codeOf } from '../base/index.js';
 import type { FileHandle, FileSystem } from './file-system.js';
 
-/** The same file system; calls that find no descriptor get one of `count` that are kept for them. */
+/**
+ * Wraps a file system so that calls which find no free descriptor use one of `count` reserved ones.
+ */
 export function withDescriptors(fileSystem: FileSystem, count: number): FileSystem {
   const kept: FileHandle[] = [];
   const run = <T>(call: () => T): T => {
@@ -32,7 +31,7 @@ export function withDescriptors(fileSystem: FileSystem, count: number): FileSyst
   };
 }
 
-/** Whether the process can open so many more files. */
+/** Whether the process can open `count` more files. */
 export function hasDescriptors(fileSystem: FileSystem, count: number): boolean {
   const opened: FileHandle[] = [];
   const isShort = !keep(fileSystem, opened, count);
@@ -40,7 +39,7 @@ export function hasDescriptors(fileSystem: FileSystem, count: number): boolean {
   return !isShort;
 }
 
-/** Returns false when the process has not so many left. */
+/** Returns false if the process has fewer descriptors left. */
 function keep(fileSystem: FileSystem, kept: FileHandle[], count: number): boolean {
   try {
     while (kept.length < count) kept.push(fileSystem.open(devNull, { access: 'read' }));

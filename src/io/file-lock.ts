@@ -27,7 +27,7 @@ export type FileLock =
   /** The file system refuses, with the system's code: ENOLCK where it has no locks at all. */
   | { readonly kind: 'refused'; readonly code: string };
 
-/** The owner's alone, as everything in a data folder. */
+/** Private to the owner, like everything in a data folder. */
 const fileMode = 0o600;
 /** O_SHLOCK and O_EXLOCK of macOS, which node:fs does not name. */
 const lockFlags = { read: 0x10, write: 0x20 } as const;
@@ -82,7 +82,7 @@ function lockOpened(path: string, flags: number, call: FileLockCall | null): Fil
 
 /**
  * True when this process has a record lock on the file, so that opening and closing it would drop
- * the lock. Only Linux tells; elsewhere false.
+ * the lock. Only Linux reports this; elsewhere false.
  */
 export function isLockedHere(path: string): boolean {
   const file = fs.statSync(path, { bigint: true, throwIfNoEntry: false });

@@ -1,7 +1,7 @@
-/** Checks of the arguments of file calls, the same in both twins. */
+/** Argument checks of file calls, shared by all implementations of FileSystem. */
 import { SystemError } from './system-error.js';
 
-/** Throws EINVAL unless `length` bytes fit the buffer and the position is one of a file. */
+/** Throws EINVAL unless `length` bytes fit the buffer and the position is a valid file offset. */
 export function checkRange(
   syscall: 'read' | 'write',
   path: string,
@@ -20,7 +20,7 @@ export function checkRange(
   }
 }
 
-/** Throws EINVAL unless the position is one of a file. */
+/** Throws EINVAL unless the position is a valid file offset. */
 export function checkPosition(syscall: 'read' | 'write', path: string, position: number): void {
   if (!Number.isSafeInteger(position) || position < 0) {
     throw new SystemError('EINVAL', syscall, path);

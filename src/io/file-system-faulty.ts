@@ -54,7 +54,7 @@ export interface FaultRule {
   readonly sticky?: boolean;
   /** `short-read` and `short-write` do about half of the work and return normally. */
   readonly error: SystemErrorCode | 'short-read' | 'short-write';
-  /** Performs the call, then fails: the caller cannot know. Default false. */
+  /** Performs the call, then fails, so the caller cannot detect the effect. Default false. */
   readonly afterEffect?: boolean;
   /**
    * For a failing sync of a file in memory: its unsynced writes are lost, and later syncs succeed
@@ -82,7 +82,7 @@ export interface FaultyFileSystemOptions {
    * work there as a crash would.
    */
   readonly onCall?: (call: FileCall, phase: 'before' | 'after') => void;
-  /** Keeps what `calls` returns; without it a long run takes no memory. Default true. */
+  /** Records calls for `calls()`; turn it off to save memory in long runs. Default true. */
   readonly keepsCalls?: boolean;
 }
 
@@ -196,7 +196,7 @@ export class FaultyFileSystem implements FileSystem {
     if (rule.error === 'short-read' || rule.error === 'short-write') {
       return (abilities.short ?? perform)();
     }
-    // A close that fails has closed all the same, as on Linux.
+    // A failed close still closes the file, as on Linux.
     if (rule.afterEffect === true || call.operation === 'close') perform();
     else if (rule.loses !== false) abilities.lose?.();
     throw new SystemError(rule.error, call.operation, call.path, true);
@@ -223,7 +223,7 @@ function withoutBytes({ write: _bytes, ...logged }: FileCall): FileCall {
   return logged;
 }
 
-/** What a call can do besides succeeding: fall short, or lose what it should have synced. */
+/** Other outcomes than success: a short transfer, or the loss of unsynced writes. */
 interface Abilities<T> {
   readonly short?: () => T;
   readonly lose?: () => void;

@@ -1,7 +1,7 @@
 /**
- * A file system in memory that forgets what was not synced: the twin of the node one, for tests
- * and for the simulator. What a power cut may leave is defined in memory-file.ts (contents and
- * lengths) and memory-directory.ts (names).
+ * A file system in memory that loses unsynced changes in a crash, for tests and the simulator.
+ * memory-file.ts (contents and lengths) and memory-directory.ts (names) define the states that a
+ * power cut may leave.
  *
  * Invariants:
  * - The same calls and the same random stream give the same states.
@@ -33,7 +33,7 @@ interface Place {
   readonly ancestors: ReadonlySet<MemoryDirectory>;
 }
 
-/** The parts of paths that were looked up: a log's are looked up by the million. */
+/** Cache of split paths: a log looks its paths up millions of times. */
 const knownParts = new Map<string, readonly string[]>();
 const knownPathsMax = 10_000;
 
@@ -133,7 +133,7 @@ export class MemoryFileSystem implements FileSystem {
     return { freeBytes, totalBytes, copiesOnWrite: false, fileSystemId: 'memory' };
   }
 
-  /** What a killed process leaves: everything written, synced or not. Open handles stay here. */
+  /** The state after a process kill: everything written, synced or not. Handles are not cloned. */
   clone(): MemoryFileSystem {
     const copies = new Map<MemoryNode, MemoryNode>();
     const copyOf = (node: MemoryNode): MemoryNode => {
@@ -185,7 +185,7 @@ export class MemoryFileSystem implements FileSystem {
       .sort();
   }
 
-  /** A copy of what reads return. */
+  /** A copy of the file's live contents. */
   bytesOf(path: string): Uint8Array {
     const file = this.#fileAt(path);
     const bytes = new Uint8Array(file.length);
@@ -257,7 +257,7 @@ export class MemoryFileSystem implements FileSystem {
     if (file.openHandles === 0) this.#usedBytes -= alignUp(file.length, pageBytes);
   }
 
-  /** The place a path names, whether something is there or not. */
+  /** Resolves a path, whether or not it exists. */
   #lookUp(path: string, syscall: string): Place {
     const parts = partsOf(path, syscall);
     const name = parts.at(-1);
@@ -331,7 +331,7 @@ function drawKeep(choice: CrashChoice): SettledChoice {
   return { random, keep: choice.keep ?? drawn };
 }
 
-/** Makes the names that survived the ones that are seen, in all folders. */
+/** Makes the durable names the live ones, in all folders. */
 function settleNames(directory: MemoryDirectory): void {
   directory.settle();
   for (const node of directory.durable.values()) {

@@ -11,14 +11,14 @@ import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './fil
 import { type QuotaCalls, withinQuotas } from './quota.js';
 import { SystemError } from './system-error.js';
 
-/** Permissions of new files and folders: the owner's alone, because they hold user data. */
+/** New files and folders are private to their owner, because they hold user data. */
 const fileMode = 0o600;
 const directoryMode = 0o700;
 
 /** Types of file systems (statfs): btrfs, ZFS, bcachefs. */
 const copyingTypes: ReadonlySet<number> = new Set([0x9123683e, 0x2fc12fc1, 0xca451a4e]);
 
-/** `quotas`: what they leave is all the space that there is. */
+/** With `quotas`, the reported space is limited by the quotas that apply. */
 export function nodeFileSystem(quotas: QuotaCalls | null = null): FileSystem {
   return {
     open,

@@ -28,9 +28,9 @@ export interface Space {
   /** Free for this process. */
   readonly freeBytes: number;
   readonly totalBytes: number;
-  /** Overwriting takes new space, as on btrfs and ZFS: what a file has keeps none back for it. */
+  /** Overwriting takes new space, as on btrfs and ZFS, so preallocating a file reserves nothing. */
   readonly copiesOnWrite: boolean;
-  /** The same for all paths on one file system (st_dev); says nothing after a restart. */
+  /** The same for all paths on one file system (st_dev); may change at a restart. */
   readonly fileSystemId: string;
 }
 
@@ -39,9 +39,9 @@ export interface OpenOptions {
   /** Creates the file, EEXIST when it exists; the default is ENOENT when it does not. */
   readonly create?: boolean;
   /**
-   * `none`: writes reach the cache. `dsync`: every write returns durable (O_DSYNC).
-   * `direct`: O_DIRECT and O_DSYNC; buffer address, offset and length must be multiples of 4 KiB.
-   * Throws EINVAL where the file system does not know it. Default `none`.
+   * `none`: writes reach the cache. `dsync`: every write is durable on return (O_DSYNC). `direct`:
+   * O_DIRECT and O_DSYNC; buffer address, offset and length must be multiples of 4 KiB. Throws
+   * EINVAL where the file system does not support it. Default `none`.
    */
   readonly sync?: 'none' | 'dsync' | 'direct';
 }
@@ -56,9 +56,9 @@ export interface FileHandle {
   read(target: Uint8Array, targetOffset: number, length: number, position: number): number;
   /** Writes up to `length` bytes; returns how many. May be short: callers loop. */
   write(source: Uint8Array, sourceOffset: number, length: number, position: number): number;
-  /** Reads to the targets in order, one call of the system (preadv). May be short. */
+  /** Reads into the targets in order, in one system call (preadv). May be short. */
   readVector(targets: readonly Uint8Array[], position: number): number;
-  /** Writes the sources one behind the other, one call of the system (pwritev). May be short. */
+  /** Writes the sources in order, in one system call (pwritev). May be short. */
   writeVector(sources: readonly Uint8Array[], position: number): number;
   /** fdatasync: contents and length are durable when it returns. */
   sync(): void;

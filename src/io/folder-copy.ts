@@ -1,4 +1,4 @@
-/** Copies and removes whole folders that nobody uses, without holding up the main loop. */
+/** Copies and removes folders that are not in use, without blocking the event loop. */
 import { constants } from 'node:fs';
 import {
   copyFile,
@@ -22,9 +22,9 @@ const holeBytes = 64 * KiB;
 const hole = Buffer.alloc(holeBytes);
 
 /**
- * Copies a folder and all below it; durable when it resolves. Files that nobody ever changes become
- * second names of the same file; of others, file systems that can (btrfs, XFS) share the blocks.
- * Symbolic links inside are followed: the copy stands for itself.
+ * Copies a folder recursively; durable when it resolves. Immutable files become hard links; other
+ * files share blocks where the file system can (btrfs, XFS). Follows symbolic links, so that the
+ * copy is self-contained.
  */
 export async function copyFolder(
   source: string,
@@ -50,8 +50,8 @@ export async function copyFolder(
 }
 
 /**
- * Copies a folder to look at it elsewhere; the target exists. Files that nobody ever changes become
- * links, and what `use` skips is left out.
+ * Copies a folder into an existing target, for inspection. Immutable files become links, and files
+ * that `use` skips are left out.
  */
 export async function shadowFolder(
   source: string,
@@ -70,12 +70,12 @@ export async function shadowFolder(
   }
 }
 
-/** A new folder where the system keeps temporary files; whoever asks for it removes it. */
+/** Creates a folder in the system's temporary directory. The caller removes it. */
 export function makeTemporaryFolder(): Promise<string> {
   return mkdtemp(join(tmpdir(), 'themis-'));
 }
 
-/** Gives a file a second name; false where the file system has one name for a file, as FAT does. */
+/** Creates a hard link; false where the file system has none, as on FAT. */
 function isLinked(from: string, to: string): Promise<boolean> {
   return link(from, to).then(
     () => true,

@@ -1,4 +1,4 @@
-/** The disk space of a folder, while others write in it. */
+/** Measures the disk usage of a folder that may be written meanwhile. */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { codeOf } from '../base/index.js';
@@ -7,14 +7,14 @@ import { codeOf } from '../base/index.js';
 const blockBytes = 512;
 
 /**
- * Disk usage of a folder with everything below it, also behind links: a node's folder may lie on a
- * drive of its own. 0 when it is absent.
+ * Recursive disk usage of a folder; 0 if it is absent. Follows links: a node's folder may be on a
+ * separate drive.
  */
 export function folderBytes(path: string): Promise<number> {
   return bytesBelow(path, new Set());
 }
 
-/** `counted`: files and folders that are in the sum already, by other names. */
+/** `counted`: files and folders that were already counted under another name. */
 async function bytesBelow(path: string, counted: Set<string>): Promise<number> {
   try {
     const found = await stat(path);

@@ -1,6 +1,6 @@
 /**
- * How other processes reach the one that has a folder: by a Unix socket in it, which exists only
- * while somebody is connected. A folder that nobody calls costs one watched file.
+ * Other processes reach the owner of a folder through a Unix socket in it, which exists only
+ * while a caller is connected. A folder without callers costs one watched file.
  *
  *   caller   changes the times of `bell`, and connects as soon as there is a socket
  *   owner    watches `bell`, listens then, and removes the socket after the last connection
@@ -13,7 +13,7 @@ import { join } from 'node:path';
 import { codeOf } from '../base/index.js';
 
 const socketName = 'socket';
-/** The owner's alone, as everything in a data folder. */
+/** Private to the owner, like everything in a data folder. */
 const socketMode = 0o600;
 /** Longest address of a Unix socket on every system, in bytes; Linux takes four more. */
 const addressBytesMax = 103;
@@ -22,8 +22,8 @@ const addressBytesMax = 103;
 const connectionsMax = 64;
 
 /**
- * Gives each connection to `answer` until the returned function is called. Nothing of it keeps the
- * process alive. Where files cannot be watched or sockets cannot be made, nobody gets through.
+ * Passes each connection to `answer` until the returned function is called. Does not keep the
+ * process alive. Without file watches or Unix sockets, callers cannot connect.
  */
 export function answerCalls(
   folder: string,
@@ -39,7 +39,7 @@ export function answerCalls(
         stopListening = null;
       });
     } catch (error) {
-      // The folder goes away in this moment, or is not ours: then nobody gets through.
+      // The folder is being removed, or belongs to another user: callers cannot connect.
       if (codeOf(error) === undefined) throw error;
     }
   };
@@ -99,7 +99,7 @@ function listenIn(
     // Exclusive: a worker of node:cluster would otherwise leave the socket to its parent process.
     server.listen({ path: address.path, exclusive: true });
     server.unref();
-    // It is there already, unless an error event follows.
+    // The socket exists by now, unless an error event follows.
     if (isSocket(address.path)) fs.chmodSync(address.path, socketMode);
   } catch (error) {
     end();
@@ -108,7 +108,7 @@ function listenIn(
   return end;
 }
 
-/** Connects to the owner of a folder; null when it has to listen first: try again in a moment. */
+/** Connects to the owner of a folder; null if it is not listening yet, so retry shortly. */
 export async function callOwner(folder: string, bell: string): Promise<Socket | null> {
   const address = addressIn(folder);
   if (address === null) return null;

@@ -1,11 +1,11 @@
-/** Two ends of a connection in memory: frames arrive in a later turn, in order. */
+/** Two ends of a connection in memory: frames arrive in a later tick, in order. */
 import { limits } from '../config/index.js';
 import { type FramePort, noListener } from './frame-port.js';
 
 export interface MemoryFramePortOptions {
-  /** Runs a task in a later turn of the loop, in order. */
+  /** Runs a task in a later tick, in order. */
   readonly defer: (task: () => void) => void;
-  /** Bytes on their way after which `send` returns false. */
+  /** Bytes in flight after which `send` returns false. */
   readonly roomBytes?: number;
 }
 
@@ -17,7 +17,7 @@ export function memoryFramePorts(options: MemoryFramePortOptions): [FramePort, F
   return [one, two];
 }
 
-/** The last thing that an end sends is its end: null. */
+/** Null marks the end of the stream. */
 type Sent = Uint8Array | null;
 
 class MemoryFramePort implements FramePort {
@@ -25,7 +25,7 @@ class MemoryFramePort implements FramePort {
   readonly #roomBytes: number;
   listener = noListener;
   peer: MemoryFramePort | null = null;
-  /** What the other end sent and this one has not received. */
+  /** Frames that the other end sent and this one has not received. */
   #arriving: Sent[] = [];
   #arrivingBytes = 0;
   #isPaused = false;

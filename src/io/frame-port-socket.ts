@@ -1,5 +1,5 @@
 /**
- * Frames over a socket, each behind its length:
+ * Frames over a socket, each prefixed with its length:
  *
  *   | length u32, little-endian | frame |
  */
@@ -27,7 +27,7 @@ class SocketFramePort implements FramePort {
     this.#socket = socket;
     socket.on('data', (chunk) => this.#take(chunk));
     socket.on('drain', () => this.listener.drained());
-    // The other end closed its half; nobody reads what this one would send.
+    // The other end closed its half and no longer reads.
     socket.on('end', () => socket.destroySoon());
     socket.on('error', (error) => {
       this.#error ??= error;
@@ -57,7 +57,7 @@ class SocketFramePort implements FramePort {
   }
 
   end(): void {
-    // Behind a pause nobody would see that the other end has gone.
+    // A paused socket would not report that the other end has closed.
     this.#socket.resume();
     this.#socket.destroySoon();
   }

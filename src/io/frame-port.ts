@@ -5,10 +5,10 @@
 export interface FramePort {
   /** False when the caller should wait for `drained`. The bytes must not change any more. */
   send(frame: Uint8Array): boolean;
-  /** Lets the other end wait until `resume`; frames that are on their way may still come. */
+  /** Applies backpressure until `resume`; frames in flight may still arrive. */
   pause(): void;
   resume(): void;
-  /** Ends the connection behind what was sent. */
+  /** Ends the connection after the frames already sent. */
   end(): void;
   listener: FrameListener;
 }
@@ -21,7 +21,7 @@ export interface FrameListener {
   ended(error: Error | null): void;
 }
 
-/** Of a port that nobody listens to yet. */
+/** The listener of a port until one is set. */
 export const noListener: FrameListener = {
   received: () => undefined,
   drained: () => undefined,

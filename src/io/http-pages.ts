@@ -20,7 +20,7 @@ export type HttpPages = Readonly<Record<string, (query: URLSearchParams) => Prom
 export interface HttpServer {
   readonly host: string;
   readonly port: number;
-  /** Answers what was asked already, and resolves when the port is free again. */
+  /** Answers the pending requests, and resolves when the port is free again. */
   close(): Promise<void>;
 }
 
@@ -80,7 +80,7 @@ function unavailable(host: string, port: number, error: Error): ThemisError {
   return new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
 }
 
-/** Connections that asked nothing yet are ended at once; the others get their answer. */
+/** Ends connections without a request at once; the others get their answer. */
 function closed(server: Server, silent: Iterable<Socket>): Promise<void> {
   return new Promise((resolve, reject) => {
     server.close((error) => (error === undefined ? resolve() : reject(error)));

@@ -6,8 +6,8 @@ import { limits } from '../config/index.js';
 
 export interface JsonCalls {
   /**
-   * Yields the values of the answer as they come. Throws THEMIS_UNAVAILABLE when there is no
-   * answer, or one that says no, and THEMIS_MESSAGE_INVALID when a line is too long or no JSON.
+   * Yields the values of the response as they arrive. Throws THEMIS_UNAVAILABLE for no response or
+   * an error status, and THEMIS_MESSAGE_INVALID for a line that is too long or not JSON.
    */
   post(url: URL, body: object, signal: AbortSignal): AsyncGenerator<unknown, void, undefined>;
 }

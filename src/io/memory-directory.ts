@@ -9,7 +9,7 @@
  *     inside itself),
  *   - the removal of a folder comes with everything that happened in it before.
  *
- * So a rename is all or nothing, and what was moved is never lost between two names.
+ * So a rename is all or nothing, and a moved node is never lost between two names.
  */
 import type { MemoryFile, SettledChoice } from './memory-file.js';
 
@@ -39,7 +39,7 @@ export class MemoryDirectory {
     this.#sorted = null;
   }
 
-  /** Makes the names that survived the ones that are seen. */
+  /** Makes the durable names the live ones. */
   settle(): void {
     this.#live.clear();
     for (const [name, node] of this.durable) this.#live.set(name, node);
@@ -50,7 +50,7 @@ export class MemoryDirectory {
 interface NameEffect {
   readonly directory: MemoryDirectory;
   readonly name: string;
-  /** What the name stands for afterwards; null removes it. */
+  /** The name's new target; null removes the name. */
   readonly node: MemoryNode | null;
 }
 
@@ -58,9 +58,9 @@ export interface NameChange {
   readonly kind: 'create' | 'remove' | 'rename';
   /** The last effect's folder is the one whose sync makes the change durable. */
   readonly effects: readonly NameEffect[];
-  /** What is created, removed or moved. */
+  /** The node that is created, removed or moved. */
   readonly subject: MemoryNode;
-  /** What a rename replaced. */
+  /** The node that a rename replaced. */
   readonly replaced: MemoryNode | null;
   /** Every folder on the way to the names. */
   readonly ancestors: ReadonlySet<MemoryDirectory>;
@@ -90,7 +90,7 @@ export class NameJournal {
     this.#changes = kept;
   }
 
-  /** Makes durable what the choice leaves after a power cut, and forgets the rest. */
+  /** Makes the changes that survive the chosen power cut durable, and drops the rest. */
   settle(choice: SettledChoice): void {
     for (const change of this.#surviving(choice)) applyDurable(change);
     this.#changes = [];

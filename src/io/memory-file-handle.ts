@@ -6,9 +6,9 @@ import type { MemoryFile } from './memory-file.js';
 import { pageBytes } from './sparse-image.js';
 import { SystemError } from './system-error.js';
 
-/** What a handle needs of its file system: room, and names. */
+/** The file system's services to a handle: space accounting and name lookup. */
 export interface SpaceAccount {
-  /** The part of a wished length that there is room for. */
+  /** The largest length up to `length` that fits the free space. */
   fit(file: MemoryFile, length: number): number;
   /** Takes or gives back the room between two lengths of a file. */
   resized(fromLength: number, toLength: number): void;
@@ -121,7 +121,7 @@ export class MemoryFileHandle implements FileHandle {
     if (!this.#open) throw new SystemError('EBADF', syscall, this.#path);
   }
 
-  /** The address of a buffer is not known here; its offset stands for it (see alignedBytes). */
+  /** JavaScript cannot read a buffer's address; its offset stands in for it (see alignedBytes). */
   #checkAligned(
     syscall: string,
     buffer: Uint8Array,

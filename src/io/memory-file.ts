@@ -1,5 +1,5 @@
 /**
- * A file of the memory file system: what processes see, what the disk holds, and in between.
+ * A file of the memory file system: its live, durable and pending contents.
  *
  *   live     what reads return: all writes
  *   durable  what survives a power cut for certain: all that was synced
@@ -27,8 +27,8 @@ type PendingChange =
 type PendingWrite = Extract<PendingChange, { kind: 'write' }>;
 
 /**
- * What a power cut leaves of unsynced changes: all of them, none, or chosen by the stream.
- * `keep` is the probability of each sector, length and name; by default drawn per crash.
+ * Unsynced changes that survive a power cut: all, none, or a random choice. `keep` is the
+ * probability for each sector, length and name; by default it is drawn per crash.
  */
 export type CrashChoice =
   | 'keep-all'
@@ -41,7 +41,7 @@ export type SettledChoice =
   | 'drop-unsynced'
   | { readonly random: RandomStream; readonly keep: number };
 
-/** Versions of one page remembered in a row; the ones between are forgotten first. */
+/** Pending versions kept for one page; intermediate ones are dropped first. */
 const versionsMax = 8;
 
 export class MemoryFile {
@@ -101,8 +101,8 @@ export class MemoryFile {
   }
 
   /**
-   * What a kernel does when writing back fails: the pages count as clean from now on. Reads still
-   * see them, the next sync succeeds without them. Lengths stay pending, they are journalled.
+   * Models a failed write-back: the kernel marks the pages clean. Reads still see them, and the
+   * next sync succeeds without them. Lengths stay pending, because they are journalled.
    */
   loseUnsynced(): void {
     this.#pending = this.#pending.map((change) =>
@@ -111,7 +111,7 @@ export class MemoryFile {
     this.#lastPageRun = 0;
   }
 
-  /** Makes this file what a power cut leaves of it. */
+  /** Applies a power cut to this file. */
   settle(choice: SettledChoice): void {
     this.#durable = leftBy(choice, this.#durable, this.#pending);
     this.#live = this.#durable.clone();
@@ -139,7 +139,7 @@ export class MemoryFile {
     }
   }
 
-  /** Replaces everything by what another file shows, durably. */
+  /** Durably replaces the contents by the live contents of another file. */
   become(other: MemoryFile): void {
     this.#live = other.#live.clone();
     this.#durable = other.#live.clone();

@@ -1,4 +1,4 @@
-/** Input from nobody: what cron, systemd and `ssh -n` give a program as its stdin. */
+/** Detects the null device, which cron, systemd and `ssh -n` give a program as its stdin. */
 import * as fs from 'node:fs';
 import { devNull } from 'node:os';
 

@@ -1,6 +1,6 @@
 /**
- * Where this package lies, and its version: code runs from modules and from bundles of them, but
- * not from the bundle of an application, which leaves out the files of the threads and the addon.
+ * The folder and version of this package. Its code runs from modules or from its own bundles, but
+ * not from an application's bundle, which lacks the thread files and the addon.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';

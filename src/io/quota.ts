@@ -44,7 +44,7 @@ function opened(path: string): number | null {
   }
 }
 
-/** What btrfs counts towards a limit before its next commit. */
+/** Reservations that btrfs counts towards a limit before its next commit. */
 const reservations = ['rsv_data', 'rsv_meta_pertrans', 'rsv_meta_prealloc'] as const;
 
 /** Limits of the subvolume's own group; those of groups above it are in no file. */

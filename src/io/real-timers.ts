@@ -1,9 +1,10 @@
 /**
- * Node's own timers and clocks, under the names of the globals that test runners replace (jest,
- * vitest, sinon, node:test). With those a store would wait for a clock that only the test moves.
+ * Node's real timers and clocks, under the names of the globals that test runners fake (jest,
+ * vitest, sinon, node:test). With fake ones a store would wait for a clock that only the test
+ * advances.
  *
- * The functions are taken when this module is loaded. Where @sinonjs/fake-timers, which jest and
- * vitest use, came first, its clock has kept the real ones as `_setTimeout` and so on.
+ * The functions are captured when this module loads. If @sinonjs/fake-timers, which jest and vitest
+ * use, was installed earlier, its clock holds the real ones as `_setTimeout` and so on.
  */
 type TimerName = Extract<
   keyof typeof globalThis,
@@ -35,10 +36,10 @@ export const { hrtime } = process;
 const nextTick = realOf(process.nextTick, 'nextTick');
 
 /**
- * Runs the task when this turn of the event loop has no microtask left: behind every caller that
- * goes on in it, however many promises that takes.
+ * Runs the task once the microtask queue is empty: after every promise chain of this tick, however
+ * long.
  */
 export function atEndOfTurn(task: () => void): void {
-  // From outside of a microtask, the next tick comes before them.
+  // Called outside a microtask, nextTick would run before the microtasks.
   queueMicrotask(() => nextTick(task));
 }

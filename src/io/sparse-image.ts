@@ -19,7 +19,7 @@ const slabPages = 16;
 let slab: ArrayBufferLike = new ArrayBuffer(0);
 let slabUsed = 0;
 
-/** A page that nobody has; not cleared. */
+/** Allocates an uninitialized page. */
 function newPage(): Uint8Array {
   if (slabUsed === slab.byteLength) {
     slab = Buffer.allocUnsafeSlow(slabPages * pageBytes).buffer;
@@ -30,7 +30,7 @@ function newPage(): Uint8Array {
   return page;
 }
 
-/** Most pages that are not begin with something. */
+/** Most non-zero pages have a non-zero byte near their start. */
 function isZeroPage(page: Uint8Array): boolean {
   return page[0] === 0 && zeroPage.equals(page);
 }
@@ -110,14 +110,14 @@ export class SparseImage {
     this.#length = Math.max(this.#length, length);
   }
 
-  /** Sets the length and drops what lies behind it. */
+  /** Sets the length and drops the bytes after it. */
   resize(length: number): void {
     const shrinks = length < this.#length;
     this.#length = length;
     if (shrinks) this.trim();
   }
 
-  /** Drops what lies behind the end of the file. */
+  /** Drops the bytes after the end of the file. */
   trim(): void {
     const wholePages = Math.floor(this.#length / pageBytes);
     const rest = this.#length - wholePages * pageBytes;

@@ -1,6 +1,6 @@
 /**
- * Errors in the shape of the operating system's, for the cases where Themis itself refuses what
- * a system call would have refused, and for the memory twin and the fault injector.
+ * Errors shaped like the operating system's: for arguments that Themis refuses before a system call
+ * would, and for the memory file system and the fault injector of tests.
  */
 
 /** The error codes that the file-system port is known to throw. */

@@ -1,5 +1,5 @@
 /**
- * Errors of system calls, typed by what can be done about them.
+ * Errors of system calls, classified by their remedy.
  *
  *   ENOSPC, EDQUOT                          THEMIS_DISK_FULL            passes when space is freed
  *   EMFILE, ENFILE, ENOMEM, EAGAIN, EINTR   THEMIS_RESOURCES_EXHAUSTED  passes by itself
@@ -10,7 +10,7 @@ import { codeOf, isThemisError, messageOf, ThemisError } from '../base/index.js'
 /** Codes of failures after which the same call may be made again. */
 export type TransientCode = 'THEMIS_DISK_FULL' | 'THEMIS_RESOURCES_EXHAUSTED';
 
-/** A call that was refused. Repeating it is safe: it left nothing that the next one cannot undo. */
+/** A refused call that is safe to retry: the retry overwrites anything it left. */
 export type TransientFailure = ThemisError & { readonly code: TransientCode };
 
 const transientCodes: Readonly<Record<string, TransientCode>> = {

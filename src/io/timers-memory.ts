@@ -22,7 +22,7 @@ function repeat(clock: ManualClock, periodMs: number, callback: () => void): Tim
   let dueMs = clock.monotonicMs() + periodMs;
   let alarm = clock.alarmAt(dueMs, ring);
   function ring(): void {
-    // Set anew before the call, so that the callback can cancel the timer.
+    // Rescheduled before the call, so that the callback can cancel the timer.
     dueMs += periodMs;
     alarm = clock.alarmAt(dueMs, ring);
     callback();

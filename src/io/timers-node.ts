@@ -1,4 +1,4 @@
-/** Node's timers, detached from the event loop's life: a waiting timer keeps no process alive. */
+/** Node's timers, unreferenced: a pending timer does not keep the process alive. */
 import type { Timers } from './clock.js';
 import {
   clearInterval,

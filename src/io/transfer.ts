@@ -51,9 +51,7 @@ export function readDamaged(
   }
 }
 
-/**
- * Writes all sources one behind the other. Throws THEMIS_IO when a write makes no progress.
- */
+/** Writes all sources in order. Throws THEMIS_IO when a write makes no progress. */
 export function writeVectorWhole(
   file: FileHandle,
   sources: readonly Uint8Array[],
@@ -88,7 +86,7 @@ export function readVectorWhole(
   return at - position;
 }
 
-/** What is left of a vector behind its first `count` bytes, empty parts left out. */
+/** The rest of a vector after its first `count` bytes, without empty parts. */
 function behind(vector: readonly Uint8Array[], count: number): Uint8Array[] {
   let skip = count;
   const rest: Uint8Array[] = [];

@@ -1,10 +1,10 @@
-/** Transports between nodes of one process: a queue for each node, delivered a turn later. */
+/** Transports between nodes of one process: a queue for each node, delivered a tick later. */
 import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Network, Transport } from './transport.js';
 
 export interface MemoryNetworkOptions {
-  /** Runs a task in a later turn of the loop. */
+  /** Runs a task in a later tick. */
   readonly defer: (task: () => void) => void;
   /** Bytes that may wait for one node. */
   readonly queueBytesMax?: number;

@@ -1,25 +1,23 @@
 /**
- * How nodes talk: packets of bytes, sent and forgotten. A packet may be lost, repeated, delayed or
- * overtaken by another one; what arrives is what was sent, or is found out by its checksum. What
- * waits to be delivered is bounded: a packet for which there is no room is lost.
+ * Unreliable datagrams between nodes. A packet may be lost, duplicated, delayed or reordered; a
+ * checksum detects corruption. Queues are bounded: a packet that does not fit is dropped.
  */
 export interface Transport {
   /**
-   * Never blocks and never throws for a receiver's sake; the bytes must not change any more. Urgent
-   * packets do not wait behind others.
+   * Never blocks, and never throws because of the receiver. The bytes must not change afterwards.
+   * Urgent packets bypass the queue.
    */
   send(to: number, packet: Uint8Array, isUrgent?: boolean): void;
   /**
-   * Told what arrived, in a later turn of the loop than the one in which it was sent; several
-   * packets that arrived together in one call.
+   * Receives packets in a later tick than they were sent; those that arrived together in one call.
    */
   receiver: (packets: readonly Uint8Array[]) => void;
-  /** Nothing is sent or received any more. What waits is lost. */
+  /** Stops sending and receiving, and drops queued packets. */
   close(): void;
 }
 
-/** Where nodes find each other. */
+/** Connects the transports of nodes. */
 export interface Network {
-  /** The transport of a node; the one that it had before must be closed. */
+  /** Creates the transport of a node. Its previous one must be closed. */
   connect(node: number): Transport;
 }

@@ -3,7 +3,7 @@ import { type Addon, type AddonCoder, converted } from './addon.js';
 import type { CodingKernel, PreparedProduct, ShardProduct } from './coding-kernel.js';
 import type { Attachment, Slab } from './slab.js';
 
-/** A slab that the addon knows, by this number. */
+/** A slab that is registered with the addon under this number. */
 interface RegisteredSlab extends Attachment {
   readonly number: number;
 }

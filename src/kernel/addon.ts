@@ -1,7 +1,7 @@
 /**
- * The addon as TypeScript sees it. Mirrors tiers.h, crc32c.h, coding.h, slabs.h, fragment_reads.h,
- * file_lock.h, quotas.h and level.h in native/binding, same names, same order. What comes out of
- * the .node file is checked before it is believed.
+ * Types of the addon. Mirrors tiers.h, crc32c.h, coding.h, slabs.h, fragment_reads.h, file_lock.h,
+ * quotas.h and level.h in native/binding, same names, same order. The exports of the .node file are
+ * validated before use.
  */
 import { codeOf, messageOf, ThemisError } from '../base/index.js';
 import type { Kernel } from './kernel.js';
@@ -43,31 +43,34 @@ export interface AddonCoder {
   ): void;
 }
 
-/** One tier that it cannot, and the CPU features that it would need. */
+/** A tier that this CPU cannot run, and the features that it lacks. */
 export interface RefusedTier {
   readonly name: string;
   readonly missing: string;
 }
 
 /**
- * LevelDB. Handles, snapshots and scans are numbers; what entries look like stands in
- * native/leveldb/store.h. A promise settles when a thread has done the work, and fails with the
- * codes of classic-level.
+ * LevelDB. Handles, snapshots and scans are numbers; native/leveldb/store.h describes the layout of
+ * entries. A promise settles when a thread has done the work, and rejects with the codes of
+ * classic-level.
  */
 export interface LevelCalls {
-  /** All handles of a folder, in whatever thread, share what the first one opened. */
+  /** All handles of a folder, in any thread, share the database that the first one opened. */
   open(
     path: string,
     cacheBytes: number,
     writeBufferBytes: number,
     fileBytes: number,
   ): Promise<number>;
-  /** Waits for the calls that run. What is still open of the handle is closed, too. */
+  /** Waits for running calls, and closes the handle's open snapshots and scans. */
   close(level: number): Promise<unknown>;
   get(level: number, key: Uint8Array): Buffer | undefined;
   /** An entry without a key for each of the keys. */
   read(level: number, keys: Uint8Array): Promise<Buffer>;
-  /** Little is written at once where LevelDB need not wait for a compaction: without a promise. */
+  /**
+   * Writes a small batch synchronously and returns undefined, unless LevelDB would stall for a
+   * compaction.
+   */
   write(level: number, entries: Uint8Array): Promise<unknown> | undefined;
   snapshot(level: number): number;
   /** This and `end` do nothing where there is nothing left to close. */
@@ -102,7 +105,7 @@ export interface Addon {
   /** Best first; never empty either. */
   readonly coders: readonly AddonCoder[];
   readonly refusedCoders: readonly RefusedTier[];
-  /** Makes memory known to all coders of this thread, until it is closed. */
+  /** Registers memory with all coders of this thread, until it is closed. */
   slabOpen(bytes: Uint8Array): number;
   slabClose(slab: number): void;
   /** These three are absent where the system has no vectored reads. */
@@ -215,7 +218,7 @@ export function isAddon(value: unknown): value is Addon {
  */
 export const addonBytesMin = 48;
 
-/** The addon's own refusals, as ThemisErrors; anything else goes on as it is. */
+/** Converts the addon's argument errors to ThemisErrors; returns other errors unchanged. */
 export function converted(error: unknown): unknown {
   if (codeOf(error) !== 'THEMIS_KERNEL_ARGUMENT') return error;
   const advice = 'Pass ranges inside their buffer.';

@@ -1,6 +1,6 @@
 /**
- * The checks that every TypeScript kernel makes before it touches anything, so that all tiers
- * refuse the same calls with the same words. (The addon checks again by itself: it must not trust.)
+ * Argument checks of the TypeScript kernels, so that all tiers refuse the same calls with the same
+ * messages before touching memory. The addon repeats them: native code must not trust its caller.
  */
 import { ThemisError } from '../base/index.js';
 
@@ -8,7 +8,7 @@ function refuse(message: string): never {
   throw new ThemisError('THEMIS_KERNEL_ARGUMENT', `${message} Pass ranges inside their buffer.`);
 }
 
-/** Why crc32c refuses; called only when isRange said no, so it may be slow. */
+/** Explains why crc32c refuses. Called only after isRange failed, so it may be slow. */
 export function refuseRange(
   bytes: unknown,
   offset: unknown,
@@ -24,7 +24,7 @@ export function refuseRange(
   );
 }
 
-/** True when the four are what crc32c takes. NaN, fractions and other types fail a comparison. */
+/** True for valid arguments of crc32c. NaN, fractions and other types fail a comparison. */
 export function isRange(bytes: Uint8Array, offset: number, length: number, seed: number): boolean {
   return (
     bytes instanceof Uint8Array &&

@@ -30,7 +30,7 @@ export function checkShape(data: number, parity: number, matrix: string): void {
   }
 }
 
-/** Why checkStripe refuses; apart from it, since it may be slow. */
+/** Explains why checkStripe refuses; a separate function, since it may be slow. */
 function refuseStripe(
   slab: Slab,
   offset: number,
@@ -98,7 +98,7 @@ function checkMask(name: string, mask: bigint, shards: number): void {
   refuse(`${name} ${String(mask)} is not a mask of ${shards} shards, a bigint.`);
 }
 
-/** Masks of shards, bit i for shard i; what is wanted is not there. */
+/** Masks of shards, bit i for shard i. No wanted shard may be present. */
 export function checkMasks(present: bigint, wanted: bigint, shards: number): void {
   checkMask('present', present, shards);
   checkMask('wanted', wanted, shards);

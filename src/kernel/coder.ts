@@ -40,8 +40,8 @@ export interface CoderShape {
 }
 
 /**
- * How results are written. `cached`: as usual. `streaming`: past the caches, faster where the
- * stripe is larger than they are and nobody reads the result soon; the bytes are the same.
+ * How results are written. `cached`: ordinary stores. `streaming`: non-temporal stores, faster when
+ * the stripe exceeds the caches and the result is not read soon. The bytes are the same.
  */
 export type Stores = 'cached' | 'streaming';
 
@@ -126,9 +126,9 @@ export class Coder {
   }
 
   /**
-   * Compares the parity shards with what the data shards say, writing nothing. Returns -1 when
-   * they agree, otherwise the lowest byte, counted from the start of a shard, at which they do not.
-   * Which shard is wrong at that byte cannot be known from the shards alone.
+   * Compares the parity shards with the parity of the data shards, writing nothing. Returns -1 if
+   * they agree, otherwise the offset within a shard of the first difference. The shards alone
+   * cannot show which of them is wrong.
    */
   verify(slab: Slab, offset: number, stride: number, length: number): number {
     this.#check(slab, offset, stride, length, 'cached');
@@ -155,7 +155,7 @@ export class Coder {
     plan?.multiply(slab, offset, stride, length, stores === 'streaming');
   }
 
-  /** Frees what was prepared. Calls fail with THEMIS_CLOSED from then on. May be called again. */
+  /** Frees the prepared plans. Later calls fail with THEMIS_CLOSED. Idempotent. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -163,7 +163,7 @@ export class Coder {
     this.#plans.clear();
   }
 
-  /** Null when nothing is wanted. The pattern of the call before is known without being searched. */
+  /** Null when no shard is wanted. The previous call's pattern needs no cache lookup. */
   #planFor(present: bigint, wanted: bigint): PreparedProduct | null {
     if (present === this.#recent?.present && wanted === this.#recent.wanted) {
       return this.#recent.plan;

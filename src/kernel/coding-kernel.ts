@@ -1,7 +1,7 @@
 /**
- * What a coding kernel offers: products of matrices over GF(2^8) with shards in a slab. The addon
- * in each of its tiers, WASM, portable TypeScript and a naive oracle implement it; load-coding.ts
- * chooses. coder.ts is the only caller: it has checked every argument.
+ * The interface of coding kernels: products of matrices over GF(2^8) with shards in a slab. The
+ * addon's tiers, WASM, portable TypeScript and a naive oracle implement it; load-coding.ts chooses.
+ * coder.ts is the only caller and has checked every argument.
  */
 import type { Slab } from './slab.js';
 
@@ -36,7 +36,7 @@ export interface PreparedProduct {
   ): void;
   /** The lowest byte of the shards at which a target is not what it should be, or -1. */
   verify(slab: Slab, offset: number, stride: number, length: number): number;
-  /** Frees what was prepared. Not to be used afterwards. */
+  /** Frees the tables. The product must not be used afterwards. */
   close(): void;
 }
 

@@ -1,7 +1,7 @@
 /**
- * What a coding kernel must get right before it is given any data: digests of parity that other
- * implementations computed too, losses, and each kind of call. A wrong coder would be found out
- * when data is lost, and not before.
+ * The self-test that a coding kernel must pass before use: parity digests that other
+ * implementations confirm, reconstructions, and each kind of call. Otherwise a faulty coder would
+ * go unnoticed until data is lost.
  */
 import { Coder } from './coder.js';
 import type { CodingKernel } from './coding-kernel.js';
@@ -48,7 +48,7 @@ function fill(bytes: Uint8Array): void {
   }
 }
 
-/** Where the stripe lies: at an address that is no multiple of anything. */
+/** A deliberately unaligned start for the stripe. */
 const offset = 3;
 
 /** A stripe whose data shards are filled. */
@@ -56,7 +56,7 @@ interface Stripe {
   readonly slab: Slab;
   readonly coder: Coder;
   readonly length: number;
-  /** As it should be, data and parity. */
+  /** The correct data and parity. */
   readonly expected: Uint8Array;
 }
 
@@ -71,7 +71,7 @@ function isRight(stripe: Stripe, shard: number): boolean {
   return Buffer.compare(shardOf(stripe, shard), right) === 0;
 }
 
-/** Loses as many shards as there is parity, from `first` on; true when all come back. */
+/** Erases as many shards as there is parity, from `first` on; true if all are reconstructed. */
 function recovers(stripe: Stripe, first: number): boolean {
   const { slab, coder, length } = stripe;
   const lost = Array.from({ length: coder.parity }, (_, i) => (first + i) % coder.shards);
@@ -85,7 +85,7 @@ function recovers(stripe: Stripe, first: number): boolean {
   return lost.every((shard) => isRight(stripe, shard));
 }
 
-/** Changes a byte in the middle of a parity shard and asks where it is. */
+/** Changes a byte in the middle of a parity shard and checks that `verify` locates it. */
 function findsChange(stripe: Stripe): boolean {
   const { slab, coder, length } = stripe;
   const at = length >>> 1;
@@ -97,7 +97,7 @@ function findsChange(stripe: Stripe): boolean {
   return found === at;
 }
 
-/** What `entry` shows to be wrong, or null. */
+/** Runs one known-answer test; returns the failure, or null. */
 function failureOf(kernel: CodingKernel, slab: Slab, entry: Known): string | null {
   const { data, parity, matrix, length, parityCrcs } = entry;
   const coder = new Coder({ data, parity, matrix }, kernel);
@@ -131,7 +131,7 @@ function failureOf(kernel: CodingKernel, slab: Slab, entry: Known): string | nul
   }
 }
 
-/** Null when the kernel is right, otherwise what it got wrong, for people. */
+/** Null if the kernel passes, otherwise a description of the failure. */
 export function codingSelfTest(kernel: CodingKernel): string | null {
   const bytes = known.map(({ data, parity, length }) => (data + parity) * length);
   const slab = Slab.allocate(offset + Math.max(...bytes));

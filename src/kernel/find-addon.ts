@@ -1,7 +1,7 @@
 /**
- * Finds the addon. It is looked for at the path in the options (and then nowhere else), in
- * build/Release, where `npm ci` puts it in a checkout, and in prebuilds/, which the package brings
- * along. A file that is missing or that this system cannot load is passed over, never in silence.
+ * Finds the addon: at the path in the options (and then nowhere else), in build/Release, where `npm
+ * ci` puts it in a checkout, or in the package's prebuilds/. A file that is missing or cannot be
+ * loaded is skipped and reported.
  */
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ function attempt(path: string): Attempt {
 export interface FoundAddon {
   /** Null: there is none that loads, and the obstacles say why. */
   readonly addon: Addon | null;
-  /** What was passed over because of a fault, or all that was tried when nothing was found. */
+  /** Candidates skipped because of a fault, or all candidates if none was found. */
   readonly obstacles: readonly string[];
   readonly faulty: boolean;
 }

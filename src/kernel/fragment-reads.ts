@@ -1,8 +1,7 @@
 /**
- * Reads of fragments that the addon carries out in the threads of libuv's pool: straight to where
- * the bytes belong, verified there; what is lost is computed beside them. What a fragment is,
- * device/fragment.ts says; the addon knows that format too, and takes nothing that this version
- * would not have written.
+ * Reads of fragments by the addon, in libuv's thread pool. It reads directly into the target,
+ * verifies the bytes there and reconstructs lost fragments. device/fragment.ts defines the format;
+ * the addon parses it too, and accepts only fragments as this version writes them.
  */
 import { limits } from '../config/index.js';
 import { type Addon, converted } from './addon.js';
@@ -17,13 +16,13 @@ export const fragmentRowNumbers = 10;
 export interface FragmentRow {
   /** As `open` returned it. */
   readonly volume: number;
-  /** Of the fragment's header in the volume. */
+  /** Offset of the fragment's header in the volume. */
   readonly offset: number;
-  /** Which of the targets. */
+  /** Index of the target buffer. */
   readonly target: number;
-  /** Where in it. */
+  /** Offset in the target buffer. */
   readonly at: number;
-  /** Of the fragment's data. */
+  /** Length of the fragment's data. */
   readonly bytes: number;
   readonly blockBytes: number;
   readonly blob: number;
@@ -35,13 +34,13 @@ export interface FragmentRow {
 export interface FragmentReads {
   /** A number for a file, which is opened with the first read. */
   open(path: string): number;
-  /** The number means nothing any more; reads that run go on. */
+  /** Invalidates the number; running reads continue. */
   close(volume: number): void;
   /**
-   * Reads whole fragments, fragmentRowNumbers for each, and then computes lost ones (see
-   * writeRebuild). `done` comes later, with the rows that could not be read or are not what was
-   * asked for; what their targets hold, and what should have been computed from them, means
-   * nothing. Nobody else may use the targets before.
+   * Reads whole fragments, described by fragmentRowNumbers numbers each, then reconstructs lost
+   * ones (see writeRebuild). Calls `done` later with the rows that were unreadable or did not
+   * match; their targets, and anything reconstructed from them, are undefined. The targets must not
+   * be used until then.
    */
   read(
     rows: Float64Array,
@@ -79,7 +78,7 @@ export function writeRebuild(
   for (const coefficient of coefficients) rebuilds.push(coefficient);
 }
 
-/** How lost data shards come from those that are present; the last patterns are remembered. */
+/** Products that reconstruct lost data shards, with a cache of recent patterns. */
 export class LostShards {
   readonly #products = new Map<string, ShardProduct>();
   readonly #matrix: CodingMatrix = 'vandermonde';
@@ -115,7 +114,7 @@ export function fragmentReads(
   coderName: string,
 ): FragmentReads | null {
   const { volumeOpen, volumeClose, fragmentsRead, kernels, coders } = addon;
-  // Tiers that are forced or failed their self-tests are those of the long way only.
+  // Direct reads use the addon's best tiers, so they are off if another tier is in use.
   const isBest =
     kernelName === `${prefix}${kernels[0]?.name}` && coderName === `${prefix}${coders[0]?.name}`;
   if (!isBest || !volumeOpen || !volumeClose || !fragmentsRead) return null;

@@ -3,14 +3,16 @@
  * addon.
  *
  * Invariants: every tier gives the same results and refuses the same calls with the same code; a
- * call that is refused has touched nothing; no tier runs before its self-test; what is active and
- * why is always said.
+ * refused call has touched nothing; no tier runs before its self-test; loaders always report the
+ * active tier and the reason for it.
  *
- * Checksums: kernel.ts is the interface; naive.ts the oracle, portable.ts the TypeScript, addon.ts
- * the C++ behind it; load.ts chooses. A new kernel is a method of Kernel, implemented in these.
- * sealed-block.ts frames small files with a checksum.
- * Coding: coder.ts is the interface, over stripes that lie in a slab.ts; coding-kernel.ts is what
- * tiers implement, naive-coding.ts the oracle; load-coding.ts chooses.
+ * Checksums: kernel.ts is the interface, naive.ts the oracle, portable.ts the TypeScript and
+ * addon.ts the C++ implementation; load.ts chooses. A new kernel is a method of Kernel, implemented
+ * in these. sealed-block.ts frames small files with a checksum.
+ *
+ * Coding: coder.ts is the interface, over stripes in a slab (slab.ts). Tiers implement
+ * coding-kernel.ts, naive-coding.ts is the oracle, and load-coding.ts chooses.
+ *
  * May import: base, config, io, telemetry.
  */
 

@@ -1,7 +1,7 @@
 /**
- * What a compute kernel offers. Portable TypeScript, the addon in each of its tiers and a naive
- * oracle implement it; load.ts chooses once. Every range is checked: a range outside its buffer
- * throws THEMIS_KERNEL_ARGUMENT and touches nothing. Views may lie over SharedArrayBuffers.
+ * The interface of checksum kernels. Portable TypeScript, the addon's tiers and a naive oracle
+ * implement it; load.ts chooses once. A range outside its buffer throws THEMIS_KERNEL_ARGUMENT and
+ * touches nothing. Views may lie over SharedArrayBuffers.
  */
 export interface Kernel {
   /** For people and metrics: `addon/vpclmulqdq`, `addon/sse42`, `portable`, ... */

@@ -56,7 +56,7 @@ function wasm(): Candidates<CodingKernel> {
 
 const scalarName = 'addon/scalar';
 
-/** Candidates of several origins, the addon's scalar tier behind WebAssembly. */
+/** Merges candidates, ranking the addon's scalar tier after WebAssembly. */
 function joined(origins: readonly Candidates<CodingKernel>[]): Candidates<CodingKernel> {
   const kernels = origins.flatMap((origin) => origin.kernels);
   const isLast = ({ name }: CodingKernel): boolean => name === scalarName;
@@ -72,7 +72,7 @@ function joined(origins: readonly Candidates<CodingKernel>[]): Candidates<Coding
   };
 }
 
-/** Whoever forces a TypeScript tier may do so because loading the addon crashes: leave it alone. */
+/** A user may force a TypeScript tier because loading the addon crashes, so do not load it. */
 function needsNoAddon(force: string): boolean {
   return [wasmCodingName, portableCoding.name, naiveCoding.name].includes(force);
 }

@@ -50,7 +50,7 @@ function test(addon: Addon): Candidates<Kernel> {
   return { kernels, obstacles, faulty };
 }
 
-/** Whoever forces a TypeScript tier may do so because loading the addon crashes: leave it alone. */
+/** A user may force a TypeScript tier because loading the addon crashes, so do not load it. */
 export function needsNoAddon(force: string): boolean {
   return force === portableKernel.name || force === naiveKernel.name;
 }

@@ -55,5 +55,4 @@ function prepare({ coefficients, sources, targets }: ShardProduct): PreparedProd
   return prepared;
 }
 
-/** The naive coding kernel. */
 export const naiveCoding: CodingKernel = Object.freeze({ name: 'naive', prepare });

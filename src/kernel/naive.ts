@@ -32,5 +32,4 @@ function crc32cRanges(
   }
 }
 
-/** The naive kernel. */
 export const naiveKernel: Kernel = Object.freeze({ name: 'naive', crc32c, crc32cRanges });

@@ -1,7 +1,7 @@
 /**
- * Prepared reconstructions, by which shards are present and which wanted. A device that is lost
- * makes one pattern repeat for every stripe. The least recently used go when their coefficients
- * or they themselves become too many.
+ * LRU cache of prepared reconstructions, keyed by the present and the wanted shards. A lost device
+ * makes one pattern repeat for every stripe. Bounded by the number of plans and of their
+ * coefficients.
  */
 import type { PreparedProduct, ShardProduct } from './coding-kernel.js';
 
@@ -27,7 +27,7 @@ export class PlanCache {
     this.#prepare = prepare;
   }
 
-  /** What was prepared under this key; otherwise `make` says what to prepare. */
+  /** Returns the cached plan, or prepares the product that `make` returns. */
   get(key: bigint, make: () => ShardProduct): PreparedProduct {
     const known = this.#entries.get(key);
     if (known !== undefined) {
@@ -44,12 +44,11 @@ export class PlanCache {
     return prepared;
   }
 
-  /** Frees everything. */
   clear(): void {
     this.#evict(0, 0);
   }
 
-  /** Frees the least recently used until no more than so many, of so many coefficients, are kept. */
+  /** Frees the least recently used plans until both bounds hold. */
   #evict(plansMax: number, coefficientsMax: number): void {
     for (const [key, entry] of this.#entries) {
       if (this.#entries.size <= plansMax && this.#coefficients <= coefficientsMax) return;

@@ -85,7 +85,7 @@ function setPair(
   }
 }
 
-/** The same, added to what the words are. */
+/** Like setPair, but adds to the words. */
 function addPair(
   words: Int32Array,
   count: number,
@@ -105,7 +105,7 @@ function addPair(
   }
 }
 
-/** What the bytes of one target in a block should be. */
+/** The computed bytes of one target in a block. */
 class Lane {
   readonly bytes = new Uint8Array(blockBytes);
   readonly view = new DataView(this.bytes.buffer);
@@ -157,11 +157,11 @@ function compare(lane: Lane, count: number, view: DataView, at: number): number 
   return i < count ? i : -1;
 }
 
-/** Sums of the block under work. A call is over before the next one begins. */
+/** Sums of the current block. Calls never overlap, so they can share it. */
 const words = new Int32Array(blockBytes);
 const lanes: Lanes = [new Lane(), new Lane(), new Lane(), new Lane()];
 
-/** Puts into the lanes what the group's targets should be in `count` bytes from `at` on. */
+/** Computes `count` bytes of the group's targets, from `at` on, into the lanes. */
 function sum(view: DataView, at: number, stride: number, count: number, group: Group): void {
   const whole = count & ~3;
   const { passes } = group;
@@ -240,10 +240,9 @@ function prepare(shardProduct: ShardProduct): PreparedProduct {
       return -1;
     },
     close() {
-      // Tables are memory like any other.
+      // The garbage collector frees the tables.
     },
   };
 }
 
-/** The portable coding kernel. */
 export const portableCoding: CodingKernel = Object.freeze({ name: 'portable', prepare });

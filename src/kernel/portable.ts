@@ -134,7 +134,6 @@ function crc32cRanges(
   }
 }
 
-/** The portable kernel. */
 export const portableKernel: Kernel = Object.freeze({
   name: 'portable',
   crc32c: crc32cPortable,

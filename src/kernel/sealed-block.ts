@@ -19,7 +19,7 @@ export interface BlockFormat {
 
 export type BlockSeal =
   | { readonly kind: 'sound' }
-  /** Sound, and written by a later version of Themis. */
+  /** Intact, but written by a later version of Themis. */
   | { readonly kind: 'newer'; readonly version: number }
   | { readonly kind: 'bad' };
 
@@ -38,7 +38,7 @@ export function sealBlock(kernel: Kernel, block: Uint8Array, format: BlockFormat
   view.setUint32(end, kernel.crc32c(block, 0, end, 0), true);
 }
 
-/** Says whether a block is what `sealBlock` made; nothing in one that is not sound is believed. */
+/** Validates a block from `sealBlock`. No field is trusted unless the checksum matches. */
 export function checkSeal(kernel: Kernel, block: Uint8Array, format: BlockFormat): BlockSeal {
   const { magic, version } = format;
   const view = viewOf(block);

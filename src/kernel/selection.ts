@@ -1,11 +1,11 @@
-/** How a loader takes one kernel out of several, and says why. */
+/** Selects one of several kernels, and explains the choice. */
 import { ThemisError } from '../base/index.js';
 import { nodeFileSystem, packageFolder } from '../io/index.js';
 
 /** Kernels of one kind that can run here, best first. */
 export interface Candidates<K> {
   readonly kernels: readonly K[];
-  /** What stands between the first of them and a better tier. */
+  /** Reasons why no better tier than the first is available. */
   readonly obstacles: readonly string[];
   /** True when an obstacle is a fault, not merely a plain CPU. */
   readonly faulty: boolean;
@@ -16,7 +16,7 @@ export interface LoadOptions {
   readonly addonPath?: string | undefined;
   /** The name of the tier to use, or `addon` for its best one. Absent: the best of all. */
   readonly force?: string | undefined;
-  /** Receives a line when something that should work does not; once, before the result. */
+  /** Receives one line, before the loader returns, if a tier that should work does not. */
   readonly report?: ((line: string) => void) | undefined;
 }
 

@@ -1,9 +1,10 @@
 /**
- * What a kernel must get right before it is given any data: the vectors of RFC 3720 (B.4) and
- * lengths that enter every path of every tier. A wrong checksum routine would call good data
- * corrupt and, worse, corrupt data good.
+ * The self-test that a kernel must pass before use: the vectors of RFC 3720 (B.4), and lengths that
+ * enter every path of every tier. A faulty checksum routine would reject good data and, worse,
+ * accept corrupt data.
  *
- * Every thread runs this, so the results are written down instead of computed by another kernel.
+ * Every thread runs this, so the expected results are constants rather than computed by another
+ * kernel.
  */
 import type { Kernel } from './kernel.js';
 
@@ -50,7 +51,7 @@ function hex(crc: number): string {
   return crc.toString(16).padStart(8, '0');
 }
 
-/** Null when the kernel is right, otherwise what it got wrong, for people. */
+/** Null if the kernel passes, otherwise a description of the failure. */
 export function selfTest(kernel: Pick<Kernel, 'crc32c' | 'crc32cRanges'>): string | null {
   for (const [text, expected] of vectors) {
     const bytes = Uint8Array.from(Buffer.from(text, 'hex'));

@@ -2,20 +2,19 @@
  * Memory for coding: shared by all threads, page-aligned, outside V8's heap, and used in place by
  * the addon and by TypeScript.
  *
- * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab.
- * What a kernel needs to know about a slab is attached on first use in each thread, and detached
- * by `close`.
+ * A slab goes to another thread as its `memory`, from which `Slab.over` makes that thread's Slab. A
+ * kernel attaches its own state to a slab on first use in each thread; `close` detaches it.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { alignedBytes } from '../io/index.js';
 
-/** What a kernel keeps about a slab. */
+/** A kernel's state for one slab. */
 export interface Attachment {
   close(): void;
 }
 
-/** What is posted to another thread. */
+/** The form in which a slab is posted to another thread. */
 export interface SlabMemory {
   readonly memory: Uint8Array<SharedArrayBuffer>;
   readonly byteLength: number;
@@ -68,10 +67,10 @@ export class Slab {
     return this.#closed;
   }
 
-  /** What `owner` keeps about this slab in this thread, opened when it is asked for first. */
+  /** The state of `owner` for this slab in this thread, created on first use. */
   attachment<T extends Attachment>(owner: { attach(slab: Slab): T }): T {
     const known = this.#attachments.get(owner);
-    // An owner finds under its own name what it opened itself.
+    // The entry under an owner is always the one that it attached, so it has type T.
     if (known !== undefined) return known as T;
     const opened = owner.attach(this);
     this.#attachments.set(owner, opened);
@@ -79,8 +78,8 @@ export class Slab {
   }
 
   /**
-   * Detaches the kernels in this thread; calls with this slab are refused from then on. The
-   * memory itself is freed when no thread refers to it any more. May be called again.
+   * Detaches the kernels in this thread; later calls with this slab are refused. The memory is
+   * freed when no thread refers to it. Idempotent.
    */
   close(): void {
     this.#closed = true;

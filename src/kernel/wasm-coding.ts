@@ -7,7 +7,7 @@
  *   | 4 targets | a target to compare with | all sources |     blockBytes each
  *
  * Targets are summed up four at a time, a source after the other, and copied back. What is left of
- * a shard behind the last whole step goes to portable code.
+ * a shard after the last whole step goes to portable code.
  */
 import { must } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -162,13 +162,13 @@ class WasmProduct implements PreparedProduct {
     this.#portable?.close();
   }
 
-  /** Tables for what remains behind the last whole step; most shards have no such rest. */
+  /** Tables for the bytes after the last whole step; most shards have none. */
   #remainder(): PreparedProduct {
     this.#portable ??= portableCoding.prepare(this.#product);
     return this.#portable;
   }
 
-  /** Multiplies as much as is whole steps, and returns how much that is. */
+  /** Multiplies all whole steps, and returns their length in bytes. */
   #wholeSteps(slab: Slab, offset: number, stride: number, length: number): number {
     const whole = length - (length % stepBytes);
     const { bytes } = this.#instance;
@@ -233,8 +233,8 @@ function newInstance(): Instance {
 let instance: Instance | null = null;
 
 /**
- * The coding kernel in WebAssembly. Throws what WebAssembly throws when this runtime lacks vectors,
- * or when there is no address space for a memory.
+ * The coding kernel in WebAssembly. Throws WebAssembly's error if this runtime lacks vectors, or if
+ * there is no address space for a memory.
  */
 export function wasmCoding(): CodingKernel {
   instance ??= newInstance();

@@ -16,7 +16,7 @@
  */
 import { assemble, type Code, type FunctionSource, op } from './wasm-assembler.js';
 
-/** Bytes of each shard in one turn of a loop. */
+/** Bytes of each shard in one loop iteration. */
 export const stepBytes = 16;
 
 /** Targets, and sources at once. */

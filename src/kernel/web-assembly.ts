@@ -19,8 +19,8 @@ declare const WebAssembly: Global;
 export const pageBytes = 65_536;
 
 /**
- * Zeroed memory of so many pages, that does not grow. V8 reserves 10 GiB of address space for it,
- * whatever its size. Throws a RangeError where there is not as much.
+ * Zeroed memory of fixed size. V8 reserves 10 GiB of address space for it, whatever its size, and
+ * throws a RangeError if it cannot.
  */
 export function allocatePages(pages: number): Memory {
   return new WebAssembly.Memory({ initial: pages, maximum: pages });

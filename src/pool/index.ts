@@ -1,8 +1,7 @@
 /**
- * pool: threads. A bounded pool for short tasks and resident threads that serve a ring.
- * Invariants: every queue is bounded; a thread's death is reported as an error that names the
- * task, never a hang; errors keep their codes across the border.
- * May import: base, config, io, telemetry.
+ * pool: threads. A bounded pool for short tasks, and resident threads that serve a ring.
+ * Invariants: every queue is bounded; a thread's exit is reported as an error that names the task,
+ * never as a hang; errors keep their codes across threads. May import: base, config, io, telemetry.
  */
 export { failure, type Outcome, outcomeOf, outcomeValue } from './outcome.js';
 export { PoolShare } from './pool-share.js';

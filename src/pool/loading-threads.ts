@@ -1,8 +1,7 @@
 /**
- * Threads that are still loading their code. One that is ended meanwhile may take the process with
- * it: Node 20 aborts when a thread is terminated inside `require` of a module that is being linked
- * (v8::Module::IsGraphAsync "must be used on an instantiated module"). So whoever ends threads
- * waits until they are loaded.
+ * Tracks threads that are still loading their code, so that callers can wait before terminating
+ * them. Node 20 aborts the process when a thread is terminated inside `require` of a module that is
+ * being linked (v8::Module::IsGraphAsync "must be used on an instantiated module").
  */
 
 import type { Worker } from 'node:worker_threads';
@@ -13,7 +12,7 @@ export class LoadingThreads {
   readonly #loading = new Set<Worker>();
   readonly #changes = new Waiters();
 
-  /** Takes note of threads that were just started; those it knows are passed over. */
+  /** Tracks newly started threads; skips those that are tracked already. */
   watch(threads: readonly Worker[]): void {
     for (const thread of threads) {
       if (this.#seen.has(thread)) continue;

@@ -1,6 +1,7 @@
 /**
- * How a task's result crosses a thread border. Structured clone keeps neither classes nor codes of
- * errors, so a task returns an outcome and the pool turns a failure back into a ThemisError.
+ * The result of a task, as sent between threads. Structured clone keeps neither the class nor the
+ * code of an error, so a task returns an outcome and the pool turns a failure back into a
+ * ThemisError.
  */
 import { codeOf, isErrorCode, messageOf, ThemisError } from '../base/index.js';
 
@@ -13,7 +14,7 @@ export type Outcome<T> =
       readonly stack: string;
     };
 
-/** Runs a task in a worker thread and packs what happened. */
+/** Runs a task in a worker thread and wraps its value or error. */
 export async function outcomeOf<T>(task: () => T | Promise<T>): Promise<Outcome<T>> {
   try {
     return { kind: 'ok', value: await task() };
@@ -22,7 +23,7 @@ export async function outcomeOf<T>(task: () => T | Promise<T>): Promise<Outcome<
   }
 }
 
-/** Packs an error for the way across. */
+/** Wraps an error for another thread. */
 export function failure(error: unknown): Outcome<never> {
   const stack = error instanceof Error ? (error.stack ?? '') : '';
   return { kind: 'failed', code: codeOf(error) ?? '', message: messageOf(error), stack };

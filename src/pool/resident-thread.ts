@@ -1,13 +1,13 @@
 /**
- * A piscina pool of one thread whose task never ends: it starts, reports, and then serves a ring
- * in shared memory until it is told to stop. No message per record crosses the border; requests
- * that are rare travel over a port.
+ * A piscina pool of one thread that serves a ring in shared memory until it is stopped. Records
+ * need no messages; rare requests travel over a port.
  *
- * The task's `start` returns a value (a recovery report, say) and leaves its loop running, so that
- * piscina counts it as done and an idle engine does not keep the process alive; `ref` does, while
- * work is in flight. The death of the thread is a fault that `died` reports, never a hang.
+ * The task's `start` returns a value (such as a recovery report) and leaves its loop running.
+ * piscina therefore counts the task as done, and an idle engine does not keep the process alive;
+ * `ref` does, while work is in flight. An unexpected exit is reported through `onExit`, never as a
+ * hang.
  *
- * A thread that serves several rings has a part for each, with requests and events of its own.
+ * A thread that serves several rings has a part for each, with its own requests and events.
  */
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
@@ -43,7 +43,7 @@ export interface ThreadPart {
   /** While referenced (calls are counted), the thread keeps the process alive. */
   ref(): void;
   unref(): void;
-  /** Receives what the thread reports without a request. */
+  /** Receives the thread's unsolicited events. */
   reported: (event: unknown) => void;
   /** Called once if the thread ends before it is closed. */
   died: (error: ThemisError) => void;
@@ -58,7 +58,7 @@ export class ResidentThread implements ThreadPart {
   readonly #workerPort: MessagePort;
   readonly #requests = new Map<number, Request>();
   readonly #worker: Worker;
-  /** Rejects at the death of the thread. */
+  /** Rejects when the thread exits unexpectedly. */
   readonly #dying: Promise<never>;
   #rejectDying: (death: ThemisError) => void = () => undefined;
   readonly #loading = new LoadingThreads();
@@ -91,7 +91,7 @@ export class ResidentThread implements ThreadPart {
     this.#dying = new Promise((_, reject) => {
       this.#rejectDying = reject;
     });
-    // A thread may die while nothing is run; `died` tells that.
+    // The thread may exit while no task awaits this promise; `onExit` reports that.
     this.#dying.catch(() => undefined);
     this.#worker = must(this.#piscina.threads[0], 'piscina starts the least number of threads');
     this.#loading.watch([this.#worker]);
@@ -104,12 +104,12 @@ export class ResidentThread implements ThreadPart {
     if (this.#death !== null) listener(this.#death);
   }
 
-  /** Called for what the thread reports by itself. */
+  /** Receives the thread's unsolicited events. */
   set reported(listener: (event: unknown) => void) {
     this.#onEvent = listener;
   }
 
-  /** A new part, known to the thread by the number that its requests carry. */
+  /** Creates a part. Its requests carry a number that identifies it to the thread. */
   part(): ThreadPart {
     const number = this.#nextPart++;
     const part = new Part(this, number, () => this.#parts.delete(number));
@@ -117,14 +117,14 @@ export class ResidentThread implements ThreadPart {
     return part;
   }
 
-  /** Starts the loop; resolves with what its start returned. */
+  /** Starts the loop; resolves with the result of the task's `start`. */
   async start<T>(argument: unknown): Promise<T> {
     if (this.#death !== null) throw this.#death;
     const port = this.#workerPort;
     let outcome: Outcome<T>;
     try {
       const started = this.#piscina.run({ argument, port }, { transferList: [port] });
-      // piscina leaves a task without an answer whose thread died before it was ready.
+      // piscina never settles a task whose thread exited before it was ready.
       outcome = await Promise.race([started, this.#dying]);
     } catch (error) {
       throw this.#die(messageOf(error));
@@ -153,7 +153,7 @@ export class ResidentThread implements ThreadPart {
     if (--this.#references === 0) this.#worker.unref();
   }
 
-  /** Ends the thread; safe to call more than once and after its death. */
+  /** Ends the thread. Safe to call more than once, and after the thread has exited. */
   async close(): Promise<void> {
     this.#closing = true;
     await this.#loading.settled();
@@ -181,7 +181,7 @@ export class ResidentThread implements ThreadPart {
   }
 
   #die(why: string): ThemisError {
-    // piscina has started another one by now, which nobody asked for; close ends it.
+    // piscina has already started a replacement thread; close ends it.
     this.#loading.watch(this.#piscina.threads);
     if (this.#death !== null) return this.#death;
     const message = `The ${this.#name} thread ended unexpectedly (${why}); close and reopen.`;

@@ -1,7 +1,7 @@
 /**
- * One resident thread for all who need its kind in this process. It starts with the first user and
- * ends a while after the last one: a program that opens stores one after the other starts it once.
- * While a user is busy, later ones share another thread.
+ * One resident thread of a kind, shared by all its users in this process. It starts with the first
+ * user and ends shortly after the last one leaves, so a program that opens stores in sequence
+ * starts it once. While a user is busy, later users share another thread.
  */
 import type { TimerHandle, Timers } from '../io/index.js';
 import { ResidentThread, type ResidentThreadOptions, type ThreadPart } from './resident-thread.js';
@@ -22,7 +22,7 @@ interface Running {
 export class ThreadUser {
   readonly #running: Running;
   readonly #left: () => void;
-  /** Whether this user takes so much of the thread that later ones get another. */
+  /** Whether this user loads the thread so much that later users get another one. */
   isBusy: () => boolean = () => false;
 
   constructor(running: Running, left: () => void) {
@@ -31,7 +31,7 @@ export class ThreadUser {
     running.users.add(this);
   }
 
-  /** Whether nobody else uses the thread: then it may do what takes long. */
+  /** Whether this is the thread's only user, which may then run long operations. */
   get isAlone(): boolean {
     return this.#running.users.size === 1;
   }
@@ -63,7 +63,7 @@ export class ThreadUser {
     }
   }
 
-  /** May be called again. */
+  /** Idempotent. */
   leave(): void {
     if (this.#running.users.delete(this)) this.#left();
   }
@@ -77,7 +77,7 @@ export interface SharedThreadOptions extends ResidentThreadOptions {
 export class SharedThread {
   readonly #options: SharedThreadOptions;
   readonly #timers: Timers;
-  /** The thread of the next user. */
+  /** The thread that the next user joins. */
   #running: Running | null = null;
 
   constructor(options: SharedThreadOptions, timers: Timers) {
@@ -95,7 +95,7 @@ export class SharedThread {
     return this.#userOf(running);
   }
 
-  /** Starts a thread that nobody else uses. */
+  /** Starts a thread for this user alone. */
   useAlone(): ThreadUser {
     return this.#userOf(this.#start());
   }

@@ -27,9 +27,9 @@ export interface RunOptions {
 
 export interface ThreadPool {
   /**
-   * Runs one task; those of a pool with one thread in the order of the calls. Errors: what the task
-   * threw; THEMIS_OVERLOADED, THEMIS_ABORTED, THEMIS_DEADLINE_EXCEEDED, THEMIS_CLOSED,
-   * THEMIS_TASK_FAILED when its thread died.
+   * Runs one task. A pool with one thread runs tasks in call order. Rejects with the task's own
+   * error, or with THEMIS_OVERLOADED, THEMIS_ABORTED, THEMIS_DEADLINE_EXCEEDED, THEMIS_CLOSED, or
+   * THEMIS_TASK_FAILED if its thread exited.
    */
   run<T>(task: string, argument: unknown, options?: RunOptions): Promise<T>;
   /** Tasks waiting for a thread. */
@@ -45,7 +45,7 @@ export function createThreadPool(options: ThreadPoolOptions): ThreadPool {
 class PiscinaPool implements ThreadPool {
   readonly #name: string;
   readonly #options: ThreadPoolOptions;
-  /** Made by the first task: many stores never have one for some of their pools. */
+  /** Created by the first task: many stores never use some of their pools. */
   #piscina: Piscina | null = null;
   readonly #queueMax: number;
   #closed = false;
@@ -97,20 +97,20 @@ class PiscinaPool implements ThreadPool {
       maxThreads: threads,
       idleTimeout: 10_000,
       maxQueue: queueMax,
-      // Else a task that finds no thread goes behind those that came after it.
+      // Otherwise a task that finds no free thread is requeued after later tasks.
       stricterFIFO: true,
       // A task may await file and LevelDB calls; 'sync' would stop its event loop between tasks.
       atomics: 'disabled',
     });
-    // A thread's death rejects its task; the pool-level event would otherwise end the process.
+    // A thread's exit rejects its task; unhandled, the pool's event would end the process.
     piscina.on('error', () => undefined);
     piscina.on('workerDestroy', () => queueMicrotask(() => this.#replaceStranded(piscina)));
     return piscina;
   }
 
   /**
-   * piscina replaces a thread when the next task comes; tasks that wait already, or that a thread
-   * never began because it died at its start, would wait for that. They fail instead.
+   * piscina replaces an exited thread only when the next task arrives. Queued tasks, and tasks
+   * whose thread exited during startup, would hang until then, so this fails them.
    */
   #replaceStranded(piscina: Piscina): void {
     const isStranded = piscina.threads.length === 0 && piscina.queueSize > 0;

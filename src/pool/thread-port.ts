@@ -1,13 +1,13 @@
 /**
- * The worker's end of a resident thread's port: requests are taken between batches, without an
- * event loop turn, and answered by number.
+ * The worker's end of a resident thread's port. The worker polls for requests between batches,
+ * without an event loop tick, and answers them by number.
  */
 import { type MessagePort, receiveMessageOnPort } from 'node:worker_threads';
 import { failure, type Outcome, outcomeOf } from './outcome.js';
 
 export interface ThreadRequest {
   readonly id: number;
-  /** The part of the thread that is meant; absent for the thread as a whole. */
+  /** The addressed part of the thread; absent for the thread as a whole. */
   readonly part?: number;
   readonly task: string;
   readonly argument: unknown;
@@ -34,7 +34,7 @@ export function createThreadPort(port: MessagePort): ThreadPort {
   };
 }
 
-/** Answers requests in turns of the thread's event loop: for a thread that never blocks. */
+/** Answers requests from the thread's event loop: for a thread that never blocks. */
 export function answerRequests(
   port: MessagePort,
   work: (argument: unknown, part: number) => Promise<unknown>,

@@ -1,6 +1,6 @@
 /**
- * The tasks that one user of shared threads has begun. Closing waits for these, not for the tasks
- * of other users, and refuses new ones.
+ * The tasks that one user of shared threads has started. Closing waits for these only, and refuses
+ * new ones.
  */
 import { ThemisError } from '../base/index.js';
 
@@ -16,7 +16,7 @@ export class UserTasks {
     return this.#isClosed;
   }
 
-  /** `name` is for the error of a closed user. */
+  /** `name` appears in the error that is thrown after close. */
   async run<T>(name: string, begin: () => Promise<T>): Promise<T> {
     if (this.#isClosed) {
       throw new ThemisError('THEMIS_CLOSED', `The database is closed; ${name} was not run.`);

@@ -1,7 +1,7 @@
 /**
- * The one place that knows where the code of threads is. `npm run build` makes one file of each
- * thread's modules: a thread loads it in a fifth of the time that two hundred modules take, and a
- * store starts several. Where they were not made, the compiled modules themselves are used.
+ * Locates the code of threads. `npm run build` bundles each thread's modules into one file, which
+ * loads in a fifth of the time of two hundred modules; a store starts several threads. Without
+ * bundles, threads load the compiled modules.
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

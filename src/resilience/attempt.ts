@@ -14,7 +14,7 @@ export class Attempt {
     this.deadline = deadline;
   }
 
-  /** Fires when nobody needs the answer any more. Made on demand: few transports need it. */
+  /** Fires when the answer is no longer needed. Created on demand: few transports use it. */
   get signal(): AbortSignal {
     if (this.#controller === null) {
       this.#controller = new AbortController();

@@ -19,7 +19,7 @@ export type BreakerState =
 
 export type Admission = 'refused' | 'call' | 'probe';
 
-/** `neutral`: the call ended without showing how the peer does. */
+/** `neutral`: the call ended without evidence of the peer's health. */
 export type Outcome = 'success' | 'failure' | 'neutral';
 
 export const closedBreaker: BreakerState = { kind: 'closed', failuresMs: [] };

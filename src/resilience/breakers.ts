@@ -15,7 +15,7 @@ import type { MethodClass } from './method-class.js';
 export class Breakers {
   readonly #clock: Clock;
   readonly #metrics: CallMetrics;
-  /** Without those that are closed and have no failures. */
+  /** Omits breakers that are closed and have no failures. */
   readonly #states = new Map<string, BreakerState>();
 
   constructor(clock: Clock, metrics: CallMetrics) {

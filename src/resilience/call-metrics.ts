@@ -1,4 +1,4 @@
-/** What calls to peers cost beside the calls themselves. No label names a peer: there may be many. */
+/** Metrics of retries, hedges and breakers. No label names a peer: there may be many. */
 import type { Counter, Gauge, MetricsArena } from '../telemetry/index.js';
 import type { MethodClass } from './method-class.js';
 

@@ -1,11 +1,11 @@
 /**
  * Connections to peers, each of which carries many calls at once.
  *
- * A call leases a place on the least used connection to its peer. When all are full, the pool opens
- * another one, in place of an idle one if there are too many, and else lets the call wait.
+ * A call leases capacity on the least used connection to its peer. When all are full, the pool
+ * opens another one, evicting an idle one if it is at its limit. Otherwise the call waits.
  *
- * A connection leaves the pool when it was idle for long, or hung: open for the system, while the
- * peer answers nothing. Each is checked from time to time, and at once after a call without answer.
+ * The pool drops a connection that has long been idle, or that hangs: the socket is open but the
+ * peer does not answer. It checks connections periodically, and at once after an unanswered call.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -14,7 +14,7 @@ import type { Deadline } from './deadline.js';
 import { LeaseQueue } from './lease-queue.js';
 import type { PoolMetrics } from './pool-metrics.js';
 
-/** It is made when a call needs it, and made again when it was lost. */
+/** Connects on demand, and reconnects after a loss. */
 export interface Connection {
   /** Resolves when the peer answered an empty message; rejects after `timeoutMs` at the latest. */
   check(timeoutMs: number): Promise<void>;
@@ -37,7 +37,7 @@ export interface ConnectionPoolOptions<C> {
 interface Pooled<C> {
   readonly peer: string;
   readonly connection: C;
-  /** Under way. */
+  /** Calls in flight. */
   calls: number;
   usedMs: number;
   isBeingChecked: boolean;
@@ -66,7 +66,7 @@ export class ConnectionPool<C extends Connection> {
     return { connection: pooled.connection, release };
   }
 
-  /** Takes no calls any more; resolves when those under way have ended, or at the deadline. */
+  /** Refuses new calls; resolves when those in flight have ended, or at the deadline. */
   async drain(deadline: Deadline): Promise<void> {
     this.#isDraining = true;
     this.#rounds.cancel();
@@ -83,7 +83,7 @@ export class ConnectionPool<C extends Connection> {
     for (const pooled of this.#connections) this.#remove(pooled);
   }
 
-  /** A place on a connection to the peer, or null when all are full. */
+  /** Reserves capacity on a connection to the peer; null when all are full. */
   #take(peer: string): Pooled<C> | null {
     let best: Pooled<C> | null = null;
     let fewest: number = limits.connectionCallsMax;
@@ -123,7 +123,7 @@ export class ConnectionPool<C extends Connection> {
     this.#admitWaiting();
   }
 
-  /** One call for one place; more where a connection was opened for it. */
+  /** Admits one call for each freed slot, or several if a new connection was opened. */
   #admitWaiting(): void {
     let admitted: Pooled<C> | null;
     do admitted = this.#queue.admitNext((peer) => this.#take(peer));

@@ -1,4 +1,4 @@
-/** A moment in monotonic time at which work loses its worth. Clocks differ, so peers get `leftMs`. */
+/** A deadline in monotonic time. Clocks differ between machines, so peers receive `leftMs`. */
 import type { Clock } from '../io/index.js';
 
 export class Deadline {

@@ -3,7 +3,7 @@ import type { TimerHandle, Timers } from '../io/index.js';
 
 export interface Sent<T> {
   readonly answer: Promise<T>;
-  /** Nobody needs the answer any more. */
+  /** Called when the answer is no longer needed. */
   abort(): void;
 }
 
@@ -44,7 +44,7 @@ export function hedge<T>(timers: Timers, { first, delayMs, sendSecond, ended }: 
       underWay++;
       second.answer.then((answer) => won('second', answer), failed);
     };
-    // The second timer lets answers in that arrived while the event loop was busy.
+    // The second timer gives way to answers that arrived while the event loop was busy.
     let timer: TimerHandle = timers.after(Math.ceil(delayMs), () => {
       timer = timers.after(1, begin);
     });

@@ -10,7 +10,7 @@ export class LatencyWindow {
   #seen = 0;
   #percentileMs: number;
 
-  /** `share` of the latencies are below the percentile; it is `firstMs` until there are some. */
+  /** `share` is the quantile, from 0 to 1. Its value is `firstMs` until there are samples. */
   constructor(share: number, firstMs: number) {
     this.#share = share;
     this.#percentileMs = firstMs;

@@ -1,4 +1,4 @@
-/** Calls that wait for a place on a connection, in order, each until its deadline. */
+/** Calls that wait for capacity on a connection, in order, each until its deadline. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
@@ -41,7 +41,7 @@ export class LeaseQueue<P> {
     });
   }
 
-  /** Admits the first call that there is a place for; null when there is none. */
+  /** Admits the first call for which there is capacity; null when there is none. */
   admitNext(placeFor: (peer: string) => P | null): P | null {
     const refused = new Set<string>();
     for (const { peer, admit } of this.#waiting) {

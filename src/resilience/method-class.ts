@@ -1,4 +1,4 @@
-/** Classes of methods: they fail apart from each other, and differ in what may be repeated. */
+/** Classes of methods. Each class has its own breaker and its own retry rule. */
 
-/** A `read` changes nothing: it is retried after any passing failure, and hedged. */
+/** A `read` changes nothing: it is retried after any transient failure, and hedged. */
 export type MethodClass = 'read' | 'write';

@@ -3,7 +3,7 @@
  *
  *   choose a peer whose breaker admits the call -> send -> answer
  *     a read without answer after the 95th percentile: send it to a second peer as well
- *     a passing failure: wait with full jitter, and begin again with another peer
+ *     a transient failure: wait with full jitter, and begin again with another peer
  *
  * Invariants:
  * - The promise settles by the deadline, and retries never outlast it.
@@ -25,7 +25,7 @@ import { LatencyWindow } from './latency-window.js';
 import type { MethodClass } from './method-class.js';
 import { RetryBudget } from './retry-budget.js';
 
-/** Reads that take longer than so many others are sent to a second peer. */
+/** A read that is slower than this quantile is also sent to a second peer. */
 const hedgeShare = 0.95;
 
 /** The peers that can answer a call, and how one of them is chosen. */
@@ -122,13 +122,13 @@ export class PeerCalls {
     });
   }
 
-  /** Only to a peer that was not asked yet: a late one does not need more work. */
+  /** Hedges only to an untried peer: a slow one does not need more work. */
   #sendSecond<T>(call: PeerCall<T>, tried: Set<string>): Sent<T> | null {
     if (call.peers.choose(tried) === null || !this.#takeBudget()) return null;
     return this.#send(call, tried, false);
   }
 
-  /** Sends to a peer that was not tried; when all were, and `mayRepeat`, to one of them again. */
+  /** Sends to an untried peer. If all were tried and `mayRepeat` is set, reuses one. */
   #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): Sent<T> | null {
     const { methods, peers } = call;
     const sendBy = (avoided: Set<string>, isLastResort: boolean): Sent<T> | null => {
@@ -156,7 +156,7 @@ export class PeerCalls {
     peers.began(peer);
     const end = (outcome: Outcome): void => {
       const tookMs = this.#clock.monotonicMs() - beganMs;
-      // A read that lost against its hedge was at least so late.
+      // The time of a read that lost to its hedge is a lower bound of its latency.
       const isMeasured = outcome === 'success' || attempt.isAborted;
       if (methods === 'read' && isMeasured) this.#readLatency.observe(tookMs);
       settled(outcome);

@@ -1,4 +1,4 @@
-/** The connections of a pool, as numbers. */
+/** Metrics of a connection pool. */
 import type { Counter, Gauge, MetricsArena } from '../telemetry/index.js';
 
 export interface PoolMetrics {

@@ -1,6 +1,6 @@
 /**
- * Retries and hedges share a budget, so that they cannot multiply the load of peers in trouble:
- * within ten seconds at most a tenth of the calls, and a few more for clients that call rarely.
+ * Retries and hedges share a budget, so that they cannot multiply the load on struggling peers: at
+ * most a tenth of the calls within ten seconds, plus a reserve for clients that call rarely.
  */
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -42,7 +42,7 @@ export class RetryBudget {
     return true;
   }
 
-  /** The slot of now; those that fell out of the window are emptied. */
+  /** Returns the current slot, and clears those that left the window. */
   #slot(): Slot {
     const slots = this.#slots;
     const now = Math.floor(this.#clock.monotonicMs() / slotMs);

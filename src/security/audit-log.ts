@@ -34,11 +34,11 @@ export class AuditLog {
   #waiting: string[] = [];
   #writing: Promise<void> | null = null;
   #lost = 0;
-  /** Why the last ones were lost. */
+  /** Why the latest entries were lost. */
   #failure = '';
   /** An append failed, perhaps within a line. */
   #isTorn = false;
-  /** Why a full file still has its name, or null. */
+  /** Why the rotation of a full file failed, or null. */
   #unmoved: string | null = null;
 
   constructor(options: AuditLogOptions) {
@@ -78,7 +78,7 @@ export class AuditLog {
   }
 
   async #write(): Promise<void> {
-    // Entries of the same turn are written together.
+    // Entries of the same tick are written together.
     await null;
     while (this.#waiting.length > 0) {
       const lines = this.#waiting;
@@ -95,11 +95,11 @@ export class AuditLog {
       }
       if (length >= limits.auditFileBytes) await this.#rotate();
     }
-    // In the same turn as the last look: an entry that comes later finds nobody writing.
+    // Cleared in the same tick as the last check, so that a later entry starts a new write.
     this.#writing = null;
   }
 
-  /** Entries are added to a file that cannot be renamed, and the next one tries again. */
+  /** If the rename fails, entries keep going to the full file and the next write retries. */
   async #rotate(): Promise<void> {
     try {
       await this.#moveOn(0);
@@ -109,7 +109,10 @@ export class AuditLog {
     }
   }
 
-  /** Gives a file the next name. Files behind it move only if that is taken: none is lost in vain. */
+  /**
+   * Renames a file to the next number. Older files move only if that name is taken, so none is
+   * dropped needlessly.
+   */
   async #moveOn(number: number): Promise<void> {
     const { files } = this.#options;
     const next = this.#pathOf(number + 1);

@@ -1,10 +1,11 @@
 /**
  * A folder of certificates: `ca.crt`, `node.crt` and `node.key` (or `client.crt`, `client.key`),
- * and `revoked`. It is read again every few seconds, so certificates are replaced without a
- * restart, whether files are copied, renamed, or behind links as in a Kubernetes secret.
+ * and `revoked`. It is reread every few seconds, so certificates are replaced without a restart,
+ * whether files are copied, renamed, or symlinked as in a Kubernetes secret.
  *
  * Invariants:
- * - What is in use was valid when it was read. Broken files change nothing and are reported.
+ * - The certificates in use were valid when they were read. Broken files change nothing and are
+ *   reported.
  * - New revocations count at once, even while another file of the folder is broken.
  */
 import type { X509Certificate } from 'node:crypto';
@@ -33,7 +34,7 @@ export class CertificateFolder {
   readonly #listeners = new Set<() => void>();
   readonly #timer: TimerHandle;
   #material: Material;
-  /** The node that the certificate must name, once this process knows its number. */
+  /** The node that the certificate must name, once this process has a node number. */
   #nodeNumber: number | null = null;
   /** Files that were refused once; files that are replaced one by one do not match for a moment. */
   #refusedOnce: string | null = null;
@@ -77,8 +78,8 @@ export class CertificateFolder {
   }
 
   /**
-   * Who a peer is, by a certificate that TLS has verified. Throws THEMIS_UNAUTHENTICATED when it is
-   * revoked, names nobody, or is of another cluster.
+   * Identifies a peer by a certificate that TLS has verified. Throws THEMIS_UNAUTHENTICATED if it
+   * is revoked, has no identity, or belongs to another cluster.
    */
   identify(certificate: X509Certificate): Identity {
     const serial = certificate.serialNumber;
@@ -94,7 +95,7 @@ export class CertificateFolder {
     return this.#revoked.has(serial);
   }
 
-  /** Calls back after certificates or revocations changed; returns how to stop that. */
+  /** Calls back after certificates or revocations changed; returns a function that unsubscribes. */
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
@@ -105,7 +106,7 @@ export class CertificateFolder {
     return (this.#material.expiresMs - this.#options.clock.wallMs()) / 1000;
   }
 
-  /** What an operator has to do, in sentences. */
+  /** Problems that need an operator, as sentences. */
   findings(): string[] {
     const findings: string[] = [];
     if (this.#failure !== null) {
@@ -122,7 +123,7 @@ export class CertificateFolder {
     return findings;
   }
 
-  /** Reads the files now instead of at the next turn. */
+  /** Reads the files now instead of at the next poll. */
   refresh(): Promise<void> {
     this.#reading ??= this.#read().finally(() => {
       this.#reading = null;
@@ -170,7 +171,7 @@ export class CertificateFolder {
     }
   }
 
-  /** What a valid certificate must be besides, to be that of this process. */
+  /** Checks that a valid certificate may also be used by this process. */
   #check({ identity, serial }: Material): void {
     const path = this.#pathOf('certificate');
     const { cluster } = this.#material.identity;

@@ -5,7 +5,7 @@
  *   urn:themis:client:<cluster>:<name>    a client, and its roles:
  *   urn:themis:role:<read|write|admin>
  *
- * Common names, host names and addresses say nothing about who a peer is.
+ * Common names, host names and addresses do not identify a peer.
  */
 import type { X509Certificate } from 'node:crypto';
 
@@ -16,7 +16,7 @@ export type Identity =
   | {
       readonly kind: 'node';
       readonly cluster: string;
-      /** Nodes that the certificate speaks for. */
+      /** Nodes that the certificate is valid for. */
       readonly numbers: ReadonlySet<number>;
     }
   | {
@@ -79,7 +79,7 @@ function rangesText(numbers: readonly number[]): string {
   return ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(', ');
 }
 
-/** Null when the text is not what Node prints: a name must never be read from inside another. */
+/** Null if the text is not in Node's format: a name must never be read from inside another. */
 function subjectUris(text: string): string[] | null {
   const uris: string[] = [];
   subjectName.lastIndex = 0;

@@ -1,10 +1,10 @@
 /**
- * security: certificates of this process, identities of its peers, and who may call what.
+ * security: certificates of this process, identities of its peers, and access rights.
  *
  * Invariants:
  * - Nothing fails open: an unreadable file, an unknown name or method is a refusal.
  * - An identity comes from URIs in a certificate that TLS has verified, and from nothing else.
- * - Certificates and revocations change while connections live; what is broken is never adopted.
+ * - Certificates and revocations change while connections are open; broken files are never adopted.
  *
  * May import: base, config, io, telemetry.
  */

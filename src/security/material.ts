@@ -1,5 +1,5 @@
 /**
- * Certificate, key and authorities as TLS needs them, checked as a whole when they are read: what a
+ * Certificate, key and authorities for TLS, validated together when they are read. Anything that a
  * peer would refuse in a handshake is refused here, with the name of the file.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
@@ -26,7 +26,7 @@ export interface Material {
   readonly key: string;
   readonly identity: Identity;
   readonly serial: string;
-  /** Milliseconds since 1970: the first end of a certificate in the chain. */
+  /** Milliseconds since 1970: the earliest expiry in the chain. */
   readonly expiresMs: number;
 }
 

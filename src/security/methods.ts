@@ -1,6 +1,6 @@
 /**
- * Who may call which method. A method that is not in the table is refused, so a new one needs a
- * line here before anybody can call it.
+ * Access rights by method. A method that is not in the table is refused, so a new one needs a line
+ * here.
  *
  * Names are those of gRPC, `/package.Service/Method`. Roles do not include each other.
  */

@@ -17,9 +17,9 @@ export class RevokedList {
   }
 
   /**
-   * Takes what the file holds now; true when certificates were added or removed. A serial number
-   * counts until two updates in a row lack it: the file may be read while it is written.
-   * Throws THEMIS_CERTIFICATE_INVALID and keeps the list when the file is missing or malformed.
+   * Updates the list from the file's text; true if it changed. A serial number stays revoked until
+   * two consecutive updates lack it, since the file may be read while it is written. Throws
+   * THEMIS_CERTIFICATE_INVALID and keeps the list if the file is missing or malformed.
    */
   update(path: string, text: string | null): boolean {
     if (text === null) {
@@ -46,7 +46,7 @@ function normalSerial(text: string): string {
     .replace(/^0+(?=.)/, '');
 }
 
-/** Refuses a line that is no serial number: a typing error must not spare a certificate. */
+/** Refuses a line that is not a serial number: a typo must not leave a certificate valid. */
 function parse(path: string, text: string): ReadonlySet<string> {
   if (text.includes('-----BEGIN X509 CRL-----')) {
     const convert = "openssl crl -in FILE -noout -text | sed -n 's/.*Serial Number: //p'";

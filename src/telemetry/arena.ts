@@ -1,8 +1,8 @@
 /**
  * The arena: all series of a process, defined once at start, in one SharedArrayBuffer.
  *
- * Invariants: a series keeps its slots for ever; after `layout()` nothing more is defined, so that
- * every thread knows the same series; slots never exceed limits.metricSlotsMax.
+ * Invariants: a series never changes its slots; nothing is defined after `layout()`, so that every
+ * thread has the same series; slots never exceed limits.metricSlotsMax.
  */
 import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -74,7 +74,7 @@ export class MetricsArena {
     };
   }
 
-  /** Adds what is counted in another arena, whose series this one has first, in the same order. */
+  /** Adds the counts of another arena, whose series must be a prefix of this one's. */
   include(other: MetricsArena): void {
     const isSame = other.#series.every(({ name, at }, i) => {
       const own = this.#series[i];
@@ -89,7 +89,7 @@ export class MetricsArena {
     return [...new Set(this.#series.map((series) => series.name))];
   }
 
-  /** The family's numbers now, lanes added up. Threads may count on while it reads. */
+  /** The family's current values, summed over lanes. Threads may keep counting meanwhile. */
   read(name: string): MetricFamily {
     const own = this.#series.filter((series) => series.name === name);
     const first = own[0];

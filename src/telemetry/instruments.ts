@@ -1,11 +1,11 @@
 /**
- * What hot code holds: a counter, a gauge, a histogram. Each is a window on slots of an arena.
+ * Counters, gauges and histograms for the hot path. Each is a view of slots of an arena.
  *
- * The slots are 64-bit floats, aligned, with one writer each: a reader in another thread sees an
- * old or a new number and never half of one. Counts are exact up to 2^53.
+ * The slots are aligned 64-bit floats with one writer each, so a reader in another thread never
+ * sees a torn value. Counts are exact up to 2^53.
  */
 
-/** Only grows. `add` takes numbers from 0. */
+/** Monotonic: `add` takes non-negative numbers. */
 export class Counter {
   readonly #slots: Float64Array;
   readonly #at: number;
@@ -44,8 +44,8 @@ export class Gauge {
 }
 
 /**
- * Counts of observations by upper bound. Slots: one for each bound, one for what is above all of
- * them, and the sum of all observations.
+ * Counts of observations by upper bound. Slots: one for each bound, one for observations above the
+ * last bound, and the sum of all observations.
  */
 export class Histogram {
   readonly #slots: Float64Array;
@@ -58,7 +58,7 @@ export class Histogram {
     this.#bounds = Float64Array.from(bounds);
   }
 
-  /** Bounds are inclusive, as Prometheus has it. Negative numbers and NaN count as 0. */
+  /** Bounds are inclusive, as in Prometheus. Negative numbers and NaN count as 0. */
   observe(value: number): void {
     let seen = 0;
     if (value > 0) seen = value;

@@ -8,7 +8,7 @@ import { assert, must } from '../base/index.js';
 import { Counter, Gauge, Histogram } from './instruments.js';
 import { type Labels, type MetricKind, type SeriesLayout, sameLabels } from './series.js';
 
-/** Who counts in which lane. A lane has one writing thread. */
+/** The lane of each thread. A lane has one writer. */
 export const metricLanes = { main: 0, log: 1, state: 2 } as const;
 
 export interface ArenaLayout {

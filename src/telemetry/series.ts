@@ -16,7 +16,7 @@ export interface SeriesLayout {
   readonly bounds: readonly number[];
 }
 
-/** All series of one name, as they stood when they were read. */
+/** All series of one name, with their values at the time of reading. */
 export interface MetricFamily {
   readonly name: string;
   readonly help: string;
@@ -44,7 +44,7 @@ export function sameLabels(a: Labels, b: Labels): boolean {
 
 /**
  * Names are `themis_<subsystem>_<what>_<unit>`, with `_total` on counters and on nothing else.
- * Those of calls are what other gRPC servers have.
+ * Metrics of calls use the names that other gRPC servers use.
  */
 export function assertSeries({ name, help, kind, labels, bounds }: SeriesLayout): void {
   assert(/^(?:themis|grpc_server)(?:_[a-z0-9]+){2,}$/.test(name), `metric name ${name}`);
