@@ -55,7 +55,7 @@ interface SuiteOutput {
   readonly versions?: Readonly<Record<string, string>>;
 }
 
-/** What a suite runs on. */
+/** The environment that a suite runs in. */
 interface Bench {
   readonly plan: BenchPlan;
   /** A temporary folder, removed afterwards. */
@@ -106,7 +106,7 @@ export async function runBench(options: BenchOptions): Promise<BenchReport> {
   }
 }
 
-/** What makes figures unfit to be quoted. */
+/** Conditions that make figures unfit to quote. */
 function remarksOn(plan: BenchPlan, environment: Environment): string[] {
   const remarks: string[] = [];
   if (plan.quick) remarks.push('quick run: shows that everything works, not how fast');

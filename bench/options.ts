@@ -119,7 +119,7 @@ export function planOf(options: BenchOptions): BenchPlan {
   });
 }
 
-/** What a command line asks for: options, and how to print. */
+/** A parsed command line: options, and the output format. */
 export interface BenchCommand {
   readonly options: BenchOptions;
   readonly json: boolean;

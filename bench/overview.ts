@@ -1,7 +1,7 @@
 /**
- * Suite `overview`, which runs when no suite is named: is Themis faster for my case than what I
- * would take instead? Durable writes, reads and scans of `kv`, in short windows, beside every peer
- * that is installed. classic-level always is: Themis depends on it.
+ * Suite `overview`, the default: compares Themis with its alternatives. Durable writes, reads and
+ * scans of `kv`, in short windows, against every installed peer. classic-level is always installed,
+ * since Themis depends on it.
  */
 import { type KvSuiteOptions, type KvSuiteResult, loadPeer, runKvSuite } from './kv/index.js';
 
@@ -25,7 +25,7 @@ export async function runOverview(options: KvSuiteOptions): Promise<KvSuiteResul
   const windowMs = options.warmupMs + options.durationMs;
   const totalMs = points * options.rounds * contestants.length * (windowMs + startMs);
   options.progress(`Comparing ${contestants.join(', ')}; takes about ${timeText(totalMs)}.`);
-  // Said before people wait: they may want to begin again with them.
+  // Printed before the run, so that users can restart it with more peers.
   if (missing.length > 0) options.progress(`To add others: npm install ${missing.join(' ')}`);
   let point = 0;
   const progress = (line: string): void => {

@@ -1,5 +1,5 @@
-// The addon: a table of contents. Glue and reads are in binding/, arithmetic in kernel/. What it
-// keeps belongs to one environment, so any number of threads may load it.
+// The addon's entry point. Glue and reads are in binding/, arithmetic in kernel/. Its state is per
+// environment, so any number of threads may load it.
 #include <napi.h>
 
 #include "binding/file_lock.h"
@@ -19,7 +19,7 @@ Napi::Object initialize(Napi::Env env, Napi::Object exports) {
   }
   exports.Set("kernels", themis::binding::kernels(env));  // the tiers that run here, best first
   exports.Set("refused", themis::binding::refused(env));  // the tiers that do not, and why
-  exports.Set("coders", themis::binding::coders(env));  // the same of Reed-Solomon coding
+  exports.Set("coders", themis::binding::coders(env));  // the same for Reed-Solomon coding
   exports.Set("refusedCoders", themis::binding::refused_coders(env));
   exports.Set("slabOpen", themis::binding::slab_open_function(env));
   exports.Set("slabClose", themis::binding::slab_close_function(env));

@@ -11,7 +11,7 @@ import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const addon = join(root, 'build', 'Release', 'themis.node');
-/** From where it is packed when somebody installs the package from a git URL. */
+/** The file that is packed when the package is installed from a git URL. */
 const packed = join(root, 'prebuilds', `${process.platform}-${process.arch}`, 'themis.node');
 const required = process.env.THEMIS_REQUIRE_NATIVE === '1';
 

@@ -26,7 +26,7 @@ const targets = [
   },
 ];
 
-/** Functions that every C library has; preadv2 is asked for before it is called. */
+/** Functions that every C library has. preadv2 is checked for before it is called. */
 const known = new Set(
   `_ITM_deregisterTMCloneTable _ITM_registerTMCloneTable __cxa_finalize __errno_location
    __gmon_start__ __tls_get_addr abort access close closedir fclose fcntl fdatasync feof fflush

@@ -1,10 +1,10 @@
 /**
- * Makes what the package ships, in `dist/bundle`: one file for each thread, and few of those that
- * users, the command and the benchmarks load. Two hundred small modules cost a thread ten times the
- * time of one file, and a store starts several threads. `dist/src` stays as the compiler made it.
+ * Builds the shipped code in `dist/bundle`: one file for each thread, and a few for users, the
+ * command and the benchmarks. Two hundred small modules take ten times as long to load as one file,
+ * and a store starts several threads. `dist/src` stays as the compiler wrote it.
  *
- * The package is CommonJS: `import` and every loader that knows only `require` accept it,
- * and a process never has two copies of the engine.
+ * The package is CommonJS: both `import` and `require` load it, and a process never has two copies
+ * of the engine.
  */
 import {
   appendFileSync,
@@ -30,7 +30,7 @@ const benchmarks = [
 const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
 const shared = {
   bundle: true,
-  // Whatever else the code imports becomes a part of the package.
+  // All other imports are bundled into the package.
   external: [...Object.keys(dependencies), 'benchmark', '@grpc/grpc-js'],
   platform: 'node',
   target,
@@ -87,8 +87,9 @@ function writeLicenses(files) {
 }
 
 /**
- * Writes what `import` gets: the same module. Some bundlers cannot run CommonJS in their result, so
- * the file that says how to leave this package out of them is an ES module, and comes first.
+ * Writes the ES entry, which re-exports the same module. Some bundlers cannot run CommonJS in their
+ * output, so the file that explains how to mark this package external is an ES module, and is
+ * imported first.
  */
 async function writeImportEntry(names) {
   await build({

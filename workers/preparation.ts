@@ -1,2 +1,2 @@
-/** A thread that makes the files which the log will need. */
+/** The thread that preallocates the log's files. */
 export { runPreparation as run } from '../src/wal/preparation.js';

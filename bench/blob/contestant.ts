@@ -1,4 +1,4 @@
-/** What every contestant of the suite `blob` looks like: values by number, in a folder. */
+/** The interface of contestants in the suite `blob`: values by number, in a folder. */
 import type { rebuildDevice } from './rebuild.js';
 
 export interface BlobPeer {
@@ -11,12 +11,12 @@ export interface BlobPeer {
 
 export interface BlobContestant {
   readonly name: string;
-  /** What a resolved put means, for the report. */
+  /** The guarantee of a resolved put, for the report. */
   readonly durability: string;
   /** Opens a folder that exists: empty, or filled and closed before. */
   open(folder: string): Promise<BlobPeer>;
-  /** Makes the folder of a closed store lose what its redundancy may lose; null where it has none. */
+  /** Deletes as much of a closed store as its redundancy tolerates; null if it has none. */
   readonly degrade: ((folder: string) => void) | null;
-  /** Makes a lost device anew, or what is to be compared with that. */
+  /** Rebuilds a lost device, or does the equivalent work. */
   readonly rebuild: typeof rebuildDevice;
 }

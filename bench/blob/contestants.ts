@@ -1,4 +1,4 @@
-/** Who takes part in the suite `blob`, Themis first. */
+/** The contestants of the suite `blob`, Themis first. */
 import type { BlobContestant } from './contestant.js';
 import { plainFiles } from './plain-files.js';
 import { themisBlobs } from './themis-blobs.js';

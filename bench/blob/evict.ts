@@ -5,7 +5,7 @@ import { ThemisError } from '../../src/base/index.js';
 /** Linux alone has this without privileges, in dd of coreutils. */
 export const canEvict = process.platform === 'linux';
 
-/** Drops what the system's cache has of all files in the folder. They must be synced. */
+/** Evicts all files in the folder from the page cache. They must be synced. */
 export function evictFiles(folder: string): void {
   const drop = ['dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none'];
   const words = [folder, '-type', 'f', '-exec', ...drop, ';'];

@@ -1,7 +1,7 @@
 /**
- * Live objects, as an application has them. V8 sets its limits by the size of the heap: with a few
- * MiB it collects all of it for every 30 MiB of buffers that come and go, or, below 8 MiB, never.
- * Which of both a contestant meets is chance, and costs as much as the reads themselves.
+ * Live objects, like those of an application. V8 derives its limits from the size of the heap: with
+ * a few MiB it runs a full collection for every 30 MiB of short-lived buffers, or, below 8 MiB,
+ * never. Which case a contestant meets is chance, and costs as much as the reads themselves.
  */
 export function liveHeap(bytes: number): readonly object[] {
   return Array.from({ length: bytes / objectBytes }, (_, number) => ({
@@ -11,5 +11,5 @@ export function liveHeap(bytes: number): readonly object[] {
   }));
 }
 
-/** About what one of them takes. */
+/** Approximate size of one object. */
 const objectBytes = 96;

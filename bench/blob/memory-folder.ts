@@ -1,4 +1,7 @@
-/** Folders in memory, for devices that stand for disks of their own. Linux alone has them for all. */
+/**
+ * Folders in memory, for devices that stand in for separate disks. Only Linux offers them to every
+ * user.
+ */
 import fs from 'node:fs';
 import path from 'node:path';
 
@@ -11,7 +14,7 @@ export function memoryRoom(): number {
   return bavail * bsize;
 }
 
-/** A new folder; whoever asks removes it. */
+/** Creates a folder, which the caller removes. */
 export function makeMemoryFolder(): string {
   return fs.mkdtempSync(path.join(root, 'themis-bench-'));
 }

@@ -1,4 +1,4 @@
-/** What a user would take instead: one file for each value, written, synced and closed. */
+/** The baseline: one file for each value, written, synced and closed. */
 import fs from 'node:fs';
 import path from 'node:path';
 import type { BlobContestant } from './contestant.js';

@@ -1,9 +1,8 @@
 /**
- * How long a lost device takes to be made anew, with nothing else to do: a store with values on
- * six devices gets an empty folder in the place of one of them. All are on one disk, which has to
- * read four bytes, write one and read it back for each; or the others are in memory, which stands
- * for disks of their own, and the new one alone is on the disk. Beside it, what the disk could do
- * at best: as many bytes written to one file, in order.
+ * Measures the rebuild of a lost device on an idle store: one of six devices is replaced by an
+ * empty folder. Either all are on one disk, which reads four bytes, writes one and reads it back
+ * for each byte rebuilt; or only the new one is on the disk and the others are in memory, standing
+ * in for separate disks. The baseline writes as many bytes sequentially to one file.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -17,7 +16,7 @@ export interface RebuildRun {
   readonly folder: string;
   readonly valueBytes: number;
   readonly values: number;
-  /** The devices that are there are in memory. */
+  /** The surviving devices are in memory. */
   readonly isInMemory: boolean;
   readonly seed: number;
 }
@@ -29,8 +28,8 @@ const putsAtOnce = 16;
 const pollMs = 20;
 
 /**
- * Calls `measured` with the part that counts: from the replacement until all is proved whole. One
- * device is made anew before, so that threads are there and their code is warm.
+ * Calls `measured` with the timed part: from the replacement until a survey finds nothing missing.
+ * Rebuilds one device beforehand, so that threads are started and their code is warm.
  */
 export async function rebuildDevice(
   run: RebuildRun,
@@ -71,7 +70,7 @@ async function replace(db: Themis, device: number, empty: string): Promise<void>
   while ((await db.health()).devices.some(({ state }) => state !== 'healthy')) await wait(pollMs);
 }
 
-/** Writes what one device holds of the values to a file, and syncs it. */
+/** Writes one device's share of the values to a file, and syncs it. */
 export async function writeInOrder(
   { folder, valueBytes, values, seed }: RebuildRun,
   measured: (work: () => Promise<void>) => Promise<void>,

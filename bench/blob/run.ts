@@ -28,7 +28,7 @@ export interface BlobRun {
   readonly seed: number;
 }
 
-/** Of live objects beside the contestant. */
+/** Size of the live heap next to the contestant. */
 const heapBytes = 64 * MiB;
 /** Puts that are read back after the measurement. */
 const verified = 64;
@@ -117,8 +117,8 @@ async function measurePuts(peer: BlobPeer, run: BlobRun): Promise<Sample> {
 }
 
 /**
- * All values are read once before, so that they lie in the cache of the system for everybody, or,
- * where reads are to be cold, so that everything but the cache is warm.
+ * Reads all values once beforehand, so that every contestant has them in the page cache or, for
+ * cold reads, so that everything but the cache is warm.
  */
 async function measureGets(peer: BlobPeer, run: BlobRun): Promise<Sample> {
   const get = async (number: number): Promise<void> => {
@@ -129,7 +129,7 @@ async function measureGets(peer: BlobPeer, run: BlobRun): Promise<Sample> {
   return (await measure(run, get)).sample;
 }
 
-/** A request is one fragment; there is nobody to wait for it, so that no latency is told. */
+/** A request is one fragment. No caller waits for it, so no latency is reported. */
 async function measureRebuild(run: BlobRun): Promise<Sample> {
   const meter = new Meter();
   await contestantNamed(run.contestant).rebuild(run, async (work) => {

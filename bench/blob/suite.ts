@@ -25,7 +25,7 @@ import { dataFragments } from './rebuild.js';
 import { type BlobRun, runBlobs } from './run.js';
 
 export interface BlobSuiteOptions {
-  /** An existing folder; what is written is removed. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** Names of workloads; empty is all. */
   readonly workloads: readonly string[];
@@ -77,9 +77,9 @@ const workloads: readonly Workload[] = [
   },
 ];
 
-/** Datasets of rebuilds are so many times as large: one device of six is read of them. */
+/** Datasets of rebuilds are this many times as large: a rebuild covers one device of six. */
 const rebuildFactor = 2;
-/** What six devices in memory take: two volumes each. */
+/** Size of six devices in memory: two volumes each. */
 const memoryBytes = 12 * limits.volumeBytes;
 
 export const blobWorkloadNames: readonly string[] = workloads.map(({ name }) => name);

@@ -1,6 +1,6 @@
 /**
- * bench/check: a verdict on the machine, with reasons and what to do.
- * May import: harness, and base, io and kernel of src.
+ * bench/check: a verdict on the machine, with reasons and remedies. May import: harness, and base,
+ * io and kernel of src.
  */
 export { runCheckSuite } from './suite.js';
 export { measureSync } from './sync-latency.js';

@@ -1,4 +1,4 @@
-/** What it costs to make 4 KiB durable in a folder, in each way that the log could do it. */
+/** The cost of making 4 KiB durable in a folder, in each sync mode of the log. */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { codeOf, KiB, MiB } from '../../src/base/index.js';
@@ -10,7 +10,7 @@ export type CheckedSyncMode = (typeof syncModes)[number];
 
 export interface SyncLatency {
   readonly mode: CheckedSyncMode;
-  /** Null where the file system does not know the mode. */
+  /** Null where the file system does not support the mode. */
   readonly latency: {
     readonly p50Us: number;
     readonly p99Us: number;

@@ -10,7 +10,7 @@ import type { WakeUp } from './wake-up.js';
 /** etcd asks for a p99 of 10 ms of its log's sync; five times that stalls every writer. */
 export const syncP99WarnUs = 10_000;
 export const syncP99FailUs = 50_000;
-/** No device that keeps what it promises answers faster than this. */
+/** No device that really syncs answers faster than this. */
 export const syncP50SuspiciousUs = 15;
 export const copyWarnGBps = 2;
 export const checksumWarnGBps = 2;

@@ -1,4 +1,4 @@
-/** What it costs to wake a sleeping thread: ping-pong with Atomics.wait and notify. */
+/** The cost of waking a sleeping thread: ping-pong with Atomics.wait and notify. */
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
 import { ThemisError } from '../../src/base/index.js';
@@ -6,7 +6,7 @@ import { entryUrl, Histogram } from '../harness/index.js';
 import { wakeUpWords } from './wake-up-words.js';
 
 export interface WakeUp {
-  /** One way: half of the way there and back. */
+  /** One way: half of the round trip. */
   readonly p50Us: number;
   readonly p99Us: number;
 }

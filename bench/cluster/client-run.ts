@@ -9,7 +9,7 @@ export interface ClientRun {
   readonly call: 'put' | 'get';
   /** Nodes to connect to, or the folder of a store. */
   readonly at: { readonly nodes: readonly string[] } | { readonly folder: string };
-  /** Processes whose processor time belongs to the calls, beside this one's. */
+  /** Other processes whose processor time counts towards the calls. */
   readonly servers: readonly number[];
   readonly inFlight: number;
   readonly valueBytes: number;

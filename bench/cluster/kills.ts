@@ -20,7 +20,7 @@ export interface KillRun {
 /** Keys with this part have one shard. */
 const hot = '{hot}';
 const betweenMs = 50;
-/** The members have been whole this long when the next leader is killed. */
+/** How long all members are up before the next leader is killed. */
 const wholeMs = 500;
 
 export async function killThemis(members: ThemisMembers, run: KillRun): Promise<Sample> {

@@ -15,7 +15,7 @@ export interface Members {
 
 /** Members whose leader can be lost. */
 export interface KillableMembers extends Members {
-  /** Kills the leader's process; once it has ended, resolves to what starts the member again. */
+  /** Kills the leader's process; once it has exited, resolves to a function that restarts it. */
   killLeader(): Promise<() => Promise<void>>;
 }
 

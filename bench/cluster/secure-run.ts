@@ -64,7 +64,7 @@ export async function runHandshakes(run: HandshakeRun): Promise<Sample> {
   });
   const options: ConnectionOptions = {
     ...{ host, port, ALPNProtocols: ['h2'], secureContext },
-    // Nodes are known by their URIs.
+    // Nodes are identified by their URIs.
     checkServerIdentity: () => undefined,
   };
   const meter = new Meter(servers);

@@ -29,7 +29,7 @@ import { loadUnary } from './unary-load.js';
 import { measureYcsb } from './ycsb.js';
 
 export interface ClusterSuiteOptions {
-  /** An existing folder; what is written is removed with it. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** `put`, `get` and `one` by default; others by their names: `paced`, `secure`, `kill`, YCSB's. */
   readonly workloads: readonly string[];

@@ -39,7 +39,7 @@ async function measure(run: UnaryRun, calls: number): Promise<Sample> {
   const loaded = await loadCalls({ ...run, url: `http://${leader}${run.path}`, calls });
   const usedMs = processorMs(pids) - cpuMs;
   const operations = loaded.calls.length;
-  // Calls that fail have the status 200, too; gRPC says so behind the answer.
+  // Failed calls have the HTTP status 200, too; gRPC reports failures in the trailers.
   const done =
     call === 'put' ? await appliedSince(members, applied, calls) : loaded.bytes / valueBytes;
   if (operations < calls || done < calls) {

@@ -8,7 +8,7 @@ export interface YcsbRun {
   readonly ycsb: string;
   /** Nodes to connect to, or an empty folder. */
   readonly at: { readonly nodes: readonly string[] } | { readonly folder: string };
-  /** Processes whose processor time belongs to the requests, beside this one's. */
+  /** Other processes whose processor time counts towards the requests. */
   readonly servers: readonly number[];
   readonly keys: number;
   readonly inFlight: number;

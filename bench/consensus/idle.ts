@@ -1,6 +1,6 @@
 /**
- * What idle groups cost: three nodes in this process, each with its log and a replica of every
- * group, and nothing to do. The groups have no state behind them: what is measured is consensus.
+ * The cost of idle groups: three nodes in this process, each with its log and a replica of every
+ * group. The groups have no state, so only consensus is measured.
  */
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -36,7 +36,7 @@ export interface IdleResult {
 const self = [1, 2, 3].map((node) => ({ node, incarnation: 1 }));
 const clusterId = new Uint8Array(16).fill(7);
 const leaderWaitMs = 60_000;
-/** What follows the elections is over by then. */
+/** Time for the activity after the elections to settle. */
 const settleMsMax = 2_000;
 
 const silent: GroupListener = {

@@ -1,6 +1,6 @@
 /**
- * bench/consensus: what replicas cost against one voter, and what they are worth when one of them
- * is dead or slow.
- * May import: harness, kv (keys, values, measuring), check (syncs, wake-ups), and src.
+ * bench/consensus: the cost of replicas against one voter, and their performance while one of them
+ * is down or slow. May import: harness, kv (keys, values, measuring), check (syncs, wake-ups), and
+ * src.
  */
 export { runConsensusSuite } from './suite.js';

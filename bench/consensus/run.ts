@@ -83,7 +83,7 @@ async function runPaced(run: PaceRun): Promise<Sample> {
       operation,
       pacer,
     });
-    // Writes are committed in order: this one is behind those that the loop did not wait for.
+    // Writes commit in order, so this one follows those that the loop did not wait for.
     await operation(result.nextSequence);
     await meter.verify(subject, result.nextSequence, keyNumber, keyOf);
     return meter.sample({ operations: result.completed, elapsedMs: result.elapsedMs });

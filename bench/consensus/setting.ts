@@ -1,4 +1,4 @@
-/** Who serves in a measurement: one voter, or three replicas in this process, well or not. */
+/** The store under measurement: one voter, or three replicas in this process, healthy or not. */
 import { must } from '../../src/base/index.js';
 import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
 import { openClusterOn } from '../../src/cluster/local/open-cluster.js';
@@ -11,14 +11,14 @@ import { SlowNetwork } from './slow-network.js';
 export const settings = ['three replicas', 'one dead', 'one slow', 'one voter'] as const;
 export type Setting = (typeof settings)[number];
 
-/** What the measurements ask of a store. */
+/** The store operations that the measurements use. */
 export interface Subject {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
   get(key: Uint8Array): Promise<Uint8Array | undefined>;
   close(): Promise<void>;
 }
 
-/** How much later the slow follower hears of everything, in milliseconds. */
+/** Delay of packets to the slow follower. */
 export const slowMs = 50;
 
 export function openSetting(

@@ -1,7 +1,4 @@
-/**
- * A network on which one node is slow: what is sent to it reaches it late. Everything else of the
- * node is as fast as that of the others.
- */
+/** A network that delays the packets to one node. The node itself is as fast as the others. */
 import type { Network, Timers, Transport } from '../../src/io/index.js';
 
 export class SlowNetwork implements Network {
@@ -14,7 +11,7 @@ export class SlowNetwork implements Network {
     this.#timers = timers;
   }
 
-  /** From now on, packets to this node take so much longer. */
+  /** Delays all further packets to this node. */
   slowDown(node: number, delayMs: number): void {
     this.#slow = { node, delayMs };
   }

@@ -1,4 +1,4 @@
-/** What a durable write cannot do without on this machine: one sync, and threads that wake up. */
+/** The unavoidable steps of a durable write on this machine: one sync, and thread wake-ups. */
 import { nodeFileSystem } from '../../src/io/index.js';
 import { measureSync, measureWakeUp } from '../check/index.js';
 

@@ -1,8 +1,8 @@
 /**
  * Suite `consensus`: three replicas in one process, on one disk, against one voter; the same with a
- * follower that is dead or 50 ms slow; what syncing costs at a fixed rate; and what thousands of
- * idle groups cost. Each measurement runs in a process of its own, in turns. What the engine should
- * reach is judged as ratios within the rounds.
+ * follower that is down or 50 ms slow; the cost of syncing at a fixed rate; and the cost of
+ * thousands of idle groups. Each measurement runs in a process of its own, in turns. Targets are
+ * judged as ratios within the rounds.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -25,7 +25,7 @@ import { measureSteps, type Steps } from './steps.js';
 import { judgeDurability, judgeIdle, judgePuts } from './verdicts.js';
 
 export interface ConsensusSuiteOptions {
-  /** An existing folder; what is written is removed. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** Names of workloads; empty is all. */
   readonly workloads: readonly string[];

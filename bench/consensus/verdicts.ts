@@ -1,4 +1,4 @@
-/** What replicas should reach, as ratios of what was measured in the same rounds. */
+/** Targets of replicas, as ratios of measurements from the same rounds. */
 import { figure, median, medianRatio, type Sample, type Verdict } from '../harness/index.js';
 import type { IdleResult } from './idle.js';
 import type { Setting } from './setting.js';
@@ -6,7 +6,7 @@ import type { Steps } from './steps.js';
 
 type Samples = ReadonlyMap<string, readonly Sample[]>;
 
-/** Three replicas against one voter; a dead or slow follower against three that are well. */
+/** Three replicas against one voter; a stopped or slow follower against three healthy replicas. */
 export function judgePuts(writers: number, samples: Samples): Verdict[] {
   const ratio = (of: Setting, over: Setting, pick: (sample: Sample) => number): number => {
     const picked = (setting: Setting) => (samples.get(setting) ?? []).map(pick);

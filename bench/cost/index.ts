@@ -1,5 +1,5 @@
 /**
- * bench/cost: what a store takes that does little: disk, memory, threads, time to open and close.
+ * bench/cost: the footprint of a mostly idle store: disk, memory, threads, time to open and close.
  * May import: harness, and src.
  */
 export { runCostSuite } from './suite.js';

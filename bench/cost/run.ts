@@ -1,4 +1,4 @@
-/** Opens stores that hold little, of Themis or of classic-level, and says what they took. */
+/** Opens small stores of Themis or classic-level, and measures their footprint. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
@@ -27,7 +27,7 @@ export interface Cost {
   /** Of the whole process, with its start. */
   readonly processCpuMs: number;
   readonly rssMiB: number;
-  /** Null where the system does not tell. */
+  /** Null where the system does not report it. */
   readonly threads: number | null;
   /** Processor time in one second while the stores that are open do nothing. */
   readonly idleCpuMs: number;

@@ -1,6 +1,7 @@
 /**
- * Suite `cost`: what a store takes that does little, beside classic-level, and a verdict for each
- * limit that Themis keeps. `processes` is a test suite in which each test is a process of its own.
+ * Suite `cost`: the footprint of a mostly idle store, against classic-level, with a verdict for
+ * each limit that Themis keeps. `processes` models a test suite in which each test is its own
+ * process.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -21,7 +22,7 @@ import {
 import { type Cost, type CostRun, type Engine, engines } from './run.js';
 
 export interface CostSuiteOptions {
-  /** An existing folder; what is written is removed. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** Names of workloads; empty is all. */
   readonly workloads: readonly string[];

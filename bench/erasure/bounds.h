@@ -1,4 +1,4 @@
-// What memory and caches give to one core: kernels that do the loads and stores and little else.
+// The bandwidth of memory and caches for one core: kernels that do little but load and store.
 #pragma once
 
 #include <immintrin.h>

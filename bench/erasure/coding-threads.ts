@@ -13,7 +13,7 @@ export interface ThreadsRun {
   readonly data: number;
   readonly parity: number;
   readonly shardBytes: number;
-  /** Both before it and in it a thread encodes so long. */
+  /** Duration of both the warm-up and the sample. */
   readonly sampleMs: number;
 }
 

@@ -1,4 +1,6 @@
-/** Who codes in Node: a Coder of ours over stripes in a slab, or a package over the first stripe. */
+/**
+ * Coding contestants in Node: our Coder over stripes in a slab, or a package over the first stripe.
+ */
 import { ThemisError } from '../../src/base/index.js';
 import { Coder, type CodingKernel, loadKernel, type Slab } from '../../src/kernel/index.js';
 import type { TimedContestant } from '../harness/index.js';
@@ -31,7 +33,7 @@ function digestOf({ bytes }: Slab, { shardBytes }: Cell, first: number, end: num
   return crc.toString(16).padStart(8, '0');
 }
 
-/** What a contestant writes: parity, or the first data shards. */
+/** Digest of a contestant's output: parity, or the first data shards. */
 function resultOf(slab: Slab, cell: Cell, work: CodingWork): string {
   const { data, parity } = cell;
   return work === 'encode'
@@ -74,7 +76,7 @@ export function coderContestant(
   };
 }
 
-/** A package; refused with THEMIS_ASSERTION when it does not restore what was lost. */
+/** A package. Throws THEMIS_ASSERTION if it does not restore the lost shards. */
 export async function peerContestant(
   module: CodecModule,
   slab: Slab,

@@ -19,7 +19,7 @@ export const erasureOperations = [
 ] as const;
 export type ErasureOperation = (typeof erasureOperations)[number];
 
-/** Our kernel alone, for whoever measures in turns with the program. */
+/** `kernel` is our kernel alone, for measurements that alternate with the program. */
 export type KernelOperation = ErasureOperation | 'kernel';
 
 export type CompiledKernels =
@@ -27,7 +27,7 @@ export type CompiledKernels =
       readonly kind: 'compiled';
       readonly program: string;
       readonly compiler: string;
-      /** What is missing, or worth knowing about the peer. */
+      /** A remark on the peer, such as that it is missing. */
       readonly note: string;
     }
   | { readonly kind: 'skipped'; readonly reason: string };

@@ -1,5 +1,5 @@
 /**
- * What the suite measures in Node, each operation in a process of its own with one thread of
+ * The suite's measurements in Node, each operation in a process of its own with one thread of
  * libuv, since a package that codes there is to have one thread as the others have:
  *
  *   packages  the best tier against a package with an addon, encoding and decoding

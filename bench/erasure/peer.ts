@@ -7,7 +7,7 @@ import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf } from '../../src/base/index.js';
 import { packageFolder } from '../../src/io/index.js';
 
-/** Shards one behind the other, data first. */
+/** Contiguous shards, data first. */
 export interface PeerStripe {
   readonly stripe: Uint8Array;
   readonly data: number;

@@ -1,5 +1,5 @@
 /**
- * Suite `erasure`: Reed-Solomon coding. Kernels in C++ against ISA-L and against what memory gives,
+ * Suite `erasure`: Reed-Solomon coding. Kernels in C++ against ISA-L and against memory bandwidth,
  * in one process; then coding in Node, against other packages and against those kernels. Ratios are
  * to the first contestant of a cell: `subject/it` is how many times faster it is than the
  * contestant of the row.

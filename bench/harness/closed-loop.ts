@@ -88,13 +88,12 @@ export interface SyncLoopOptions {
   readonly span: Span;
 }
 
-/** How long a synchronous loop may hold the event loop before others have a turn. */
+/** How long a synchronous loop may block the event loop before it yields. */
 const turnMs = 5;
 
 /**
- * The same for an operation that returns its result at once. Every few milliseconds the event
- * loop gets a turn, so that a store's own work is not starved; that turn is not counted as
- * latency, but it is part of the elapsed time.
+ * The same for a synchronous operation. It yields to the event loop every few milliseconds, so that
+ * a store's own work is not starved. That time counts as elapsed time, but not as latency.
  */
 export async function syncLoop(options: SyncLoopOptions): Promise<LoopResult> {
   const operationsMax = options.operationsMax ?? Number.POSITIVE_INFINITY;

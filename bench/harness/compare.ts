@@ -1,7 +1,6 @@
 /**
- * This run against an earlier report. A difference counts only when it is larger than what the
- * rounds of either run differ among themselves, and larger than a tenth: runs of one program on
- * one machine lie that far apart.
+ * Compares this run with an earlier report. A difference counts only if it exceeds both the spread
+ * of either run's rounds and a tenth, by which runs of one program on one machine differ.
  */
 import fs from 'node:fs';
 import { decodeFileText, messageOf, ThemisError } from '../../src/base/index.js';

@@ -1,7 +1,6 @@
 /**
- * A hash of what a workload read, so that nothing can be optimised away and contestants that
- * claim the same work can be seen to have done it. The sum does not depend on the order in which
- * concurrent replies arrive.
+ * A hash of the data that a workload read. It keeps the work from being optimised away, and shows
+ * that contestants did the same work. It does not depend on the order of concurrent replies.
  */
 import { mix32 } from './random.js';
 
@@ -13,7 +12,7 @@ export class Digest {
     return this.#items;
   }
 
-  /** Adds one item: what was asked for and what came back. */
+  /** Adds one request and its result. */
   add(key: number, result: number): void {
     this.#sum = (this.#sum + mix32(mix32(key) ^ result)) >>> 0;
     this.#items += 1;

@@ -1,4 +1,4 @@
-/** What a figure was measured on. Printed above every table and kept in every JSON report. */
+/** The environment of a measurement. Printed above every table and kept in every JSON report. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';

@@ -17,7 +17,7 @@ const octaveLast = 41;
 const bucketsCount = subBuckets * (octaveLast - octaveFirst + 2);
 const valueMax = 2 ** (octaveLast + 1) - 1;
 
-/** What a report shows of a histogram, in microseconds. */
+/** The summary of a histogram in a report, in microseconds. */
 export interface Percentiles {
   readonly p50Us: number;
   readonly p90Us: number;

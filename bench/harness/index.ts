@@ -1,7 +1,6 @@
 /**
- * harness: how benchmarks are run and reported, with nothing about what is measured.
- * Rounds in turns, closed and open loops, histograms, distributions, environment, reports.
- * May import: base.
+ * harness: runs and reports benchmarks, independent of their subject. Rounds in turns, closed and
+ * open loops, histograms, distributions, environment, reports. May import: base.
  */
 export { closedLoop, syncLoop } from './closed-loop.js';
 export { compareReports, readReport } from './compare.js';

@@ -16,7 +16,7 @@ type FromChild =
 export interface IsolatedRun {
   /** The compiled module that calls `serveIsolated`. */
   readonly entry: URL;
-  /** What to do, as data. */
+  /** The argument for the child's function, as plain data. */
   readonly request: unknown;
   readonly progress?: (line: string) => void;
   /** Added to the environment of this process. */
@@ -79,7 +79,7 @@ export function serveIsolated(
   });
 }
 
-/** With stack and causes: the process that could be asked for more is gone. */
+/** Includes stack and causes, since the child exits afterwards. */
 function describe(error: unknown): string {
   return inspect(error);
 }

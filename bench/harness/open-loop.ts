@@ -4,7 +4,7 @@
  * from then, also when the generator or the store was late in starting it. A store that stalls
  * for a second thus shows a second, not one slow request (no "coordinated omission").
  *
- * Outstanding requests are bounded: what is due beyond the bound waits, its clock running. What
+ * Outstanding requests are bounded: a further one waits, its clock running. A request that
  * has not been started `graceMs` after the last due time is abandoned and counted with the
  * latency it had reached by then.
  *

@@ -7,7 +7,7 @@ import type { EventLoopResult } from './event-loop.js';
 import { median, medianRatio, spread } from './rounds.js';
 import { figure, renderTable } from './table.js';
 
-/** What one run of one contestant gave. Times in microseconds. */
+/** The result of one run of one contestant. Times in microseconds. */
 export interface Sample {
   readonly operations: number;
   readonly elapsedMs: number;
@@ -59,7 +59,7 @@ export interface Verdict {
   readonly grade: 'PASS' | 'WARN' | 'FAIL';
   readonly check: string;
   readonly measured: string;
-  /** Why it matters and what to do; empty for a pass. */
+  /** The impact and the remedy; empty for a pass. */
   readonly advice: string;
 }
 
@@ -70,7 +70,7 @@ export interface Change {
   readonly now: number;
   /** now / before - 1. */
   readonly change: number;
-  /** What a change must exceed to count. */
+  /** The threshold above which a change counts. */
   readonly noise: number;
   readonly verdict: 'faster' | 'slower' | 'same';
 }
@@ -95,7 +95,7 @@ export function rowsOf(options: {
   readonly parameters: Readonly<Record<string, number>>;
   readonly samples: ReadonlyMap<string, readonly Sample[]>;
   readonly durability: (contestant: string) => string;
-  /** Who the ratios are about. */
+  /** The contestant that the ratios refer to. */
   readonly subject: string;
   readonly bytesPerOperation?: number;
 }): Row[] {

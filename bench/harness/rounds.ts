@@ -31,7 +31,7 @@ export async function runInTurns<Sample>(
   return samples;
 }
 
-/** The order of one round: everybody, starting with contestant `round` modulo their number. */
+/** The order of one round: all contestants, starting with `round` modulo their number. */
 export function inTurn<T>(items: readonly T[], round: number): T[] {
   if (items.length === 0) return [];
   const start = round % items.length;

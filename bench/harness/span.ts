@@ -1,12 +1,12 @@
 /**
- * What the process and the machine spent between two moments: CPU time, memory, and the cores
- * that other programs used meanwhile, without which a figure from a shared machine means nothing.
+ * Resource use of the process and the machine over a span: CPU time, memory, and the cores that
+ * other programs used meanwhile, which a figure from a shared machine needs for context.
  */
 import fs from 'node:fs';
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
 
-/** Of the processor times that Linux tells. */
+/** Unit of the processor times that Linux reports. */
 const tickMs = 10;
 
 export interface SpanResult {
@@ -26,7 +26,7 @@ export class Span {
   #busyAtStart: number | null = null;
   #result: SpanResult | null = null;
 
-  /** `servers`: processes whose processor time belongs to what is measured. */
+  /** `servers`: other processes whose processor time counts towards the measurement. */
   constructor(servers: readonly number[] = []) {
     this.#servers = servers;
   }
@@ -60,7 +60,7 @@ export class Span {
   }
 }
 
-/** Processor time of processes since their start; NaN where the system does not say. */
+/** Processor time of processes since their start; NaN where the system does not report it. */
 export function processorMs(pids: readonly number[]): number {
   if (os.platform() !== 'linux') return Number.NaN;
   return pids.reduce((sum, pid) => {

@@ -5,7 +5,7 @@ import { Span } from './span.js';
 
 export interface TimedContestant {
   readonly name: string;
-  /** Does the work so many times over. */
+  /** Does the work `calls` times. */
   run(calls: number): Promise<void> | void;
   /** Before each sample, not timed. */
   begin?(): Promise<void> | void;
@@ -23,7 +23,7 @@ async function timed({ run }: TimedContestant, calls: number): Promise<number> {
   return performance.now() - start;
 }
 
-/** One sample of about `sampleMs`; what is spent on finding the size of a batch warms up. */
+/** One sample of about `sampleMs`. The search for the batch size serves as warm-up. */
 export async function sampleOf(contestant: TimedContestant, sampleMs: number): Promise<Sample> {
   await contestant.begin?.();
   let calls = 1;
@@ -49,7 +49,7 @@ export async function sampleOf(contestant: TimedContestant, sampleMs: number): P
   });
 }
 
-/** The sample of operations that took so many microseconds each, one after the other. */
+/** The sample of sequential operations with these durations in microseconds. */
 export function sampleOfTimes(
   timesUs: readonly number[],
   known: Partial<Omit<Sample, 'perSecond'>> = {},
@@ -68,7 +68,7 @@ export function sampleOfTimes(
   };
 }
 
-/** The sample of somebody who knows no more than a rate: every latency is the mean. */
+/** A sample from a rate alone: every latency is the mean. */
 export function sampleOfRate(perSecond: number): Sample {
   return sampleOfTimes([1e6 / perSecond]);
 }

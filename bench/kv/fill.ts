@@ -8,7 +8,7 @@ import { closedLoop, EventLoopMonitor, figure, type Interval } from '../harness/
 import { keyOf, Shuffle } from './data.js';
 import { Meter, type Workload, type WorkloadContext } from './workload.js';
 
-/** How often, in operations, the clock is looked at. */
+/** Operations between two readings of the clock. */
 const lookEvery = 256;
 
 /** Collects intervals without a timer: a store that never yields would starve one. */

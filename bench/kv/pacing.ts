@@ -38,7 +38,7 @@ function putting(context: WorkloadContext): {
   return { keyNumber, operation };
 }
 
-/** Runs without counting; tells what to continue with. */
+/** Runs without counting; returns the state to continue with. */
 async function warmUp(
   context: WorkloadContext,
   operation: (sequence: number) => Promise<unknown>,

@@ -1,7 +1,7 @@
 /**
- * What every contestant of the suite `kv` looks like. Keys and values are bytes on all sides: no
- * contestant gains or loses by an encoding. Adapters live in bench/peers (plain modules with
- * dependencies of their own) and in themis.ts.
+ * The interface of contestants in the suite `kv`. Keys and values are bytes on all sides, so no
+ * contestant gains or loses by an encoding. Adapters are in bench/peers (plain modules with their
+ * own dependencies) and in themis.ts.
  */
 export type DurabilityMode = 'sync' | 'buffered';
 
@@ -35,7 +35,7 @@ export interface Peer {
 export interface PeerModule {
   readonly name: string;
   readonly version: string;
-  /** What each mode means here, for the report. */
+  /** The guarantee of each mode, for the report. */
   readonly durability: Readonly<Record<DurabilityMode, string>>;
   /** True for a variant that differs from another only in how it writes. */
   readonly writesOnly: boolean;

@@ -165,7 +165,7 @@ const readwhilewriting: Workload = {
         version += 1;
         const number = writerRandom.below(keys);
         await peer.put(keyOf(number), values.next(number, version));
-        // A store that writes on the main thread must leave the readers a turn.
+        // A store that writes on the main thread must yield to the readers.
         await new Promise((resolve) => setImmediate(resolve));
       }
     };

@@ -25,7 +25,7 @@ export interface KvRun {
   readonly operationsMax: number;
   readonly intervalMs: number;
   readonly seed: number;
-  /** Processes whose processor time belongs to the requests, beside this one's. */
+  /** Other processes whose processor time counts towards the requests. */
   readonly servers?: readonly number[];
 }
 

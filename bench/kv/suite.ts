@@ -1,7 +1,7 @@
 /**
- * Suite `kv`: Themis and what a user would take instead, on the same disk in the same run. Each
- * measurement runs in a process of its own (unless `isolate` is false), in turns, over a fresh
- * folder or a dataset that was loaded before.
+ * Suite `kv`: Themis and its alternatives, on the same disk in the same run. Each measurement runs
+ * in a process of its own (unless `isolate` is false), in turns, over a fresh folder or a preloaded
+ * dataset.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -102,7 +102,7 @@ function pointsOf(workload: Workload, options: KvSuiteOptions): Point[] {
 class KvSuite {
   readonly #options: KvSuiteOptions;
   readonly #modules: readonly PeerModule[];
-  /** Folders of datasets that no run has changed, by what is in them. */
+  /** Folders of unmodified datasets, keyed by their contents. */
   readonly #loaded = new Map<string, string>();
   #folders = 0;
 

@@ -96,7 +96,10 @@ function bytesOf(entries: readonly (readonly [Uint8Array, Uint8Array])[]): numbe
   return bytes;
 }
 
-/** What is not applied yet. The store tells asynchronously: a sampler sees the number before. */
+/**
+ * Operations that are not applied yet. The store reports asynchronously, so a sampler sees the
+ * previous value.
+ */
 class PendingGauge {
   readonly #db: Database;
   #latest: number | null = null;

@@ -1,4 +1,4 @@
-/** What a workload is, and the measuring that all of them share. */
+/** The interface of workloads, and the measuring that they share. */
 import { ThemisError } from '../../src/base/index.js';
 import {
   Digest,
@@ -12,7 +12,7 @@ import {
 import { stampedKey, type ValueSource } from './data.js';
 import type { DurabilityMode, Peer } from './peer.js';
 
-/** What is in the store before: nothing, `keys` records of db_bench's shape, or of YCSB's. */
+/** The store's initial contents: nothing, or `keys` records in the shape of db_bench or YCSB. */
 export type Dataset = 'empty' | 'db_bench' | 'ycsb';
 
 export interface Workload {
@@ -47,7 +47,7 @@ export interface WorkloadContext {
   readonly random: RandomSource;
   readonly values: ValueSource;
   readonly seed: number;
-  /** Processes whose processor time belongs to the requests, beside this one's. */
+  /** Other processes whose processor time counts towards the requests. */
   readonly servers?: readonly number[];
   readonly progress: (line: string) => void;
 }

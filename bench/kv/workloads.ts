@@ -17,7 +17,7 @@ const all: readonly Workload[] = [
 
 export const workloadNames: readonly string[] = all.map((workload) => workload.name);
 
-/** What runs when no workload is named: what the promises of Themis are about. */
+/** The default workloads: those that the performance claims of Themis refer to. */
 const promised: readonly string[] = [
   'fillsync',
   'fill',

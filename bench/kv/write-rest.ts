@@ -1,4 +1,4 @@
-/** Waits for a store that still rewrites its files behind what was loaded: LSM trees do. */
+/** Waits for a store that still compacts its files after loading, as LSM trees do. */
 import fs from 'node:fs';
 import { setTimeout } from 'node:timers/promises';
 import { MiB } from '../../src/base/index.js';

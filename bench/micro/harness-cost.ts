@@ -1,4 +1,4 @@
-/** What the harness itself costs per request; to be subtracted from fast rows in mind. */
+/** The harness's own cost per request, which inflates the figures of fast rows. */
 import { createRandomSource, Digest, Histogram, ScrambledZipfian } from '../harness/index.js';
 import { keyOf, Shuffle, stampedKey, ValueSource } from '../kv/index.js';
 import { consume, type MicroSuite } from './micro-suite.js';

@@ -1,4 +1,4 @@
-/** Bytes in and out: what every record, key and index entry is made of. */
+/** Encoding and decoding of the bytes that records, keys and index entries consist of. */
 import { compareBytes, readU64, viewOf, writeU64 } from '../../src/base/index.js';
 import { keyOf } from '../kv/index.js';
 import { consume, type MicroSuite } from './micro-suite.js';

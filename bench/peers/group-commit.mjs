@@ -1,6 +1,6 @@
 /**
- * Group commit above a store: callers queue, one commit is in flight, and what gathers meanwhile
- * is the next. What an application has to write for itself over a store that does not group.
+ * Group commit above a store: one commit is in flight, and the writes that queue meanwhile form the
+ * next. An application needs this over a store that does not group commits itself.
  */
 export function groupCommit(commit) {
   let waiting = [];
@@ -24,7 +24,7 @@ export function groupCommit(commit) {
   return (entry) =>
     new Promise((resolve, reject) => {
       waiting.push({ ...entry, resolve, reject });
-      // Those who ask in the same turn of the event loop share the first commit, too.
+      // Writes of the same tick share the first commit, too.
       if (!busy && waiting.length === 1) setImmediate(run);
     });
 }

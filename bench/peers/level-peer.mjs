@@ -1,4 +1,4 @@
-/** What every abstract-level database has in common as a peer: all but writing. */
+/** The operations, except writes, of any abstract-level database as a peer. */
 export function levelPeer(db) {
   return {
     get: (key) => db.get(key),

@@ -1,4 +1,4 @@
-/** What the two packages of one WASM codec have in common: shards are copied in and results out. */
+/** The adapter for both packages of one WASM codec: shards are copied in and results out. */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';

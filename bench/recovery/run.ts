@@ -26,7 +26,7 @@ export interface RestartRun {
   readonly valueBytes: number;
 }
 
-/** Milliseconds since the open began, and what recovery read. */
+/** Milliseconds since the open began, and the amount that recovery read. */
 export interface Restart {
   readonly openedMs: number;
   readonly readMs: number;
@@ -41,14 +41,14 @@ export interface Restart {
 /** Writes under way at once while a folder is filled. */
 const inFlight = 1_024;
 
-/** What is measured, over an open store. */
+/** The measured operations, over an open store. */
 interface Subject {
   readonly store: PublicStore;
   write(number: number, value: Uint8Array): Promise<unknown>;
   read(number: number): Promise<Uint8Array | undefined>;
 }
 
-/** The store is not closed: what comes next is a restart after a kill. */
+/** The store stays open, so that the next start is a restart after a kill. */
 export async function fill(run: FillRun, progress: (line: string) => void): Promise<void> {
   const subject = await openSubject(run);
   let next = 0;

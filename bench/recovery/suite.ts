@@ -26,7 +26,7 @@ import {
 import type { FillRun, RecoveryKind, Restart, RestartRun } from './run.js';
 
 export interface RecoverySuiteOptions {
-  /** An existing folder; what is written is removed. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** Names of workloads; empty is all. */
   readonly workloads: readonly string[];

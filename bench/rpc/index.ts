@@ -1,5 +1,5 @@
 /**
- * bench/rpc: what a call costs the event loop of a server, without a store behind it.
- * May import: harness, and src.
+ * bench/rpc: the event loop time of a call on a server without a store. May import: harness, and
+ * src.
  */
 export { runRpcSuite } from './suite.js';

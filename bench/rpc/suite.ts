@@ -14,7 +14,7 @@ import {
 import { hasGrpcJs, type RpcRun, servers } from './run.js';
 
 export interface RpcSuiteOptions {
-  /** An existing folder; what is written is removed with it. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** Names of workloads; empty is all. */
   readonly workloads: readonly string[];

@@ -18,7 +18,7 @@ export interface TxnRun {
 const pageRecords = 1_000;
 const firstNumber = 1_000;
 
-/** Throws THEMIS_ASSERTION when the records do not add up to what the transactions made of them. */
+/** Throws THEMIS_ASSERTION if the sum of the records does not match the committed transactions. */
 export async function runTxn(run: TxnRun): Promise<Sample> {
   const workload = txnWorkloadNamed(run.workload);
   const ledger = await openLedger(run.place);

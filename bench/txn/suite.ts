@@ -26,7 +26,7 @@ import type { TxnRun } from './run.js';
 import { txnWorkloadNamed, txnWorkloadNames } from './workloads.js';
 
 export interface TxnSuiteOptions {
-  /** An existing folder; what is written is removed with it. */
+  /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
   /** Empty is all. */
   readonly workloads: readonly string[];

@@ -1,4 +1,4 @@
-/** What a transaction reads and writes. Every record begins with a number. */
+/** The reads and writes of each workload's transactions. Every record begins with a number. */
 import { ThemisError } from '../../src/base/index.js';
 import { type RandomSource, ScrambledZipfian } from '../harness/index.js';
 
@@ -15,7 +15,7 @@ export interface TxnWorkload {
 }
 
 const recordsMany = 10_000;
-/** So few that 64 transactions in flight meet all the time. */
+/** So few that 64 concurrent transactions conflict all the time. */
 const recordsFew = 100;
 const ycsbRecordsOfTransaction = 4;
 const ycsbValueBytes = 1_000;

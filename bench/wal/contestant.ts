@@ -1,6 +1,6 @@
 /**
- * A log under test: records go in without a reply each, and one cumulative notification comes
- * back per batch. Whoever writes such a log connects it here; the suite runs every entry.
+ * A log under test: records are appended without a reply each, and one cumulative notification
+ * comes back per batch. The suite runs every implementation listed in contestants.ts.
  */
 export interface LogContestant {
   readonly name: string;

@@ -1,4 +1,4 @@
-/** The logs that the suite `wal` measures; the first is what its ratios are about. */
+/** The logs that the suite `wal` measures; its ratios refer to the first. */
 import type { LogContestant } from './contestant.js';
 import { themisLog } from './themis-log.js';
 

@@ -15,7 +15,7 @@ export interface DriveOptions {
   readonly durationMs: number;
 }
 
-/** One run; rejects with what the log failed with. */
+/** One run; rejects with the log's error. */
 export function driveLog(log: LogUnderTest, options: DriveOptions): Promise<Sample> {
   return new Promise((resolve, reject) => {
     const run = new LogRun(log, options, resolve);

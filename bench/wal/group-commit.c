@@ -1,5 +1,5 @@
 /*
- * Group commit in C: what the log of Themis is measured against. Same shape on disk, same system
+ * Group commit in C: the baseline for the log of Themis. Same shape on disk, same system
  * calls, no state machine, no recovery.
  *
  *   batch  := batch header (64 bytes) record* zero padding to a multiple of 4 KiB
@@ -114,7 +114,7 @@ static double percentileUs(double percent) {
   return (double)largest / 1e3;
 }
 
-/* What to do, and the file. */
+/* The run's parameters, and the file. */
 static size_t inFlight, payloadBytes, recordBytes, fileBytes, filePosition;
 static double warmupMs, durationMs;
 static int file, needsSync;

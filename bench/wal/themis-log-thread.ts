@@ -14,7 +14,7 @@ export interface ThemisLogArgument {
   readonly control: Int32Array;
 }
 
-/** What the pool hands over. */
+/** The message from the pool. */
 interface ThreadMessage {
   readonly argument: ThemisLogArgument;
   readonly port: MessagePort;

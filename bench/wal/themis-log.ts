@@ -1,7 +1,7 @@
 /**
  * The log of Themis as a contestant: the real producer, ring, log thread, group commit and
- * segments; without consensus and state behind it. What a state would do when it has applied a
- * record, releasing the ring and at times truncating the log, is done as soon as it is durable.
+ * segments, without consensus and state. The ring is released, and the log at times truncated, as
+ * soon as a record is durable rather than applied.
  */
 import { MiB, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';

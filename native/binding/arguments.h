@@ -1,5 +1,5 @@
 // Checked reading of arguments, in plain Node-API: a call of these kernels takes nanoseconds, and
-// wrapper objects would double it. Every reader returns false for what it does not accept and never
+// wrapper objects would double that. Every reader returns false for an invalid argument and never
 // throws; the caller refuses once, with refuse().
 #pragma once
 

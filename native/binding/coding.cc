@@ -12,7 +12,7 @@ namespace {
 constexpr uint64_t kNumberMax = (uint64_t{1} << 53) - 1;
 constexpr size_t kArgumentsMax = 8;
 
-// A call: its arguments, the coder to which the function is bound, and what is open.
+// A call: its arguments, the coder that the function is bound to, and the environment's state.
 struct Call {
   napi_env env;
   napi_value values[kArgumentsMax];
@@ -30,7 +30,8 @@ bool open(napi_env env, napi_callback_info info, size_t arguments, Call& call) {
   return count >= arguments && call.state != nullptr;
 }
 
-// The plan and the stripe of a call, in its first five arguments; null, or why they are refused.
+// Reads the plan and the stripe from the first five arguments. Returns null, or the reason to
+// refuse.
 const char* read_stripe(Call& call, const kernel::CodingPlan*& plan, kernel::Stripe& stripe) {
   uint64_t number = 0, offset = 0, stride = 0, length = 0;
   if (!read_integer(call.env, call.values[0], kNumberMax, number)) return "plan is not a number";

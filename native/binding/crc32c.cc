@@ -11,7 +11,7 @@ constexpr uint64_t kOffsetMax = (uint64_t{1} << 53) - 1;
 constexpr uint64_t kSeedMax = 0xFFFFFFFFu;
 constexpr size_t kArguments = 4;
 
-// The arguments of a call and the tier to which its function is bound; null when arguments lack.
+// Reads the arguments and returns the tier that the function is bound to; null if any are missing.
 const kernel::Tier* open(napi_env env, napi_callback_info info, napi_value (&values)[kArguments]) {
   size_t count = kArguments;
   void* data = nullptr;

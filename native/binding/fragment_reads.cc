@@ -1,4 +1,4 @@
-// Glue and system calls of fragment reads; what a fragment is, kernel/fragment.h knows.
+// Glue and system calls of fragment reads. kernel/fragment.h has the format.
 #include "fragment_reads.h"
 
 #include "volume_file.h"
@@ -53,7 +53,7 @@ namespace {
 constexpr uint64_t kNumberMax = (uint64_t{1} << 53) - 1;
 constexpr size_t kReadColumns = 10;
 constexpr size_t kRowsMax = 4096;
-// Read and verified at a time: what was read is still in the cache when it is verified.
+// Bytes read and verified at a time, so that they are still in the cache when verified.
 constexpr size_t kChunkBytes = 256 * 1024;
 
 struct Row {
@@ -79,7 +79,7 @@ struct Job {
   std::vector<Rebuild> rebuilds;
 };
 
-// Fills all parts, which it uses up; false when the system says no, or the file ends.
+// Fills all parts, modifying `parts`. False on an error or at the end of the file.
 bool read_whole(int descriptor, iovec* parts, int count, off_t position) {
   while (count > 0) {
     const ssize_t came = preadv(descriptor, parts, count, position);
@@ -125,7 +125,7 @@ bool read_row(const Row& row) {
   return true;
 }
 
-// True when the system has the beginning of a fragment in its cache, or cannot tell.
+// True if the start of a fragment is in the page cache, or if that is unknown.
 bool is_cached(const Row& row) {
 #ifdef RWF_NOWAIT
   if (preadv2 == nullptr) return true;
@@ -139,8 +139,7 @@ bool is_cached(const Row& row) {
 #endif
 }
 
-// Has the system fetch all fragments at once that it does not have: one after the other, each would
-// wait for the disk.
+// Prefetches all uncached fragments at once; read in sequence, each would wait for the disk.
 void fetch(const std::vector<Row>& rows) {
 #ifdef POSIX_FADV_WILLNEED
   for (const Row& row : rows) {
@@ -252,7 +251,7 @@ const char* read_numbers(const Source& source, const double* numbers, Row& row) 
   return kernel::has_table(row.fragment) ? nullptr : "a fragment is too long";
 }
 
-// Reads one rebuild from `numbers`, and moves behind it. Null, or why it is refused.
+// Reads one rebuild from `numbers` and advances past it. Returns null, or the reason to refuse.
 const char* read_rebuild(const Source& source, const double*& numbers, const double* end,
                          Job& job) {
   uint64_t first = 0, count = 0, lost = 0, target = 0;

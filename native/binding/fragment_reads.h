@@ -1,5 +1,5 @@
-// Reads fragments in the threads of libuv's pool, straight to where they belong, and verifies
-// them there: no JavaScript runs for a byte that is what it should be.
+// Reads fragments in libuv's thread pool, directly into their targets, and verifies them there. No
+// JavaScript touches intact bytes.
 #pragma once
 
 #include <napi.h>
@@ -15,7 +15,7 @@ namespace themis::binding {
 //
 // A row is 10 numbers: volume, offset of the header in it, index of the target, offset in the
 // target, bytes of data, bytes of a block, blob, stripe, number, digest. `failed` are the rows that
-// could not be read or are not what was asked for; what their targets hold means nothing.
+// could not be read or do not match; the contents of their targets are undefined.
 //
 // A rebuild makes lost fragments from rows that were read: the first row, how many rows, how many
 // are lost, index of the target; for each lost one its offset in the target; the coefficients, a

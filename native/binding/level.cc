@@ -1,6 +1,5 @@
-// Glue of leveldb/store.h. A handle belongs to one environment, the LevelDB behind it to the
-// process. A call that runs in a thread holds what it uses, so that an environment may end
-// meanwhile.
+// Glue of leveldb/store.h. A handle belongs to one environment, its LevelDB to the process. A call
+// that runs in a thread holds references to its resources, so the environment may end meanwhile.
 #include "level.h"
 
 #include "../leveldb/store.h"
@@ -26,21 +25,22 @@ namespace {
 
 constexpr uint64_t kNumberMax = (uint64_t{1} << 53) - 1;
 constexpr size_t kScansMax = size_t{1} << 20;
-// Written at once where LevelDB does not wait: a thread would cost more.
+// Batches up to this size are written synchronously unless LevelDB would stall: a thread costs
+// more.
 constexpr size_t kDirectBytes = 16 * 1024;
 
 struct OpenScan {
   OpenScan(std::shared_ptr<store::Snapshot> snapshot, store::Range range)
       : scan(std::move(snapshot), std::move(range)) {}
   store::Scan scan;
-  bool is_read = false;  // by a call that runs
+  bool is_read = false;  // by a running call
 };
 
 // A call that runs in a thread.
 struct Job {
   std::function<leveldb::Status(Job&)> run;
   std::shared_ptr<Level> level;    // of an open handle
-  std::shared_ptr<OpenScan> scan;  // that is read
+  std::shared_ptr<OpenScan> scan;  // being read
   std::shared_ptr<store::Store> opened;
   std::string answer;
   leveldb::Status status;
@@ -50,7 +50,7 @@ struct Job {
 
 }  // namespace
 
-// Its members end in reverse order: scans and snapshots before the store that they read.
+// Members are destroyed in reverse order: scans and snapshots before the store that they read.
 struct Level {
   std::shared_ptr<store::Store> store;
   Registry<std::shared_ptr<store::Snapshot>, kScansMax> snapshots;
@@ -110,7 +110,7 @@ void settle(napi_env env, Job& job) {
     }
     job.status = leveldb::Status::IOError("Too many open files", "handles of LevelDB");
   }
-  // Both fail in an environment that ends: nobody waits there.
+  // Both fail while the environment shuts down, when no caller is left.
   if (job.status.ok()) {
     napi_resolve_deferred(env, job.deferred, buffer_of(env, job.answer));
   } else {
@@ -127,7 +127,7 @@ void complete(napi_env env, napi_status, void* data) {
   job.reset();
   if (level == nullptr || --level->running > 0 || level->closing == nullptr) return;
   const napi_async_work closing = level->closing;
-  // The thread that closes is the last to have it.
+  // The closing thread must hold the last reference.
   level.reset();
   napi_queue_async_work(env, closing);
 }
@@ -135,10 +135,10 @@ void complete(napi_env env, napi_status, void* data) {
 void execute(napi_env, void* data) {
   Job* job = static_cast<Job*>(data);
   job->status = job->run(*job);
-  job->run = nullptr;  // with what it holds
+  job->run = nullptr;  // releases its captures
 }
 
-// The arguments of a call. What reads one says whether it is what the call takes.
+// The arguments of a call. Each reader returns whether its argument is valid.
 class Call {
  public:
   Call(napi_env env, napi_callback_info info) : env(env) {
@@ -207,7 +207,7 @@ class Call {
     return promise;
   }
 
-  // Closes the handle behind the last of its calls.
+  // Closes the handle after its last running call.
   napi_value close() {
     auto job = std::make_unique<Job>();
     napi_value promise = prepare(*job);
@@ -227,12 +227,12 @@ class Call {
     return promise;
   }
 
-  // Throws: the store is closed, or the arguments are not what the call takes.
+  // Throws because the store is closed or the arguments are invalid.
   napi_value refuse(const char* takes) const {
     return level == nullptr ? not_open("LEVEL_DATABASE_NOT_OPEN") : binding::refuse(env, takes);
   }
 
-  // Throws an error with this code, which is classic-level's for a call that comes too late.
+  // Throws an error with this code, which classic-level uses for a call after close.
   napi_value not_open(const char* code) const {
     napi_throw_error(env, code, "it is not open");
     return nullptr;

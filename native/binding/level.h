@@ -1,5 +1,5 @@
 // LevelDB for JavaScript: handles, snapshots and scans by number, and calls that run in a thread
-// and resolve a promise. What entries look like stands in leveldb/store.h.
+// and resolve a promise. leveldb/store.h describes the layout of entries.
 #pragma once
 
 #include <napi.h>

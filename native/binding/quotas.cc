@@ -1,4 +1,4 @@
-// Glue of the calls that tell quotas: two of btrfs, and quotactl_fd.
+// Glue of the calls that report quotas: two of btrfs, and quotactl_fd.
 #include "quotas.h"
 
 #ifndef __linux__
@@ -72,7 +72,7 @@ napi_value user_quotas(napi_env env, napi_callback_info info) {
   if (!read_descriptor(env, info, descriptor)) return refuse(env, "userQuotas takes (descriptor)");
   napi_value result = nullptr;
   if (napi_create_array(env, &result) != napi_ok) return nullptr;
-  // They do not bind root.
+  // Quotas do not apply to root.
   if (geteuid() == 0) return result;
   uint32_t length = 0;
   const auto add = [&](uint64_t bytes) {

@@ -1,5 +1,5 @@
-// The state of an environment is its instance data, which Node deletes with the environment. The
-// references in it die with the environment, too.
+// The state of an environment is its instance data, which Node deletes with the environment, along
+// with the references in it.
 #include "state.h"
 
 namespace themis::binding {

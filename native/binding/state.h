@@ -1,6 +1,6 @@
-// What one environment (one JavaScript thread that loaded the addon) keeps between calls: memory
-// registered for coding, plans, volumes and stores. Nothing but LevelDB folders is shared between
-// environments; all of it is closed with the environment.
+// The state of one environment (one JavaScript thread that loaded the addon): memory registered for
+// coding, plans, volumes and stores. Environments share only LevelDB folders. Everything is closed
+// with the environment.
 #pragma once
 
 #include <node_api.h>
@@ -28,14 +28,14 @@ inline constexpr size_t kLevelsMax = 4096;
 template <typename Thing, size_t Max>
 class Registry {
  public:
-  // Null when `number` is none of an open thing.
+  // Null unless `number` is open.
   Thing* find(uint64_t number) {
     const size_t slot = number % Max;
     if (slot >= entries_.size() || entries_[slot].generation != number / Max) return nullptr;
     return entries_[slot].thing.get();
   }
 
-  // False when as many are open as may be.
+  // False if the registry is full.
   bool add(std::unique_ptr<Thing> thing, uint64_t& number) {
     size_t slot = entries_.size();
     if (!free_.empty()) {

@@ -1,5 +1,5 @@
-// A volume that reads know by a number. It is opened by the first read, in the thread of the read,
-// and closed when nobody refers to it any more.
+// A volume that reads refer to by number. The first read opens it, in the read's thread; it closes
+// with its last reference.
 #pragma once
 
 #include <atomic>

@@ -1,7 +1,7 @@
 // Reed-Solomon coding: targets = coefficients * sources over GF(2^8), byte by byte. Encoding,
 // rebuilding and updating are this one product with other matrices. Plain C++ without a Node
-// header. One table of coders, best first; a coder is one instruction set. What differs between
-// them is a single loop, the pass, and the form of a coefficient; cutting a call into passes, and
+// header. One table of coders, best first; a coder is one instruction set. Coders differ only in
+// a single loop, the pass, and the form of a coefficient; cutting a call into passes, and
 // checksums, are in coding.h.
 #pragma once
 
@@ -24,7 +24,7 @@ enum class Sink {
 
 enum class Cache { kFirst, kSecond };
 
-// How far ahead a pass asks for what it will read, in bytes (0: not), and into which cache.
+// Prefetch distance of a pass in bytes (0: none), and the cache level to prefetch into.
 struct Prefetch {
   size_t distance;
   Cache cache;
@@ -35,7 +35,7 @@ struct CodingPass {
   const uint8_t* const* sources;
   size_t source_count;           // 1 to kPassSourcesMax
   uint8_t* const* targets;       // as many as the pass has rows
-  const uint8_t* const* initial;  // per row, what the sum starts from; null: zero
+  const uint8_t* const* initial;  // per row, the initial sum; null: zero
   const uint8_t* tables;          // of source 0 row 0, source 0 row 1, ..., source 1 row 0, ...
   size_t length;
   Sink sink;
@@ -54,7 +54,7 @@ struct Coder {
   // Writes the tables of the coefficients that one source has in the `rows` rows of a pass.
   void (*expand)(const uint8_t* coefficients, size_t rows, uint8_t* tables);
   const RunPass* passes;  // [rows - 1]
-  void (*fence)();        // makes streamed stores visible before what follows
+  void (*fence)();        // makes streamed stores visible before later stores
 };
 
 struct CoderList {

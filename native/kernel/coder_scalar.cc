@@ -21,7 +21,7 @@ void expand(const uint8_t* coefficients, size_t rows, uint8_t* tables) {
   }
 }
 
-// The products of all rows; the table is followed by what makes eight bytes of its last entry.
+// The products of all rows. Padding after the table lets its last entry be read as eight bytes.
 template <size_t Rows>
 inline uint64_t products(const uint8_t* table, uint8_t value) {
   uint64_t word = 0;

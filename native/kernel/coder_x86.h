@@ -1,4 +1,4 @@
-// What the x86-64 coders share.
+// Helpers of the x86-64 coders.
 #pragma once
 
 #include <immintrin.h>
@@ -13,8 +13,8 @@ inline long long load_i64(const uint8_t* bytes) {
   return word;
 }
 
-// Streamed stores are ordered after nothing and before nothing; without this, another thread could
-// see a flag that says "done" and then old bytes.
+// Streamed stores are weakly ordered. Without this fence, another thread could see a "done" flag
+// and then old bytes.
 inline void fence() { _mm_sfence(); }
 
 }  // namespace themis::kernel::x86

@@ -19,9 +19,9 @@ constexpr size_t kBlocksBytes = 24 * 1024;  // of all shards: most of a first ca
 // Stripes beyond this are not in a cache that one core has for itself.
 constexpr size_t kCachedBytesMax = 2 * 1024 * 1024;
 
-// What is read from memory is asked for ahead. Measured on Zen 4: it is best fetched into the first
-// cache, just ahead of its use. Only many sources beside streamed targets, which occupy the same
-// miss buffers, gain: a tenth to a quarter, from the deeper queue of the second cache.
+// Prefetching, as measured on Zen 4: it is best to fetch into the first cache, just ahead of use.
+// Only many sources with streamed targets, which compete for the same miss buffers, gain from the
+// deeper queue of the second cache: a tenth to a quarter.
 constexpr size_t kNarrowSourcesMax = 9;
 constexpr Prefetch kNoPrefetch = {0, Cache::kFirst};
 constexpr Prefetch kNarrow = {128, Cache::kFirst};
@@ -183,7 +183,7 @@ CodingPlan::CodingPlan(const Coder& coder, const Matrix& matrix)
       column_groups_(groups_of(matrix.sources.size(), kPassSourcesMax)),
       highest_shard_(std::max(*std::max_element(sources_.begin(), sources_.end()),
                               *std::max_element(targets_.begin(), targets_.end()))) {
-  // A lookup of eight bytes in the last table of the scalar coder may end seven bytes behind it.
+  // An eight-byte lookup in the last table of the scalar coder may read seven bytes past it.
   constexpr size_t padding = 8;
   tables_.resize(matrix.coefficients.size() * coder.coefficient_bytes + padding);
   uint8_t* table = tables_.data();
@@ -248,9 +248,9 @@ class ChecksumPass {
 
   size_t chunk() const { return from_memory_ ? kStreamedChunk : kCachedChunk; }
 
-  // Codes [begin, begin + size), size <= chunk(), and continues the checksums over it. The next
-  // chunk is asked for meanwhile: its first half while the vector units code, its second while
-  // they, or the crc32 unit, make checksums; memory is then busy all the time.
+  // Codes [begin, begin + size), size <= chunk(), and continues the checksums over it. Prefetches
+  // the next chunk meanwhile, half during coding and half during checksumming, so that memory is
+  // always busy.
   void run(size_t begin, size_t size, Crc32c crc32c, uint32_t* crcs) {
     const size_t next = begin + size;
     const size_t ahead = from_memory_ ? std::min(size, length_ - next) : 0;

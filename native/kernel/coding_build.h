@@ -1,5 +1,5 @@
-// What the files of single instruction sets share: how their functions are compiled, and how a
-// coefficient becomes what they multiply by.
+// Shared by the files of single instruction sets: compiler attributes, and the conversion of a
+// coefficient to the form that they multiply by.
 #pragma once
 
 #include <cstring>

@@ -11,7 +11,7 @@
 //   differs(Vector, Vector)
 //
 // Every source has a load instruction of its own:
-// hardware prefetchers know a stream by the address of the instruction that reads it, and one
+// hardware prefetchers identify a stream by the address of the instruction that reads it, and one
 // instruction that takes turns among ten sources looks like no stream at all. Unrolling for each
 // number of sources would give that at the price of twenty loops; here one sequence of ten pairs is
 // entered where the number of pairs says, by a jump that always goes the same way in a call.
@@ -64,8 +64,8 @@ THEMIS_CODER_INLINE void add_two(Sums<Rows, Lanes>& sums, const uint8_t* first,
   }
 }
 
-// Asks for one step of the shards in `list`. A macro, since gcc takes a function that only
-// prefetches for one without effects, and removes its calls.
+// Prefetches one step of the shards in `list`. A macro, since gcc treats a function that only
+// prefetches as having no effect, and removes its calls.
 #define THEMIS_PREFETCH_STEP(list, count)                                     \
   for (size_t shard = 0; shard < (count); shard += 1) {                       \
     const uint8_t* ahead = (list)[shard] + at + pass.prefetch.distance;       \

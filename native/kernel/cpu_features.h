@@ -1,4 +1,4 @@
-// What this CPU and this operating system let a tier use. Asked once, when the addon loads.
+// The features that this CPU and operating system support. Detected once, when the addon loads.
 #pragma once
 
 #include <cstdint>

@@ -15,7 +15,7 @@ bool crc32c_ranges(Crc32c crc32c, const uint8_t* bytes, size_t size, const uint3
   bool valid = true;
   for (size_t i = 0; i < count; i += 1) valid &= inside(ranges[2 * i], ranges[2 * i + 1], size);
   if (!valid) return false;
-  const volatile uint32_t* shared = ranges;  // one read each: what is checked is what is used
+  const volatile uint32_t* shared = ranges;  // one read each, so the checked value is the used one
   for (size_t i = 0; i < count; i += 1) {
     const uint32_t offset = shared[2 * i];
     const uint32_t length = shared[2 * i + 1];

@@ -38,7 +38,7 @@ THEMIS_SSE42 inline __m128i over() {
                         static_cast<long long>(kFoldFirst<bits>));
 }
 
-// value moved by what the constants say, plus `next`.
+// Multiplies `value` by the folding constants and adds `next`.
 THEMIS_SSE42 inline __m128i fold(__m128i value, __m128i constant, __m128i next) {
   const __m128i second = _mm_clmulepi64_si128(value, constant, 0x11);
   const __m128i first = _mm_clmulepi64_si128(value, constant, 0x00);

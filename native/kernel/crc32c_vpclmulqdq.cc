@@ -49,7 +49,7 @@ THEMIS_AVX512 inline __m512i over() {
   return _mm512_set_epi64(second, first, second, first, second, first, second, first);
 }
 
-// value moved by what the constants say, plus `next`.
+// Multiplies `value` by the folding constants and adds `next`.
 THEMIS_AVX512 inline __m512i fold(__m512i value, __m512i constant, __m512i next) {
   const __m512i first = _mm512_clmulepi64_epi128(value, constant, 0x00);
   const __m512i second = _mm512_clmulepi64_epi128(value, constant, 0x11);

@@ -1,6 +1,6 @@
-// What the two x86-64 tiers share: the crc32 instruction over short ranges and over three streams
-// at once, and moving a CRC with one carry-less multiplication. CRCs here are raw register states
-// (no inversion); the tiers invert on entry and exit.
+// Shared by the two x86-64 tiers: the crc32 instruction over short ranges and over three streams at
+// once, and moving a CRC with one carry-less multiplication. CRCs here are raw register states (no
+// inversion); the tiers invert on entry and exit.
 #pragma once
 
 #include <immintrin.h>

@@ -1,6 +1,5 @@
-// Whether bytes that were read are the fragment that was asked for. The format is that of
-// src/device/fragment.ts, and test/kernel/fragment-reads compares the two. No Node header, no
-// system call.
+// Verifies that bytes are the requested fragment. The format is that of src/device/fragment.ts, and
+// test/kernel/fragment-reads compares the two. No Node header, no system call.
 #pragma once
 
 #include "kernel.h"
@@ -10,7 +9,7 @@ namespace themis::kernel {
 inline constexpr size_t kFragmentHeaderBytes = 4096;
 inline constexpr size_t kClusterIdBytes = 16;
 
-// Which fragment must be there. The digest covers its identity and the checksums of its blocks.
+// The expected fragment. The digest covers its identity and the checksums of its blocks.
 struct Fragment {
   uint8_t cluster_id[kClusterIdBytes];
   uint64_t blob;
@@ -21,14 +20,14 @@ struct Fragment {
   uint32_t block_bytes;  // under one checksum, at least 1
 };
 
-// True when the checksums of a fragment so long fit its header.
+// True if the fragment's checksums fit its header.
 bool has_table(const Fragment& fragment);
 
-// True when the header is sound, of the format that this version writes, and that of `wanted`,
-// for which has_table holds.
+// True if the header is intact, in this version's format, and that of `wanted`, which must satisfy
+// has_table.
 bool is_header_of(Crc32c crc32c, const uint8_t* header, const Fragment& wanted);
 
-// The checksum that a sound header gives to a block of the data.
+// The checksum of a data block, from an intact header.
 uint32_t block_checksum(const uint8_t* header, size_t block);
 
 }  // namespace themis::kernel

@@ -10,8 +10,8 @@
 // clang-format off
 #include "db/builder.cc"
 #include "db/version_set.h"
-// A get begins no compaction: LevelDB would merge a table with those below it after one look in
-// vain for each 16 KiB of it. With more data than memory that took most of the disk's time.
+// Disables seek compaction: LevelDB would merge a table with those below it after one missed lookup
+// per 16 KiB of it. With more data than memory, that took most of the disk's time.
 #define UpdateStats(stats) NumFiles(0) < 0
 #include "db/db_impl.cc"
 #undef UpdateStats
@@ -53,7 +53,7 @@
 namespace leveldb {
 namespace port {
 
-// In the place of port/port_posix_sse.cc, which its build would have to ask for.
+// Replaces port/port_posix_sse.cc, which would need its own build flags.
 uint32_t AcceleratedCRC32C(uint32_t crc, const char* bytes, size_t length) {
   static const themis::kernel::Crc32c crc32c = themis::kernel::best_crc32c();
   return crc32c(reinterpret_cast<const uint8_t*>(bytes), length, crc);

@@ -1,5 +1,5 @@
-// What LevelDB needs of the system, with locks and reads of our own, and Snappy: tables of other
-// programs may be compressed.
+// LevelDB's Env, with our own locks and reads, and Snappy: tables of other programs may be
+// compressed.
 #include "environment.h"
 
 #ifdef THEMIS_LEVELDB
@@ -89,8 +89,8 @@ struct OpenFileLock : leveldb::FileLock {
 };
 #endif
 
-// Deletes files in LevelDB's own thread. It asks for that under the lock that reads take, too, and
-// a file can take 15 ms.
+// Deletes files in LevelDB's background thread. LevelDB requests deletions under the lock that
+// reads also take, and one deletion can take 15 ms.
 class Deletions {
  public:
   void add(const std::string& name) {
@@ -128,8 +128,8 @@ class Environment : public leveldb::EnvWrapper {
  public:
   Environment() : EnvWrapper(leveldb::Env::Default()) {}
 
-  // Tables and logs are large, and their names are never used again. A MANIFEST that could not be
-  // written is, at the next attempt.
+  // Tables and logs are large, and their names are never reused. The name of a MANIFEST that could
+  // not be written is reused by the next attempt.
   leveldb::Status DeleteFile(const std::string& name) override {
     const std::string ending = name.substr(name.size() < 4 ? 0 : name.size() - 4);
     if (ending != ".ldb" && ending != ".log") return EnvWrapper::DeleteFile(name);

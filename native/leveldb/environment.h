@@ -1,4 +1,4 @@
-// The system as the stores of the addon see it.
+// The LevelDB Env of the addon's stores.
 #pragma once
 
 #include "leveldb.h"
@@ -8,8 +8,8 @@
 namespace themis::store {
 
 leveldb::Env* environment();
-// Deletes what LevelDB wanted to be deleted so far. Due when its folder is no longer open, because
-// another LevelDB may use the same names there.
+// Completes pending deletions. Call it when a folder closes, because another LevelDB may reuse the
+// names there.
 void end_deletions();
 
 }  // namespace themis::store

@@ -30,7 +30,7 @@ void append_header(std::string& bytes, uint32_t key_bytes, uint32_t value_bytes)
   bytes.append(reinterpret_cast<const char*>(header), sizeof header);
 }
 
-// Goes through entries. Whoever wrote them may be wrong.
+// Iterates over entries, checking their lengths.
 class Entries {
  public:
   explicit Entries(leveldb::Slice bytes) : at_(bytes.data()), left_(bytes.size()) {}
@@ -63,7 +63,7 @@ class Entries {
 
 }  // namespace
 
-// The database as a write left it.
+// The state of the database after a write.
 struct View {
   explicit View(leveldb::DB& database) : db(database), at(db.GetSnapshot()) {}
   ~View() { db.ReleaseSnapshot(at); }
@@ -72,8 +72,8 @@ struct View {
   const leveldb::Snapshot* const at;
 };
 
-// Snapshots and iterators that the event loop let go: another thread ends them. The event loop
-// takes this lock, so nothing ends under it.
+// Snapshots and iterators that the event loop has released, for another thread to destroy. The
+// event loop takes this lock, so nothing is destroyed under it.
 class Left {
  public:
   void add(std::shared_ptr<const void> what) {
@@ -98,7 +98,7 @@ struct Folder {
     return newest;
   }
 
-  // Behind a write, or at the open.
+  // Called after a write, and at open.
   void renew_view() {
     std::shared_ptr<const View> view;
     const std::lock_guard<std::mutex> renewal(renewal_mutex);
@@ -122,7 +122,7 @@ struct Folder {
 
 namespace {
 
-// The folder of that path, be it open or not. What nobody has is forgotten here.
+// The folder of that path, open or not. Also drops the entries of unreferenced folders.
 std::shared_ptr<Folder> folder_at(const std::string& path) {
   // Never destroyed: at the end of the process other threads may still run.
   static auto& mutex = *new std::mutex;
@@ -155,7 +155,7 @@ leveldb::Status open_folder(const std::string& path, const Sizes& sizes, Folder&
   folder.filter.reset(leveldb::NewBloomFilterPolicy(kBloomBitsPerKey));
   leveldb::Options options;
   options.create_if_missing = true;
-  // A compaction that found damage would pass it on under a checksum of its own.
+  // Otherwise a compaction would copy damaged data under a new, valid checksum.
   options.paranoid_checks = true;
   options.env = environment();
   options.block_cache = folder.cache.get();
@@ -224,8 +224,8 @@ leveldb::Status Store::write(leveldb::Slice entries) const {
   return status;
 }
 
-// What MakeRoomForWrite of db/db_impl.cc decides by: the memory is that of the memtables and the
-// cache, and a memtable that waits for its compaction is over the limit alone.
+// Mirrors the conditions of MakeRoomForWrite in db/db_impl.cc. The memory is that of the memtables
+// and the cache; a memtable that awaits compaction exceeds the limit by itself.
 bool Store::has_room() const {
   const auto property = [this](const char* name) {
     std::string value;
@@ -283,7 +283,7 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
   for (; !has_ended_; range_.is_reverse ? iterator_->Prev() : iterator_->Next()) {
     const bool has_left = !is_inside();
     if (has_left || count == 0 || answer.size() > bytes) {
-      // LevelDB goes on behind a block or table that it could not read.
+      // LevelDB skips a block or table that it cannot read, so check the status.
       const leveldb::Status status = iterator_->status();
       if (!has_left || !status.ok()) return status;
       has_ended_ = true;

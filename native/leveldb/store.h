@@ -1,5 +1,5 @@
 // A LevelDB folder for all threads of a process, and reads of it that fill one piece of memory.
-// Plain C++: binding/level.cc is the glue. Entries lie behind each other, integers little-endian:
+// Plain C++: binding/level.cc is the glue. Entries are contiguous, integers little-endian:
 //
 //   bytes of the key (u32) | of the value (u32, kNone for none) | key | value
 #pragma once
@@ -16,7 +16,7 @@ namespace themis::store {
 inline constexpr uint32_t kNone = UINT32_MAX;
 
 struct Sizes {
-  size_t cache;  // of all folders together; that of the first one counts
+  size_t cache;  // shared by all folders; the first one's value applies
   size_t write_buffer;
   size_t file;
 };
@@ -32,17 +32,18 @@ class Store {
   ~Store();
 
   leveldb::DB& db() const;
-  // For reads of the store as it was `at` then, or as it is now. Every block passes its checksum
-  // when it comes from its file.
+  // Options for reading at snapshot `at`, or the current state. Every block read from a file is
+  // verified by its checksum.
   static leveldb::ReadOptions options(const leveldb::Snapshot* at = nullptr);
 
   // Entries, in the order of the writes; those without a value delete their key.
   leveldb::Status write(leveldb::Slice entries) const;
   // Whether a write waits for no compaction, and begins none.
   bool has_room() const;
-  // Drops what no snapshot sees between the keys.
+  // Compacts the key range, dropping versions that no snapshot sees.
   void compact(const leveldb::Slice& from, const leveldb::Slice& to) const;
-  // Ends in the next thread that reads or writes here, since that may take LevelDB's lock.
+  // Defers the destruction to the next thread that reads or writes here: it may take LevelDB's
+  // lock.
   void leave(std::shared_ptr<const void> what) const;
   // `keys` are entries without values; the answer has an entry with an empty key for each.
   leveldb::Status read(const leveldb::Snapshot* at, const std::string& keys,
@@ -54,8 +55,8 @@ class Store {
   const std::shared_ptr<Folder> folder_;
 };
 
-// The store as the last write before this left it. Made and given back without LevelDB's lock,
-// which a thread holds while it deletes files: the event loop must not wait for it.
+// The store as of the latest write. Created and released without LevelDB's lock, which a thread
+// holds while it deletes files: the event loop must not wait for it.
 class Snapshot {
  public:
   explicit Snapshot(std::shared_ptr<Store> store);

@@ -43,7 +43,7 @@ int stat(const char* path, struct stat* status) {
   return static_cast<int>(syscall(SYS_newfstatat, AT_FDCWD, path, status, 0));
 }
 
-// glibc since 2.32 says by it that counts of references need not be atomic.
+// Since 2.32, glibc sets this when reference counts need not be atomic.
 char __libc_single_threaded = 0;
 
 // Guards of static variables in functions: byte 0 is 1 when the variable is there, as the compiler

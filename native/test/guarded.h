@@ -1,5 +1,5 @@
-// Memory between two pages that no access survives. Bytes at its very start and very end make an
-// over-read of a single byte a crash.
+// Memory between two inaccessible pages. With bytes at its very start and end, an over-read of a
+// single byte crashes.
 #pragma once
 
 #include <cstddef>

@@ -40,7 +40,7 @@ void known_vectors(const Tier& tier) {
   check(tier.crc32c(nullptr, 0, 77) == 77, tier.name, "nothing, continued");
 }
 
-// Both ends of a guarded area: what starts at its first byte, and what ends at its last.
+// Both ends of a guarded area: ranges that start at its first byte, and that end at its last.
 void small_lengths(const Tier& tier, const Guarded& area) {
   for (size_t offset = 0; offset < 64; offset += 1) {
     for (size_t length = 0; length <= 600; length += 1) {

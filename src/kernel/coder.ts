@@ -7,7 +7,7 @@
  *      <-- length -->
  *
  * Shards 0 ... data-1 are the data, the rest is parity; shard i is `length` bytes of the slab from
- * offset + i x stride on. All numbers are bytes. What the bytes are is fixed by the shape and the
+ * offset + i x stride on. All numbers are bytes. The parity is determined by the shape and the
  * matrix alone: every tier writes the same, and so do Backblaze's, klauspost's, MinIO's codecs
  * (vandermonde) and ISA-L (cauchy).
  *

@@ -6,7 +6,7 @@
  *
  *   | 4 targets | a target to compare with | all sources |     blockBytes each
  *
- * Targets are summed up four at a time, a source after the other, and copied back. What is left of
+ * Targets are summed up four at a time, a source after the other, and copied back. The rest of
  * a shard after the last whole step goes to portable code.
  */
 import { must } from '../base/index.js';

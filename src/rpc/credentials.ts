@@ -28,7 +28,7 @@ export type ClientTls = Pick<ConnectionOptions, 'secureContext' | 'checkServerId
 export function clientTls(certificates: Certificates): ClientTls {
   return {
     secureContext: createSecureContext(contextOf(certificates)),
-    // Host names say nothing: a server is who its certificate says, and must be a node.
+    // Host names are ignored: the certificate identifies the server, which must be a node.
     checkServerIdentity: (_, { raw }) => {
       try {
         if (certificates.identify(new X509Certificate(raw)).kind === 'node') return undefined;
@@ -54,7 +54,10 @@ interface Connected {
   readonly socket: ByteSocket;
 }
 
-/** Calls back for each connection whose peer's certificate is revoked. Returns how to stop that. */
+/**
+ * Calls back for each connection whose peer's certificate is revoked. Returns a function that
+ * unsubscribes.
+ */
 export function followRevocations<C extends Connected>(
   certificates: Certificates,
   connections: Iterable<C>,
@@ -68,7 +71,10 @@ export function followRevocations<C extends Connected>(
   });
 }
 
-/** Lets new connections of a server follow the certificates. Returns how to stop that. */
+/**
+ * Makes a server's new connections use the current certificates. Returns a function that
+ * unsubscribes.
+ */
 export function followCertificates(
   certificates: Certificates,
   server: Pick<Server, 'setSecureContext'>,
@@ -77,8 +83,8 @@ export function followCertificates(
 }
 
 /**
- * Whoever is at the other end of a connection that TLS has accepted. `onExpired` is called when a
- * call begins after the end of the certificate: to be followed by no other on this connection.
+ * The peer of a connection that TLS has accepted. `onExpired` is called when a call starts after
+ * the certificate has expired, so that the connection accepts no further calls.
  */
 export function certifiedPeer(
   socket: ByteSocket,
@@ -106,7 +112,7 @@ export function certifiedPeer(
       },
     };
   } catch (error) {
-    // The calls are refused, not the connection: so the client gets the reason.
+    // Refuses the calls rather than the connection, so that the client gets the reason.
     return {
       name: null,
       authorize() {
@@ -118,7 +124,7 @@ export function certifiedPeer(
 
 function contextOf({ material }: Certificates): SecureContextOptions {
   const { ca, certificate, key } = material;
-  // Not inherited: a server forgets its oldest version when it gets another context.
+  // Always set: a server resets its minimum version when it gets a new context.
   return { ca, cert: certificate, key, minVersion: 'TLSv1.3' };
 }
 

@@ -22,7 +22,7 @@ const domain = 'themis';
 const messageCharactersMax = 1024;
 const typePrefix = 'type.googleapis.com/google.rpc.';
 
-/** What a client gets for an error. Unforeseen errors say no more than that they happened. */
+/** The status that a client gets for an error. Unexpected errors reveal no details. */
 export function statusOf(error: unknown): CallStatus {
   const known = isThemisError(error)
     ? error
@@ -61,7 +61,7 @@ const codesOfStatus: Readonly<Partial<Record<StatusName, ErrorCode>>> = {
   UNIMPLEMENTED: 'THEMIS_CALL_UNKNOWN',
 };
 
-/** The error that a server sent, or one that says how the call failed on its way. */
+/** The error that a server sent, or one that describes the transport failure. */
 export function errorOf({ code, message, details }: CallStatus, cause?: unknown): ThemisError {
   const sent = details === null ? null : sentError(details);
   if (sent !== null) return sent;
@@ -79,7 +79,7 @@ function sentError(bytes: Uint8Array): ThemisError | null {
     info = decodeDetail(status, 'ErrorInfo', ErrorInfo);
     retry = decodeDetail(status, 'RetryInfo', RetryInfo);
   } catch {
-    // Details of somebody else; the status alone has to do.
+    // Foreign details: fall back to the status alone.
     return null;
   }
   if (info?.domain !== domain) return null;

@@ -2,14 +2,14 @@
  * rpc: the gRPC edge. The services of protos/themis/v1, served and called.
  *
  *   RpcServer    runs methods; shardingService() and others make them of handlers
- *   RpcClient    makes channels, each the way to one peer: calls, and sessions that carry frames
+ *   RpcClient    makes channels, each to one peer: calls, and sessions that carry frames
  *   GrpcNetwork  packets between nodes
  *   NodeCalls    calls to whichever node of a cluster can answer
  *
  * Invariants:
- * - Errors cross the border with their code. A call ends exactly once, by its deadline at the
+ * - Errors cross the network with their code. A call ends exactly once, by its deadline at the
  *   latest.
- * - What is received is bounded before it is kept.
+ * - Received data is bounded before it is buffered.
  *
  * May import: base, config, io, telemetry, kernel, resilience, security, discovery.
  */

@@ -2,7 +2,7 @@
 import { isAbsolute, join } from 'node:path';
 import type { CommandContext } from './command.js';
 
-/** A path as the person meant it: relative to where the command was started. */
+/** Resolves a path relative to the command's working directory. */
 export function absolute(context: CommandContext, path: string): string {
   return isAbsolute(path) ? path : join(context.environment.workingFolder, path);
 }

@@ -1,4 +1,4 @@
-/** What a command declares, and what it is given when it runs. */
+/** The declaration of a command, and the context that it runs in. */
 
 import type { ConnectOptions } from '../../client/index.js';
 import type { NodeOptions, RunningNode } from '../../cluster/index.js';
@@ -32,18 +32,18 @@ export interface Command {
   readonly path: readonly string[];
   /** One line for the list of commands. */
   readonly summary: string;
-  /** One paragraph: what it does and why one would want it. */
+  /** One paragraph on the command's effect and purpose. */
   readonly about: string;
   readonly arguments: readonly CommandArgument[];
   readonly flags: readonly Flag[];
   readonly examples: readonly CommandExample[];
   /** The codes it can end with, besides 130. */
   readonly exits: readonly ExitCode[];
-  /** Left out of help; the command line calls it itself. */
+  /** Hidden from help: for internal use by the command line. */
   readonly isHidden?: boolean;
   /**
-   * About the node in `--dir`: the settings of its last start hold, and a THEMIS_ variable that is
-   * no setting is refused.
+   * The command concerns the node in `--dir`: the settings of its last start apply, and an unknown
+   * THEMIS_ variable is refused.
    */
   readonly isOfNode?: boolean;
   load(): Promise<RunCommand>;
@@ -85,7 +85,7 @@ export interface CommandEnvironment {
   /** A seeded family of random streams. */
   readonly random: (seed: number) => Random;
   readonly stdin: AsyncIterable<Uint8Array> & { destroy?(): unknown };
-  /** False where nobody meant to give input: stdin is a terminal or the null device. */
+  /** False if stdin is a terminal or the null device. */
   readonly hasInput: () => boolean;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly openStore: (folder: string, options: ThemisOptions) => Promise<Themis>;
@@ -96,9 +96,9 @@ export interface CommandEnvironment {
   /** For a store that another process has open. */
   readonly attachStore: (folder: string) => Promise<Themis | Unattached>;
   readonly startNode: (options: NodeOptions) => Promise<RunningNode>;
-  /** Ends the process after so long, whatever it still does; it may end earlier by itself. */
+  /** Forces the process to exit after this delay, if it has not exited by then. */
   readonly exitWithin: (delayMs: number) => void;
-  /** For work that blocks: signals end the process instead of being told to the command. */
+  /** For blocking work: a signal exits the process instead of aborting the command. */
   readonly dieOnSignal: () => void;
   readonly workingFolder: string;
   readonly temporaryFolder: string;

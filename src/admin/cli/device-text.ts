@@ -29,7 +29,7 @@ const columns: readonly Column[] = [
   { title: 'Folder' },
 ];
 
-/** One row a device; below the table, why those are as they are that are not healthy. */
+/** One row a device, followed by the reason for each unhealthy one. */
 export function deviceTable(devices: readonly DeviceStatus[], style: Style): string {
   const rows = devices.map((device) => [
     String(device.number),
@@ -59,8 +59,8 @@ export function deviceCounts(devices: readonly DeviceStatus[]): string {
 }
 
 /**
- * What it means that devices lie on one file system, said plainly; null when each has its own, or
- * when there is only one. Folders that are gone are left out.
+ * A warning about devices that share a file system; null if each has its own, or if there is only
+ * one. Ignores missing folders.
  */
 export function sharedDriveText(
   fileSystem: FileSystem,
@@ -99,8 +99,7 @@ function painted(state: DeviceStatus['state'], text: string, style: Style): stri
 }
 
 /**
- * Resolves when the devices were compared with what they must hold; repairs that this begins go on
- * behind it.
+ * Resolves when the survey of the devices has ended. Repairs that it starts continue afterwards.
  */
 export async function surveyed(store: Themis): Promise<void> {
   if ((await store.devices()).length === 0) return;

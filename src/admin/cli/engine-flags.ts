@@ -1,6 +1,6 @@
 /**
- * The engine's options as flags of the commands that open a store, made from the engine's own
- * table: an option that is added there is a flag here.
+ * The engine's options as flags of the commands that open a store, generated from the option table:
+ * a new option becomes a flag automatically.
  */
 import {
   type Option,
@@ -12,7 +12,7 @@ import {
 import type { Flag, FlagValue } from './flag.js';
 import type { Settings } from './settings.js';
 
-/** Decided by the commands themselves, or without a meaning on a command line. */
+/** Options that the commands set themselves, or that make no sense on a command line. */
 const left: ReadonlySet<string> = new Set([
   'location',
   'createIfMissing',
@@ -37,12 +37,12 @@ const decidedByDemo: ReadonlySet<string> = new Set([
   'inlineBytesMax',
 ]);
 
-/** Those of the demo: it deletes devices and nodes, so it never gets to know anybody's. */
+/** The demo deletes devices and nodes, so it never accepts the user's. */
 export const demoEngineFlags: readonly Flag[] = engineFlags.filter(
   ({ key }) => !decidedByDemo.has(key),
 );
 
-/** The options to open a store with: those that were given; the engine knows its defaults. */
+/** The options to open a store with. Only those that were given: the engine has the defaults. */
 export function engineOptions(
   settings: Settings,
   flags = engineFlags,

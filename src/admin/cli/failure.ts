@@ -13,7 +13,7 @@ export function failureLine(error: unknown): string {
   return isNamed ? `themis: ${message}\n` : `themis: ${code}: ${message}\n`;
 }
 
-/** Errors that only wrap another one say nothing by themselves: the cause is added. */
+/** Appends the cause to errors that only wrap another one. */
 function explained(error: unknown): string {
   const message = messageOf(error);
   const cause = error instanceof Error ? error.cause : undefined;

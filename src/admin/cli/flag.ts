@@ -16,7 +16,7 @@ interface FlagBase {
   readonly description: string;
   /** One letter for `-o`; rarely worth it. */
   readonly letter?: string;
-  /** Left out of `--help`; for what the command line says to itself. */
+  /** Hidden from `--help`: for internal use by the command line. */
   readonly hidden?: boolean;
   /** Shown in `--help` where the value itself is left to the engine. */
   readonly defaultText?: string;
@@ -79,7 +79,7 @@ export function flagSyntax(flag: Flag): string {
   }
 }
 
-/** What `--help` says of a flag; choices that are too long for its first column come here. */
+/** A flag's text in `--help`, with the choices that are too long for the first column. */
 export function flagDescription(flag: Flag): string {
   const isLong = flag.kind === 'choice' && hasLongChoices(flag.choices);
   const choices = isLong ? `: ${flag.choices.join(', ')}` : '';
@@ -102,8 +102,8 @@ export function readParsed(flag: Flag, parsed: Readonly<Record<string, unknown>>
 }
 
 /**
- * The value as the flag's kind, or what it should have been. Texts are parsed (flags and
- * environment only know texts); values of the wrong type are refused, not converted.
+ * Returns the value in the flag's type, or a description of the expected one. Parses strings, which
+ * are all that flags and environment have; refuses values of any other wrong type.
  */
 export function parseFlag(
   flag: Flag,

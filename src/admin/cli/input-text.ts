@@ -5,12 +5,12 @@ import type { FileSystem } from '../../io/index.js';
 import { readWholeFile } from './read-file.js';
 
 const replacement = '\ufffd';
-/** Linux keeps the bytes of a command line here, each word with a zero behind it. */
+/** Linux has the raw bytes of the command line here, each word terminated by a zero. */
 const commandLinePath = '/proc/self/cmdline';
 
 /**
- * Node replaces what is not UTF-8 in a word, so that two keys would become one. Throws THEMIS_USAGE
- * for such a word.
+ * Throws THEMIS_USAGE for a word that is not UTF-8. Node replaces invalid bytes, so two different
+ * keys would become one.
  */
 export function checkWords(words: readonly string[], fileSystem: FileSystem): void {
   const word = words.find((one) => one.includes(replacement));

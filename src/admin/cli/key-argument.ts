@@ -1,4 +1,4 @@
-/** Keys on the command line: text, or hex and base64 for keys that are no text. */
+/** Keys on the command line: text, or hex and base64 for binary keys. */
 import { must, ThemisError } from '../../base/index.js';
 import type { Themis } from '../../engine/index.js';
 import type { ValueStat } from '../../shard/index.js';

@@ -63,7 +63,7 @@ const environment: CommandEnvironment = {
   self: [process.execPath, ...process.execArgv, fileURLToPath(import.meta.url)],
 };
 
-/** A second signal ends the process at once: whoever repeats it does not want to wait. */
+/** A second signal exits the process at once. */
 function interruptible(): AbortSignal {
   const controller = new AbortController();
   for (const name of signals) {

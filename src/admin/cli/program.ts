@@ -35,7 +35,7 @@ export interface ProgramInput {
   readonly version: string;
 }
 
-/** What the parser understood: which command, its words, and the flags that were given. */
+/** The parsed command line: the command, its arguments, and the flags that were given. */
 interface Call {
   readonly command: Command;
   readonly words: readonly string[];
@@ -207,7 +207,7 @@ function prepared(parser: Parser, input: ProgramInput, formatHelp: () => string)
       .exitOverride()
       .showSuggestionAfterError(true)
       .allowExcessArguments(false)
-      // Flags behind a verb are its own, also where its noun is a command with the same ones.
+      // Flags after a verb belong to the verb, even if its noun is a command with the same flags.
       .enablePositionalOptions()
       .configureHelp({ formatHelp })
       .configureOutput({

@@ -13,7 +13,7 @@ import { startProgress } from './progress.js';
 import { bytesText, countText, durationText, plural, throughputText } from './units-text.js';
 import { untilAborted, withStore } from './with-store.js';
 
-/** `scrub`: reads everything; `survey`: compares what must be there with the index. */
+/** `scrub` reads everything; `survey` compares the index with the fragments that must exist. */
 type RepairWork =
   | { readonly kind: 'scrub' | 'survey' }
   | { readonly kind: 'key'; readonly key: Uint8Array };
@@ -23,7 +23,7 @@ interface RepairOutcome {
   readonly durationMs: number;
 }
 
-/** On Ctrl-C it stops waiting with THEMIS_ABORTED; whoever closes the store ends the job. */
+/** On Ctrl-C it stops waiting and throws THEMIS_ABORTED; closing the store ends the job. */
 export async function runRepair(
   context: CommandContext,
   store: Themis,
@@ -87,7 +87,7 @@ export function progressText(job: RepairJob, elapsedMs: number): string {
   return parts.length === 0 ? 'looking' : parts.join('  ');
 }
 
-/** How it ended. */
+/** The command's answer for a finished job. */
 export function repairAnswer(
   { terminal }: CommandContext,
   { job, durationMs }: RepairOutcome,

@@ -9,7 +9,7 @@ import { fit, printable } from './text-width.js';
 import { bytesText } from './units-text.js';
 import { asBytes, throwIfAborted, withStore } from './with-store.js';
 
-/** What is printed of an entry. */
+/** The printed form of an entry's value. */
 type Shown =
   | { readonly kind: 'key' }
   | { readonly kind: 'value'; readonly bytes: Uint8Array }
@@ -28,7 +28,7 @@ export async function run(context: CommandContext): Promise<void> {
   });
 }
 
-/** Null for a value that was deleted since the scan began: it is not there to be read. */
+/** Null for a value that was deleted since the scan began. */
 async function shownOf(
   { settings }: CommandContext,
   store: Themis,

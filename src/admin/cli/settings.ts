@@ -14,7 +14,7 @@ import { didYouMean } from './suggestion.js';
 export type SettingSource = 'default' | 'file' | 'environment' | 'flag';
 
 export interface SettingSources {
-  /** What was given on the command line, by key. Undefined means not given. */
+  /** Flags of the command line, by key. Undefined means not given. */
   readonly flags: Readonly<Record<string, unknown>>;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Later ones win. */

@@ -1,4 +1,4 @@
-/** themis status: what a store says of itself. */
+/** themis status: the status of a store. */
 
 import { type ShardHealthReport, sumOfReports } from '../../blob/index.js';
 import type {
@@ -25,7 +25,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   const found = await withStore(context, async (store) => {
     await surveyed(store);
     const [status, health] = [await store.info(), await store.health()];
-    // A store that is not well may not be able to count.
+    // An unhealthy store may be unable to count.
     const contents = await store.contents().catch(() => null);
     return { status, health, contents };
   });
@@ -60,7 +60,7 @@ function statusText(context: CommandContext, { status, health, contents }: Found
   const behind = committedIndex - status.appliedIndex;
   const snapshot = snapshotIndex === 0 ? 'none yet' : `of record ${countText(snapshotIndex)}`;
   const pairs: Pair[] = [
-    // Each node of a cluster has its own, and was opened by itself.
+    // A cluster has no single folder: each node opened its own.
     ...(location === '' ? [] : [['folder', location] as const]),
     ['contents', contents === null ? 'unknown' : contentsText(contents)],
     ['durability', `${status.durability} (${status.syncMode})`],
@@ -88,7 +88,7 @@ function statusText(context: CommandContext, { status, health, contents }: Found
   return `${renderPairs(pairs, columns)}${table}`;
 }
 
-/** Null, or absent at an earlier release, for nothing. */
+/** `oldest` is null if nothing is open, and undefined from an earlier release. */
 function openText(oldest: StoreStatus['oldestSnapshot'] | undefined): string {
   if (oldest === null || oldest === undefined) return 'none';
   const { kind, client, ageMs } = oldest;
@@ -98,7 +98,7 @@ function openText(oldest: StoreStatus['oldestSnapshot'] | undefined): string {
 
 function contentsText(contents: StoreContents): string {
   const { keys, isExact, diskBytes, largeValues, largeBytes } = contents;
-  // A cluster counts what its state has on disk, and new entries are in memory and the log.
+  // A cluster counts only its state's files; new entries are still in memory and the log.
   const space = diskBytes === 0 ? '' : ` on ${bytesText(diskBytes)} of disk`;
   const count = `${isExact ? '' : 'about '}${plural(keys, 'key')}${space}`;
   if (largeValues === 0) return count;

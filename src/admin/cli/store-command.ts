@@ -12,7 +12,7 @@ interface StoreCommand extends Needed, Optional {
   readonly isLocal?: boolean;
 }
 
-/** `exits`: beside those that every such command has. */
+/** `exits`: in addition to the codes of every such command. */
 export function storeCommand(
   path: string,
   load: () => Promise<RunCommand>,

@@ -1,4 +1,4 @@
-/** Colours of the command line: names for meanings, all of them nothing when colour is off. */
+/** Colours of the command line, named by meaning. With colour off they leave text unchanged. */
 export interface Style {
   bold(text: string): string;
   good(text: string): string;

@@ -1,4 +1,4 @@
-/** "Did you mean": what is added to a message about an unknown word. */
+/** "Did you mean": the suffix of a message about an unknown word. */
 import { nearestWord } from '../../config/index.js';
 
 /** ` (did you mean "limit"?)`, or nothing when no known word is near. */

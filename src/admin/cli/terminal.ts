@@ -25,7 +25,7 @@ export interface Terminal {
   readonly noteColumns: number;
   readonly style: Style;
   write(data: string | Uint8Array): Promise<void>;
-  /** Resolves when the system has the bytes: they arrive even if this process dies at once. */
+  /** Resolves when the system has the bytes: they arrive even if this process is then killed. */
   writeThrough(data: string | Uint8Array): Promise<void>;
   /** Writes to stderr at once; for progress and errors. */
   note(text: string): void;
@@ -79,7 +79,7 @@ async function writeThroughTo(stream: Writable, data: string | Uint8Array): Prom
  * other failure of the stream is a failure of the command.
  */
 export function tolerateBrokenPipe(stream: Writable, onFailure: (error: Error) => void): void {
-  // Node lets each thread listen here, too, and a store may have more of them than it warns of.
+  // Node adds a listener for each thread, and a store may exceed the limit that it warns at.
   stream.setMaxListeners(0);
   stream.on('error', (error) => {
     if (codeOf(error) !== 'EPIPE') onFailure(error);

@@ -28,7 +28,10 @@ export function textWidth(text: string): number {
   );
 }
 
-/** Of one column. Values of any length are cut, and the segmenter copies its text at every step. */
+/**
+ * Characters per column that are examined. Values may be huge, and the segmenter copies its text at
+ * every step.
+ */
 const charactersMax = 64;
 
 /** The text, or as much of its start as fits with an ellipsis. Colours are lost when it is cut. */

@@ -1,5 +1,5 @@
 /**
- * A long value on its way, with a line of progress.
+ * The progress line for the transfer of a long value.
  *
  *   Storing  ████████░░░░░░░░  1.2 GiB of 2 GiB  350 MiB/s  2.3 s left
  */
@@ -10,7 +10,7 @@ import { throwIfAborted } from './with-store.js';
 
 export interface CountedChunks {
   readonly chunks: AsyncGenerator<Uint8Array>;
-  /** Bytes that went by so far. */
+  /** Bytes transferred so far. */
   bytes(): number;
 }
 
@@ -31,7 +31,7 @@ export function countedChunks(
 
 export interface Transfer {
   readonly chunks: AsyncGenerator<Uint8Array>;
-  /** Removes the line; what was moved, and how long it took. */
+  /** Removes the line; returns the bytes transferred and the duration. */
   end(): { readonly bytes: number; readonly durationMs: number };
 }
 

@@ -4,7 +4,7 @@ import { ThemisError } from '../../base/index.js';
 import { nearestWord } from '../../config/index.js';
 import type { Command } from './command.js';
 
-/** Commands of Redis, Level, git and the shell beside those that mean the same here. */
+/** Commands of Redis, Level, git and the shell, grouped with their equivalents here. */
 const synonyms: readonly (readonly string[])[] = [
   ['get', 'cat', 'read', 'show'],
   ['put', 'set', 'write', 'add', 'insert', 'store'],

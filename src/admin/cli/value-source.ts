@@ -1,4 +1,4 @@
-/** Where a value comes from that is too long for memory: a file or stdin, in chunks. */
+/** Sources of values that are too long for memory: a file or stdin, in chunks. */
 import { MiB, ThemisError } from '../../base/index.js';
 import { absolute } from './absolute.js';
 import type { CommandContext } from './command.js';
@@ -7,9 +7,9 @@ import { throwIfAborted, untilAborted } from './with-store.js';
 const chunkBytes = 1 * MiB;
 
 export interface ValueSource {
-  /** Length in bytes where it is known before. */
+  /** Length in bytes, if known in advance. */
   readonly bytes: number | null;
-  /** For once. A chunk is good until the next is asked for. */
+  /** Can be iterated once. A chunk is valid until the next one is requested. */
   readonly chunks: AsyncIterable<Uint8Array>;
 }
 
@@ -22,7 +22,7 @@ export function fileSource(context: CommandContext, file: string, what: string):
   if (found.kind === 'directory') {
     throw new ThemisError('THEMIS_USAGE', `${what} ${path} is a folder; give one file`);
   }
-  // Of pipes and the like nobody knows before how much comes.
+  // The length of pipes and the like is unknown.
   const bytes = found.kind === 'file' && found.bytes > 0 ? found.bytes : null;
   return { bytes, chunks: readChunks(context, path) };
 }
@@ -35,8 +35,8 @@ export function stdinSource(context: CommandContext, needed: string): ValueSourc
 }
 
 /**
- * Ends with THEMIS_ABORTED as soon as the command is interrupted: the producer may end then, too,
- * and what came until then is no whole value.
+ * Throws THEMIS_ABORTED as soon as the command is interrupted. The producer may exit then too, so
+ * the end of its output does not mean that the value is complete.
  */
 async function* untilSignal(
   signal: AbortSignal,

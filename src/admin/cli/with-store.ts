@@ -37,7 +37,7 @@ export async function withStore<T>(
   if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
   const opening = openOrAttach(context, folder, createIfMissing).catch((error: unknown) => {
     const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
-    // The engine names an option that a command line does not have.
+    // The engine's message names an option that the command line does not have.
     throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
   });
   return useOpened(opening, use);
@@ -85,7 +85,7 @@ function connected(context: CommandContext, endpoints: string): Promise<Themis> 
 /** The system's codes for a read-only disk, and for a folder without permission to write. */
 const unwritable: ReadonlySet<string | undefined> = new Set(['EROFS', 'EACCES', 'EPERM']);
 
-/** Commands that begin together take the folder in turns; an application shares it. */
+/** Concurrent commands take turns on the folder; an application that has it open shares it. */
 async function openOrAttach(
   context: CommandContext,
   folder: string,
@@ -127,7 +127,7 @@ function unanswered(folder: string, { code, message }: ThemisError): ThemisError
   return new ThemisError(code, `${message} No process answered for ${folder}: ${advice}.`);
 }
 
-/** The store as the process has it that has it open, with the options that it chose. */
+/** Attaches to the process that has the store open. That process's options apply. */
 async function attached(context: CommandContext, folder: string): Promise<Themis | Unattached> {
   const store = await context.environment.attachStore(folder);
   if (typeof store === 'string') return store;

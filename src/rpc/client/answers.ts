@@ -5,7 +5,7 @@ import type { ClientStreamListener, Http2ClientStream } from '../http2/http2-cli
 export class Answers implements ClientStreamListener {
   readonly #stream: Http2ClientStream;
   readonly #waiting: Buffer[] = [];
-  /** Null while the call goes on. */
+  /** Null while the call is open. */
   #end: { readonly error: Error | null } | null = null;
   readonly #changes = new Waiters();
 
@@ -13,7 +13,7 @@ export class Answers implements ClientStreamListener {
     this.#stream = open(this);
   }
 
-  /** Null behind the last one. Rejects with why the call failed. */
+  /** Null after the last answer. Rejects with the call's error. */
   async next(): Promise<Buffer | null> {
     for (;;) {
       const answer = this.#waiting.shift();

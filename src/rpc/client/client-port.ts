@@ -26,7 +26,7 @@ export class ClientPort implements FramePort, ClientStreamListener {
   }
 
   end(): void {
-    // Behind a pause nobody would see the end.
+    // A paused stream would not report its end.
     this.#stream.resume();
     this.#stream.close();
   }

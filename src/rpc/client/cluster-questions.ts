@@ -1,4 +1,4 @@
-/** What tools ask the nodes of a cluster. */
+/** Queries that tools send to the nodes of a cluster. */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { NodeRecord } from '../../metadata/index.js';
@@ -18,7 +18,7 @@ export interface KnownCluster {
   readonly shards: readonly Shard[];
 }
 
-/** The cluster as the peer knows it, with or without a quorum. */
+/** The peer's view of the cluster, with or without a quorum. */
 export async function clusterOf(channel: RpcChannel, signal?: AbortSignal): Promise<KnownCluster> {
   const service = MetadataServiceDefinition;
   const request = { knownRevision: 0 };

@@ -119,13 +119,13 @@ export class NodeCalls {
     }
   }
 
-  /** Resolves when the calls under way have ended, or after `timeoutMs`. */
+  /** Resolves when the calls in flight have ended, or after `timeoutMs`. */
   close(timeoutMs: number): Promise<void> {
     this.#discovery.stop();
     return this.#pool.drain(Deadline.after(this.#clock, timeoutMs));
   }
 
-  /** Nodes that were found stay beside those that the cluster named: all of these may be gone. */
+  /** Keeps discovered nodes alongside those that the cluster listed, which may all be gone. */
   #choose(): void {
     const all = [...this.#found, ...this.#named];
     this.#balancer.update([...new Map(all.map((node) => [node.address, node])).values()]);
@@ -147,7 +147,7 @@ export class NodeCalls {
   }
 }
 
-/** Names may lead anywhere tomorrow: nothing but this machine is called without encryption. */
+/** A name may later resolve to another host, and only loopback is called without encryption. */
 function checkLoopback(address: string): void {
   if (isLoopback(hostPortOf(address)?.host ?? '')) return;
   const message = `${address} would be called without encryption; give certificates.`;

@@ -1,6 +1,6 @@
 /**
- * The way to one peer: one connection, made when it is first needed and made again when it is lost.
- * Errors are those of the peer, as ThemisError.
+ * A channel to one peer: one connection, opened on demand and reopened after a loss. The peer's
+ * errors are thrown as ThemisError.
  */
 import { ThemisError } from '../../base/index.js';
 import type { FramePort, Timers } from '../../io/index.js';
@@ -28,7 +28,7 @@ export interface RpcChannelOptions {
 }
 
 export interface CallOptions {
-  /** What is left of the caller's time. */
+  /** The caller's remaining time. */
   readonly timeoutMs: number;
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
@@ -69,7 +69,7 @@ export class RpcChannel {
     const end = cancelledBy(options.signal, answers);
     try {
       const answer = await answers.next();
-      // The status comes behind it.
+      // The status follows the answer.
       if (answer === null || (await answers.next()) !== null) {
         throw unreadable(`${answer === null ? 'no message' : 'more than one message'} came`);
       }
@@ -124,7 +124,7 @@ export class RpcChannel {
     );
   }
 
-  /** Calls under way go on; the connection ends behind them. */
+  /** Closes the connection after the calls in flight. */
   close(): void {
     this.#current?.connection.retire();
   }

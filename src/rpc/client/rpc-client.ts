@@ -25,7 +25,7 @@ export class RpcClient {
     });
   }
 
-  /** One channel for all who call this node. */
+  /** One channel, shared by all callers of this node. */
   shared(address: string): RpcChannel {
     const channel = this.#shared.get(address) ?? this.channel(address);
     this.#shared.set(address, channel);
@@ -37,7 +37,7 @@ export class RpcClient {
     for (const channel of this.#shared.values()) channel.close();
   }
 
-  /** The way to the node at `host:port`; nothing is sent before the first call. */
+  /** A channel to the node at `host:port`; nothing is sent before the first call. */
   channel(address: string): RpcChannel {
     const { timers, certificates, dial: dialled = dial } = this.#options;
     const tls = (): ClientTls | null => {

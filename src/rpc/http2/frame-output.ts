@@ -72,7 +72,7 @@ export class FrameOutput {
     this.#chunkBytes += bytes.length;
   }
 
-  /** What stands before each message of gRPC. */
+  /** The prefix of each gRPC message. */
   messagePrefix(length: number): void {
     const at = this.#room(5);
     this.#slab.bytes[at] = 0;
@@ -123,7 +123,7 @@ export class FrameOutput {
     this.#start = at;
   }
 
-  /** Gives the rest of the slab to whoever writes next. */
+  /** Returns the rest of the slab to the spares. */
   #release(): void {
     const hasRoom = this.#slab.at + copiedBytesMax <= slabBytes;
     if (hasRoom && spares.length < sparesMax) spares.push(this.#slab);

@@ -44,12 +44,12 @@ export const settings = {
   maxHeaders: 6,
 } as const;
 
-/** What a peer may assume without settings. */
+/** Defaults that apply until settings change them. */
 export const defaultWindowBytes = 65_535;
 export const defaultFrameBytes = 16_384;
 export const windowBytesMax = 2 ** 31 - 1;
 
-/** What a client sends first. */
+/** The first bytes that a client sends. */
 export const preface = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1');
 
 export function expectLength(payload: Buffer, length: number): void {

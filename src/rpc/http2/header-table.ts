@@ -68,7 +68,7 @@ const fixed: readonly Header[] = [
   ['www-authenticate', ''],
 ];
 
-/** What the table counts for each entry beside its text. */
+/** Overhead of a table entry on top of its text. */
 const entryBytes = 32;
 
 export class HeaderTable {

@@ -10,7 +10,7 @@ import { httpError, statusOfTrailers, unreadable } from './response-status.js';
 export interface ClientStreamListener {
   /** The server has begun to answer. */
   accepted(): void;
-  /** Views of received memory: whoever keeps a small part of a message copies it. */
+  /** Views of received memory: copy a small part of a message to retain it. */
   message(bytes: Buffer): void;
   /** There is room again after `send` returned false. */
   drained(): void;

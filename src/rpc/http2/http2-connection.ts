@@ -6,8 +6,7 @@
  * write does. Here frames are parsed in place, and all that a turn sends is written at once.
  *
  * Invariants:
- * - What a peer may send ahead, or ask for without reading, is bounded; beyond that the connection
- *   ends.
+ * - Unread input and unread answers are bounded; beyond the bounds the connection ends.
  * - A peer that broke the rules is told so by GOAWAY, and its connection closed: its state is lost.
  */
 import { limits } from '../../config/index.js';
@@ -274,7 +273,7 @@ export abstract class Http2Connection<Stream extends Http2Stream> implements Str
     throw new ConnectionError(errorCodes.protocol, `there is no stream ${id}`);
   }
 
-  /** Whoever asks for answers and never reads them is cut off. */
+  /** Disconnects a peer that requests answers and never reads them. */
   protected expectReader(): void {
     if (this.output.waitingBytes < 2 * limits.rpcWaitingBytesMax) return;
     throw new ConnectionError(errorCodes.calm, 'answers are not read');
@@ -343,7 +342,7 @@ export abstract class Http2Connection<Stream extends Http2Stream> implements Str
     // A client is told which of its streams were begun; a server begins none.
     const lastStream = this.#isServer ? this.lastStream : 0;
     this.goAway(lastStream, code, error instanceof Error ? error.message : '');
-    // Who does not read would keep the connection for ever.
+    // A peer that does not read would keep the connection open forever.
     if (this.output.waitingBytes > limits.rpcHeaderBytesMax) this.socket.destroy();
     this.output.flush();
     this.socket.destroySoon();

@@ -2,7 +2,7 @@
 import { limits } from '../../config/index.js';
 import { MessageReader, type MessageTaker } from './message-reader.js';
 
-/** What a stream asks of its connection. */
+/** The connection, as a stream uses it. */
 export interface StreamOwner {
   /** Sends as much of what waits as windows allow. */
   send(stream: Http2Stream): void;

@@ -1,4 +1,4 @@
-/** What a client sends before the messages of a call. */
+/** The headers that a client sends before the messages of a call. */
 import { field } from './header-encoder.js';
 
 export interface RequestHeaders {

@@ -1,4 +1,4 @@
-/** What a server sends before and behind the messages of a call. */
+/** The headers and trailers that a server sends around the messages of a call. */
 import { field } from './header-encoder.js';
 import type { Http2ServerStream } from './http2-server-stream.js';
 

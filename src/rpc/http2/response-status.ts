@@ -47,8 +47,8 @@ function codeOfHttp(status: string): number {
 }
 
 /**
- * The call has no status. A server runs a request when it has arrived whole. What messages of a
- * call that goes on have done, their senders keep track of.
+ * The call ended without a status. A server runs a request once it has arrived whole. On a
+ * streaming call, senders track the effects of their own messages.
  */
 export function lostError(message: string, isSentWhole: boolean, cause?: unknown): ThemisError {
   const code = isSentWhole ? 'THEMIS_OUTCOME_UNKNOWN' : 'THEMIS_UNAVAILABLE';

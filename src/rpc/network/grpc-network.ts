@@ -14,19 +14,19 @@ import { PeerStream } from './peer-stream.js';
 export interface GrpcNetworkOptions {
   readonly client: RpcClient;
   readonly timers: Timers;
-  /** Asked once this node takes part. */
+  /** Called once this node takes part. */
   readonly places: () => NodePlaces;
 }
 
-/** The node that has this network answers. */
+/** Addresses and starts of nodes, provided by the node that owns this network. */
 export interface NodePlaces {
   /** Where a node is now, as host:port; null while that is unknown. */
   addressOf(node: number): string | null;
   /** The start of this node. */
   start(): NodeStart;
   /**
-   * Another process has started that node since. Two processes of one acceptor may promise and
-   * accept what contradicts each other, so the former one is not heard any more.
+   * True if another process has started that node since. Two processes of one acceptor could make
+   * contradictory promises and accepts, so packets of the earlier one are dropped.
    */
   isReplaced(start: NodeStart): boolean;
 }

@@ -10,7 +10,7 @@ export function startText({ node, incarnation, boot }: NodeStart): string {
   return `${node}.${incarnation}.${boot}`;
 }
 
-/** Null when there is none that can be read. */
+/** Null if the header is absent or malformed. */
 export function startOf(text: string | undefined): NodeStart | null {
   const [, node, incarnation, boot] = pattern.exec(text ?? '') ?? [];
   if (boot === undefined) return null;

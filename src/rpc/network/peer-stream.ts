@@ -1,6 +1,6 @@
 /**
- * Packets to one node over one connection, in order. The connection is made anew for as long as the
- * stream is open. Packets are lost with it, and when too many wait.
+ * Packets to one node over one connection, in order. Reconnects while the stream is open. Packets
+ * are lost with the connection, and when the queue is full.
  */
 import { limits } from '../../config/index.js';
 import { type FramePort, queueMicrotask, type TimerHandle, type Timers } from '../../io/index.js';
@@ -33,13 +33,13 @@ export class PeerStream {
   send(packet: Uint8Array): void {
     const { kind } = this.#state;
     if (kind === 'waiting' || kind === 'closed') return;
-    // Much of what waits for a connection is old when there is one.
+    // A smaller queue while disconnected: most of it would be stale by the time of reconnection.
     const bytesMax = kind === 'connected' ? limits.transportBytesMax : limits.frameBytesMax;
     const bytes = this.#packetBytes + packet.length;
     if (this.#packets.length >= limits.transportPacketsMax || bytes > bytesMax) return;
     this.#packets.push(packet);
     this.#packetBytes = bytes;
-    // What this turn sends goes as one message.
+    // The packets of one tick go as one message.
     if (this.#packets.length === 1) queueMicrotask(() => this.#flush());
   }
 

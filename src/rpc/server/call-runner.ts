@@ -1,4 +1,4 @@
-/** Finds the method of each call, asks the interceptors, and ends calls whose time is up. */
+/** Finds the method of each call, runs the interceptors, and ends calls at their deadline. */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
@@ -15,7 +15,7 @@ import { UnaryRun } from './unary-run.js';
 export interface Interceptor {
   /** Throws to refuse a call before anything was done for it. */
   begin?(call: ServerCall): void;
-  /** Told of every call when it has ended, also of those that were refused. */
+  /** Called for every call when it has ended, including refused ones. */
   end?(call: ServerCall, status: CallStatus, error: unknown): void;
 }
 
@@ -31,7 +31,7 @@ export class CallRunner {
   readonly #interceptors: readonly Interceptor[];
   readonly #clock: Clock;
   readonly #deps: ServerCallDeps;
-  /** Calls with a deadline. One timer looks through all: a timer for each would cost more. */
+  /** Calls with a deadline. One timer scans them all: a timer for each would cost more. */
   readonly #timed = new Set<ServerCall>();
   readonly #timer: TimerHandle;
   #open = 0;

@@ -7,7 +7,7 @@ import { statusCodes } from '../status-codes.js';
 import type { Interceptor } from './call-runner.js';
 import { peerText } from './server-stream.js';
 
-/** Everything else is what a client asked for, or can do something about. */
+/** Other failures are caused by the client, or are for the client to handle. */
 const reported: ReadonlySet<number> = new Set([
   statusCodes.UNKNOWN,
   statusCodes.INTERNAL,

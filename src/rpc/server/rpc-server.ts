@@ -25,7 +25,7 @@ export interface RpcServerOptions extends CallRunnerOptions {
   readonly serve?: ServeBytes | undefined;
   /**
    * Called for each connection that was not accepted: there are too many, or accept(2) failed.
-   * While all file descriptors are in use, libuv closes most connections without a word.
+   * While all file descriptors are in use, libuv closes most connections silently.
    */
   readonly refused?: (() => void) | undefined;
 }
@@ -73,7 +73,7 @@ export class RpcServer {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Takes no new calls, and resolves when those under way have ended. */
+  /** Refuses new calls, and resolves when those in flight have ended. */
   async drain(): Promise<void> {
     const closed = this.#close();
     for (const connection of this.#connections) connection.drain();
@@ -113,7 +113,7 @@ export class RpcServer {
 
   #accept(socket: ByteSocket): void {
     const { certificates, clock, timers } = this.#options;
-    // Finds clients whose machine is gone without a word.
+    // Detects clients whose machine has disappeared.
     socket.setKeepAlive(true, limits.rpcTcpKeepaliveMs);
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     const peer =

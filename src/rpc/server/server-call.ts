@@ -1,4 +1,4 @@
-/** A call that a server works on: what handlers and interceptors see of it. */
+/** A call in progress on a server, as handlers and interceptors see it. */
 import type { Clock } from '../../io/index.js';
 import { statusOf } from '../error-status.js';
 import { startHeader } from '../http2/request-headers.js';
@@ -6,7 +6,7 @@ import { type CallStatus, type Peer, type ServerStream, succeeded } from './serv
 
 export interface ServerCallDeps {
   readonly clock: Clock;
-  /** Told once of every call. */
+  /** Called once for every call. */
   readonly ended: (call: ServerCall, status: CallStatus, error: unknown) => void;
 }
 
@@ -20,7 +20,7 @@ export class ServerCall {
   readonly #deps: ServerCallDeps;
   #abort: AbortController | null = null;
   #hasEnded = false;
-  /** Told once, with the reason unless the call succeeded. */
+  /** Called once, with the error unless the call succeeded. */
   onEnd: (error: unknown) => void = ignore;
 
   constructor(stream: ServerStream, timeoutMs: number, deps: ServerCallDeps) {
@@ -53,7 +53,7 @@ export class ServerCall {
     return value !== undefined && traceparentPattern.test(value) ? value : undefined;
   }
 
-  /** Of the node that calls, when it says so. */
+  /** The start of the calling node, if it sent one. */
   get start(): string | undefined {
     return this.#stream.header(startHeader);
   }

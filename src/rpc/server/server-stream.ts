@@ -1,6 +1,6 @@
 /** One call as the connection carries it: messages each way, and a status at the end. */
 
-/** Who is at the other end of a connection. */
+/** The other end of a connection. */
 export interface Peer {
   /** host:port, for messages. */
   readonly address: string;
@@ -10,7 +10,7 @@ export interface Peer {
   authorize(method: string): void;
 }
 
-/** Who it is, for messages. */
+/** Describes a peer, for messages. */
 export function peerText({ name, address }: Pick<Peer, 'name' | 'address'>): string {
   return name === null ? address : `${name} (${address})`;
 }
@@ -23,25 +23,25 @@ export interface ServerStream {
   listener: ServerStreamListener;
   /** Longer messages end the call. */
   messageBytesMax: number;
-  /** Tells the client that its call was accepted, before there is a message for it. */
+  /** Notifies the client that its call was accepted, before the first message. */
   accept(): void;
   /** False when the caller should wait for `drained`. The bytes must not change any more. */
   send(message: Uint8Array): boolean;
-  /** Ends the call behind what was sent. */
+  /** Ends the call after the messages already sent. */
   finish(status: CallStatus): void;
-  /** Lets the client wait until `resume`; messages that are on their way may still come. */
+  /** Applies backpressure until `resume`; messages in flight may still arrive. */
   pause(): void;
   resume(): void;
 }
 
 export interface ServerStreamListener {
-  /** Views of received memory: whoever keeps a small part of a message copies it. */
+  /** Views of received memory: copy a small part of a message to retain it. */
   message(bytes: Buffer): void;
   /** The client sends no more messages. */
   halfClosed(): void;
   /** There is room again after `send` returned false. */
   drained(): void;
-  /** The client cancelled or is gone, or sent what is no call. Not called after `finish`. */
+  /** The client cancelled, disconnected or sent a malformed call. Not called after `finish`. */
   failed(error: unknown): void;
 }
 

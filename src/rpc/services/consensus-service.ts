@@ -32,7 +32,7 @@ export function consensusService(
   ];
 }
 
-/** Entries of a packet are kept for long; they must not keep the memory that they arrived in. */
+/** Entries of a packet are long-lived, so they must not retain the receive buffer. */
 function ownBytes(message: Uint8Array): Uint8Array {
   return message.length * 2 < message.buffer.byteLength ? new Uint8Array(message) : message;
 }

@@ -1,4 +1,4 @@
-/** What nodes say of themselves, as messages and as the types of the directory. */
+/** Converts introductions and memberships between messages and the types of the directory. */
 import { ThemisError } from '../../base/index.js';
 import {
   type Introduction,

@@ -1,4 +1,6 @@
-/** MetadataService: nodes meet, and clients follow the nodes and shards of the cluster. */
+/**
+ * MetadataService: nodes gossip and join, and clients watch the nodes and shards of the cluster.
+ */
 import type { MemberName } from '../../consensus/index.js';
 import type { Introduction, NodeMembership, VersionedTopology } from '../../metadata/index.js';
 import {
@@ -17,7 +19,7 @@ import {
 export interface JoinRequest {
   readonly address: string;
   readonly zone: string;
-  /** The name that the node had, if its folder still tells it. */
+  /** The node's previous name, if its folder still records it. */
   readonly former: MemberName | null;
 }
 
@@ -25,15 +27,15 @@ export interface JoinRequest {
 export type ClusterChange =
   /** The node's replicas move to others; then it may be stopped for good. */
   | { readonly kind: 'remove'; readonly node: number }
-  /** Takes `remove` back. */
+  /** Cancels `remove`. */
   | { readonly kind: 'keep'; readonly node: number }
   | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
   /** Half of its slots move to a new shard. */
   | { readonly kind: 'split'; readonly shard: number };
 
-/** What nodes ask of each other beside packets of the consensus. */
+/** Calls between nodes, other than consensus packets. */
 export interface MetadataCalls {
-  /** Both learn what the other knows; the answer comes when that is durable. */
+  /** Exchanges the two nodes' views; resolves when the peer's is durable. */
   introduce(own: Introduction): Promise<Introduction>;
   /** A name for a node with an empty folder. Only the leader of the metadata shard gives one. */
   join(request: JoinRequest): Promise<NodeMembership>;
@@ -42,9 +44,9 @@ export interface MetadataCalls {
 }
 
 export interface MetadataHandlers extends MetadataCalls {
-  /** Resolves when other nodes lead what this one led, and its open calls are answered. */
+  /** Resolves when this node has transferred its leaderships and answered its open calls. */
   drain(): Promise<void>;
-  /** What this node knows of the cluster, at every change; ends when the signal is aborted. */
+  /** Yields this node's view of the cluster at every change, until the signal is aborted. */
   watch(signal: AbortSignal): AsyncIterable<VersionedTopology & { readonly clusterId: string }>;
 }
 

@@ -3,8 +3,8 @@
  *
  *   {"themis":"export","format":1}          the first line of an export
  *   {"key":"a","value":"text"}
- *   {"key64":"AP8=","value64":"iVBORw=="}   bytes that are no text
- *   {"key":"film","value64":"...","more":true}   a long value goes on in the next line
+ *   {"key64":"AP8=","value64":"iVBORw=="}   binary data
+ *   {"key":"film","value64":"...","more":true}   a long value continues in the next line
  *   {"key":"b","value":"text","expiresMs":1800000000000}   it expires then: milliseconds since 1970
  *   {"entries":3}                           the last line of an export
  *
@@ -24,7 +24,7 @@ export type EntryLine =
       readonly key: Buffer;
       readonly value: Buffer;
       readonly more: boolean;
-      /** Undefined for a value that does not expire, and in lines that go on with one. */
+      /** Undefined for a value that does not expire, and in continuation lines. */
       readonly expiresMs: number | undefined;
     };
 
@@ -43,7 +43,7 @@ export function entryText(
   return `${JSON.stringify(fields)}\n`;
 }
 
-/** Text that is cut within a character is no text. */
+/** Bytes that are cut within a character are not valid text. */
 function field(name: 'key' | 'value', bytes: Uint8Array): Record<string, string> {
   const buffer = bufferOf(bytes);
   return isUtf8(bytes)
@@ -51,7 +51,7 @@ function field(name: 'key' | 'value', bytes: Uint8Array): Record<string, string>
     : { [`${name}64`]: buffer.toString('base64') };
 }
 
-/** Throws THEMIS_USAGE with what is wrong. */
+/** Throws THEMIS_USAGE for a malformed line. */
 export function parseEntryLine(text: string): EntryLine {
   const fields = parseObject(text);
   if ('themis' in fields) return checkedHeader(fields);
@@ -77,7 +77,7 @@ function hasKey(fields: Record<string, unknown>): boolean {
   return 'key' in fields || 'key64' in fields;
 }
 
-/** Of a wrong line in a message. */
+/** Characters of a malformed line that a message quotes. */
 const shownCharacters = 40;
 
 function parseObject(text: string): Record<string, unknown> {

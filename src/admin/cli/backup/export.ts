@@ -25,11 +25,11 @@ type TimedEntry = readonly [key: Uint8Array, value: Uint8Array | undefined, expi
 
 interface Line {
   readonly text: string;
-  /** The value goes on in the next line. */
+  /** The value continues in the next line. */
   readonly more: boolean;
 }
 
-/** Values that lie on devices come in parts, and as they were when the export began. */
+/** Large values are exported in parts, as they were when the export began. */
 async function* lines(store: Themis, range: ReturnType<typeof rangeOf>): AsyncGenerator<Line> {
   const snapshot = store.snapshot();
   try {
@@ -61,7 +61,7 @@ async function* largeLines(
       part = Buffer.from(chunk);
     }
   } catch (error) {
-    // Its time came after it was listed.
+    // The key expired after it was listed.
     if (part === null && isThemisError(error, 'THEMIS_KEY_NOT_FOUND')) return;
     throw error;
   }

@@ -9,9 +9,9 @@ import { asBytes, throwIfAborted, withStore } from '../with-store.js';
 import { type EntryLine, parseEntryLine } from './entry-line.js';
 import { type TextLine, textLines } from './text-lines.js';
 
-/** A value as base64, its key, and the words around them. */
+/** A value in base64, its key, and the JSON around them. */
 const lineBytesMax = Math.ceil((limits.valueBytesMax * 4) / 3) + 64 * KiB;
-/** Written at a time. */
+/** Bytes of one write batch. */
 const batchBytes = 256 * KiB;
 const batchEntries = 1_000;
 
@@ -45,7 +45,7 @@ class Importer {
     this.#lines = lines;
   }
 
-  /** Resolves to how many entries were stored; all of them are when it fails, too. */
+  /** Resolves to the number of entries stored. On a failure, stores the entries before it. */
   async run(signal: AbortSignal): Promise<number> {
     try {
       await this.#storeAll(signal);

@@ -10,8 +10,8 @@ export interface TextLine {
 const newline = 0x0a;
 
 /**
- * Gives each line without its end, `\r\n` and a byte-order mark included, and no empty ones. Throws
- * THEMIS_USAGE for what is no UTF-8, and for a line longer than `bytesMax`.
+ * Yields the non-empty lines, without `\n`, `\r\n` or a byte-order mark. Throws THEMIS_USAGE for
+ * invalid UTF-8, and for a line longer than `bytesMax`.
  */
 export async function* textLines(
   chunks: AsyncIterable<Uint8Array>,
@@ -39,7 +39,7 @@ export async function* textLines(
         const message = `line ${number + 1} has more than ${bytesMax} bytes; one entry a line`;
         throw new ThemisError('THEMIS_USAGE', message);
       }
-      // The chunk may be filled anew after this.
+      // Copied, because the source may reuse the chunk.
       if (part.length > 0) parts.push(Uint8Array.from(part));
       if (end === -1) break;
       const line = take();

@@ -16,7 +16,7 @@ export interface OverviewRow {
   readonly parameters: Readonly<Record<string, number>>;
   readonly result: {
     readonly perSecond: number;
-    /** Processors that other programs used meanwhile; null where the system does not say. */
+    /** Processors that other programs used meanwhile; null where the system does not report it. */
     readonly otherCores: number | null;
   };
 }

@@ -1,6 +1,6 @@
 /**
- * themis bench [suite]: hands over to the benchmarks, which are no part of the engine and know
- * their own flags; what was given here is passed on as words.
+ * themis bench [suite]: delegates to the benchmarks, which are not part of the engine and parse
+ * their own flags. The flags given here are passed on as arguments.
  */
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';

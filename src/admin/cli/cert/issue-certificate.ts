@@ -20,7 +20,7 @@ import * as x509 from '@peculiar/asn1-x509';
 export type CertificateUse = 'authority' | 'node' | 'client';
 
 export interface CertificateRequest {
-  /** The common name; people read it, Themis does not. */
+  /** The common name. It is for people; Themis ignores it. */
   readonly name: string;
   readonly use: CertificateUse;
   readonly uris: readonly string[];

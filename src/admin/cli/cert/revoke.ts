@@ -21,7 +21,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 
 interface Revoked {
   readonly serial: string;
-  /** A comment that names whom the certificate was for. */
+  /** A comment that names the certificate's holder. */
   readonly holder: string;
 }
 

@@ -33,7 +33,7 @@ const nodeArgument: CommandArgument = {
   isOptional: false,
 };
 
-/** A change that the leader of the metadata shard writes down, and all nodes carry out. */
+/** A change that the leader of the metadata shard records and all nodes carry out. */
 function change(
   path: string,
   words: readonly CommandArgument[],

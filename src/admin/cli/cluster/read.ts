@@ -1,4 +1,4 @@
-/** Asks the nodes of a cluster how they are, as a client of them. */
+/** Queries the status of a cluster's nodes, as their client. */
 import { join } from 'node:path';
 import {
   type ErrorCode,
@@ -64,8 +64,8 @@ export function readCluster(context: CommandContext): Promise<ClusterView> {
 }
 
 /**
- * Asks the nodes in turn: only the leader of the metadata shard makes changes. While there is none,
- * as after a restart, it asks again.
+ * Tries the nodes in turn, since only the leader of the metadata shard accepts changes. Retries
+ * while there is no leader, as after a restart.
  */
 export function changeCluster(context: CommandContext, change: ClusterChange): Promise<void> {
   const { clock, timers } = context.environment;
@@ -83,7 +83,9 @@ export function changeCluster(context: CommandContext, change: ClusterChange): P
   });
 }
 
-/** Throws THEMIS_OUTCOME_UNKNOWN when the change may be under way: a shard would be split twice. */
+/**
+ * Throws THEMIS_OUTCOME_UNKNOWN if the change may have started: a retry could split a shard twice.
+ */
 async function changeOnce(channel: RpcChannel, change: ClusterChange): Promise<void> {
   try {
     await new MetadataClient(channel).change(change);
@@ -94,7 +96,7 @@ async function changeOnce(channel: RpcChannel, change: ClusterChange): Promise<v
   }
 }
 
-/** The node answers when others lead what it led. */
+/** The node answers when it has transferred all its leaderships. */
 export function drainNode(context: CommandContext, node: number): Promise<void> {
   return withCluster(context, async ({ cluster, channelTo }) => {
     const record = cluster.nodes.find((one) => one.node === node);
@@ -119,7 +121,7 @@ async function ask(channel: RpcChannel): Promise<Pick<NodeView, 'answer' | 'why'
   }
 }
 
-/** Every node would refuse the same, or a second one must not get the call. */
+/** Errors that are not retried: every node would return them, or a retry is unsafe. */
 const finalCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_CONFIG_INVALID',
   'THEMIS_OUTCOME_UNKNOWN',

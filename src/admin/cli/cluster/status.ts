@@ -1,4 +1,4 @@
-/** themis cluster status: one sentence, then nodes and shards. themis shard list: only these. */
+/** themis cluster status: one sentence, then nodes and shards. themis shard list: shards only. */
 import type { Answer, CommandContext } from '../command.js';
 import { exitCodes } from '../exit-codes.js';
 import { untilAborted } from '../with-store.js';

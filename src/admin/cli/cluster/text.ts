@@ -47,7 +47,7 @@ function nodeTable({ nodes, shards }: ClusterView): string {
   return renderTable(titles, rows);
 }
 
-/** Where each shard is, who leads it, and how far its slowest replica is behind. */
+/** Each shard's nodes, its leader, and the lag of its slowest replica. */
 export function shardTable(view: ClusterView): string {
   const rows = view.shards.map((shard) => {
     const { leader, behind } = stateOf(shard, view);

@@ -1,4 +1,4 @@
-/** Is a cluster well, and what may still fail? Decided from what its nodes answer. */
+/** Judges from the nodes' answers whether a cluster is healthy, and how many may still fail. */
 import type { NodeRecord } from '../../../metadata/index.js';
 import { countText, plural } from '../units-text.js';
 
@@ -13,7 +13,7 @@ export interface NodeView {
   readonly address: string;
   readonly zone: string;
   readonly state: NodeRecord['state'];
-  /** Null when it does not answer; then `why` says how that came about. */
+  /** Null if the node did not answer; `why` then has the reason. */
   readonly answer: NodeAnswer | null;
   readonly why: string;
 }
@@ -25,18 +25,18 @@ export interface NodeAnswer {
 
 export interface ReplicaView {
   readonly shard: number;
-  /** 0 when the replica knows none. */
+  /** 0 if unknown to the replica. */
   readonly leader: number;
   readonly applied: number;
-  /** Those that lack fragments; absent unless this replica leads a shard with large values. */
+  /** Values that lack fragments; absent unless this replica leads a shard with large values. */
   readonly largeValues?: LargeValuesView;
 }
 
 export interface LargeValuesView {
   readonly degraded: number;
-  /** They cannot be read now. */
+  /** Values that are unreadable at present. */
   readonly lost: number;
-  /** Fragments that each of the degraded ones can lose yet. */
+  /** Fragments that each degraded value can still lose. */
   readonly redundancyLeft: number;
 }
 
@@ -52,7 +52,7 @@ export interface ShardState {
   readonly leader: number | null;
   /** Further nodes that may fail before the shard stops; negative when it has stopped. */
   readonly spare: number;
-  /** Entries that the slowest replica which answers lacks. */
+  /** Lag of the slowest responding replica, in entries. */
   readonly behind: number;
 }
 
@@ -125,7 +125,7 @@ export function verdictOf(view: ClusterView): Verdict {
   return { verdict: 'healthy', sentence: `Healthy: ${size}; ${mayFail}${until}.` };
 }
 
-/** Of all shards, as their leaders answer. */
+/** Summed over all shards, from their leaders' answers. */
 function largeValuesOf({ nodes }: ClusterView): LargeValuesView {
   const sum = { degraded: 0, lost: 0, redundancyLeft: Number.POSITIVE_INFINITY };
   for (const { largeValues } of nodes.flatMap(({ answer }) => answer?.replicas ?? [])) {

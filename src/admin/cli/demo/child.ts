@@ -1,4 +1,4 @@
-/** This command line in another process: what it prints, and how it ends. */
+/** Runs this command line in a child process, and observes its output and exit. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';

@@ -8,7 +8,7 @@ import { laneWrite, writerLanes } from './writer.js';
 
 const kills = 3;
 const shareOfBudget = 0.05;
-/** A child that opens no store for so long will never. */
+/** A child that has not opened its store by then is stuck. */
 const openMsMax = 120_000;
 
 export async function crashAct(scene: Scene) {
@@ -18,7 +18,7 @@ export async function crashAct(scene: Scene) {
   let acknowledged = 0;
   let verifiedBytes = 0;
   for (let round = 1; round <= kills; round++) {
-    // The second writer dies while it recovers from the first kill.
+    // The second writer is killed while it recovers from the first kill.
     const moment = round === 2 ? 'opening' : 'open';
     const longest = round === 2 ? slowestMs : scene.budgetMs * shareOfBudget;
     const counts = await writeUntilKilled(scene, round, moment, (0.2 + moments.float()) * longest);
@@ -54,7 +54,7 @@ async function writeUntilKilled(
   const counts = new Array<number>(writerLanes).fill(0);
   const child = new Child(context, ['demo-writer', ...flags, ...options], (line) => {
     if (line === moment) timers.after(delayMs, () => child.kill());
-    // The full stop tells a whole line from one that the kill cut short: `1` of `12.`.
+    // The full stop distinguishes a whole line from one cut short by the kill: `1` of `12.`.
     const lane = /^\d+\.$/.test(line) ? Number.parseInt(line, 10) : -1;
     if (lane in counts) counts[lane] = (counts[lane] ?? 0) + 1;
   });

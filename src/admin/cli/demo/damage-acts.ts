@@ -15,7 +15,7 @@ import { now, onStore, type Scene, say, waitFor } from './scene.js';
 export async function rotAct(scene: Scene) {
   const { context, folder, ledger } = scene;
   const { fileSystem, random } = context.environment;
-  // Twice: the store goes on from the older snapshot when the newer one is damaged.
+  // Twice: the store recovers from the older snapshot when the newer one is damaged.
   await onStore(scene, async (store) => {
     await store.takeSnapshot();
     await store.put('demo/snapshots', 'two');
@@ -96,7 +96,7 @@ async function heal(scene: Scene, store: Themis, { number, path }: DeviceStatus)
   throw new ThemisError('THEMIS_BLOB_LOST', `the scrub repaired not all: ${errorMessage}`);
 }
 
-/** Flips bits in what fragments take on a device, behind the headers of its volumes. */
+/** Flips bits in the fragments on a device, after the headers of its volumes. */
 function rotDevice(files: FileSystem, device: DeviceStatus, random: RandomStream): void {
   let left = device.liveBytes + device.deadBytes;
   const filled = filesLike(files, join(device.path, 'volumes'), /\.volume$/).flatMap((volume) => {

@@ -1,6 +1,6 @@
 /**
- * The oracle of the demo: digests of what was acknowledged, kept apart from the engine. A write
- * that was in flight at a crash may be there or not; what is found first must then stay.
+ * The oracle of the demo: digests of acknowledged writes, kept outside the engine. A write that was
+ * in flight at a crash may or may not survive; the first read settles which.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../../base/index.js';
@@ -26,7 +26,7 @@ export class Ledger {
     this.#entries.set(key, [before, digestOf(value)]);
   }
 
-  /** Keys of a kind that are there. */
+  /** Existing keys with a prefix. */
   keys(prefix = ''): string[] {
     const there = [...this.#entries].filter(([, [digest]]) => digest !== null);
     return there.map(([key]) => key).filter((key) => key.startsWith(prefix));
@@ -45,7 +45,10 @@ export class Ledger {
     throw new ThemisError('THEMIS_STATE_CORRUPT', `${key} ${what}; ${advice}`);
   }
 
-  /** Reads all of a store: nothing may be lost, wrong or made up. Returns how many bytes it read. */
+  /**
+   * Reads the whole store and checks for lost, wrong and unexpected entries. Returns the bytes
+   * read.
+   */
   async verify(store: Themis, signal: AbortSignal): Promise<number> {
     const missing = new Set(this.#entries.keys());
     let bytes = 0;

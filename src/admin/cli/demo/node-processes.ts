@@ -78,14 +78,14 @@ export class NodeProcesses {
     this.#children.clear();
   }
 
-  /** Resolves when no process is left, however the nodes were doing. */
+  /** Resolves when every process has exited, whatever its state. */
   async killAll(): Promise<void> {
     for (const child of this.#children.values()) child.kill();
     await Promise.allSettled([...this.#children.values()].map((child) => child.killed()));
   }
 }
 
-/** Addresses that were free a moment ago: nodes name each other before they listen. */
+/** Addresses that were free a moment ago: nodes need each other's addresses before they listen. */
 async function freeAddresses(count: number): Promise<string[]> {
   const servers = Array.from({ length: count }, () => createServer().listen(0, host));
   const addresses = servers.map(async (server) => {

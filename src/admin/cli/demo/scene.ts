@@ -1,4 +1,4 @@
-/** What the acts of the demo share. */
+/** State and helpers that the acts of the demo share. */
 
 import type { Themis } from '../../../engine/index.js';
 import { pause } from '../../../io/index.js';
@@ -38,7 +38,7 @@ export function onStore<T>(
 
 const pollMs = 20;
 
-/** Asks until the answer is yes. Nothing here takes that long unless something is broken. */
+/** Polls until `isDone`. Reaching the timeout means that something is broken. */
 export async function waitFor(scene: Scene, isDone: () => Promise<boolean>): Promise<void> {
   const { signal, environment } = scene.context;
   while (!(await isDone())) {

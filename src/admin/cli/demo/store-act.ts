@@ -1,6 +1,6 @@
 /**
- * Act 1: files, a small record about each, and values of several MiB, which are kept another way,
- * are stored durably, many at once. Every acknowledgement is noted.
+ * Act 1: stores files, a small record about each, and large values of several MiB, durably and
+ * concurrently. The ledger records every acknowledgement.
  */
 import { join } from 'node:path';
 import { codeOf, inLanes, MiB } from '../../../base/index.js';

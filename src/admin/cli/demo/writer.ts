@@ -1,9 +1,9 @@
 /**
- * The process that the demo kills: writes and says what was acknowledged, until it dies.
+ * The process that the demo kills: it writes and reports acknowledgements until then.
  *
  * On stdout, a line each: `opening`, `open`, then the lane and a full stop for every acknowledged
- * write. A lane begins its next write only when the system has that line: at a kill each lane has
- * at most one write that is done, or half done, without being told.
+ * write. A lane starts its next write only when the system has that line, so at a kill each lane
+ * has at most one unreported write.
  */
 import { createHash } from 'node:crypto';
 import { inLanes, KiB, must } from '../../../base/index.js';

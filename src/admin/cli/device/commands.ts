@@ -1,4 +1,4 @@
-/** The commands `themis device ...`, and those that look after what devices hold, as data. */
+/** The commands `themis device ...`, and those that repair and scrub devices, as data. */
 import type { Command, CommandArgument } from '../command.js';
 import { exitCodes } from '../exit-codes.js';
 import { forceFlag, keyArgument, keyEncodingFlag } from '../shared-flags.js';

@@ -17,7 +17,7 @@ const noteWidthMax = 100;
 export async function list(context: CommandContext): Promise<Answer> {
   const { terminal, environment } = context;
   const listed = await withStore(context, async (store) => {
-    // The survey forgets fragments of deleted values first.
+    // The survey first drops the fragments of deleted values.
     await surveyed(store);
     return { devices: await store.devices(), isCluster: (await store.info()).groups !== undefined };
   });
@@ -52,7 +52,7 @@ export async function replace(context: CommandContext): Promise<Answer> {
   const path = absolute(context, folder);
   return changed(context, async (store) => {
     const old = await knownDevice(store, word);
-    // One that failed gives nothing: the sooner it is replaced the better.
+    // Replacing a failed device loses nothing, so it needs no check.
     const isMissed = old.state !== 'failed' && old.role === 'active';
     if (isMissed && !context.settings.isOn('force')) await checkAllWhole(context, store);
     const device = await store.replaceDevice(old.number, path);
@@ -74,7 +74,7 @@ export async function remove(context: CommandContext): Promise<Answer> {
   });
 }
 
-/** Says what `change` did, and makes whole what lacks fragments by it. */
+/** Prints the result of `change`, then rebuilds the fragments that are missing because of it. */
 async function changed(
   context: CommandContext,
   change: (store: Themis) => Promise<string>,
@@ -104,13 +104,13 @@ async function checkEnoughAreLeft(store: Themis, device: DeviceStatus): Promise<
   );
 }
 
-/** Devices that a redundancy needs, which the engine tells in words such as `4+2`. */
+/** The number of devices that a redundancy such as `4+2` needs. */
 function widthOf(words: string): number {
   const { data, parity } = codeOfRedundancy(must(redundancyOf(words), 'the words of the engine'));
   return data + parity;
 }
 
-/** Throws THEMIS_USAGE for what is no number of a device of this store. */
+/** Throws THEMIS_USAGE unless the word is the number of a device of this store. */
 async function knownDevice(store: Themis, word: string): Promise<DeviceStatus> {
   const devices = await store.devices();
   const found = devices.find(({ number }) => String(number) === word);
@@ -121,8 +121,8 @@ async function knownDevice(store: Themis, word: string): Promise<DeviceStatus> {
 }
 
 /**
- * A device that works takes fragments with it. Throws THEMIS_DEVICES_TOO_FEW when a value is not
- * whole already: then what it takes may be missed.
+ * Removing a working device removes its fragments. Throws THEMIS_DEVICES_TOO_FEW if a value already
+ * lacks fragments, since it may need these.
  */
 async function checkAllWhole(context: CommandContext, store: Themis): Promise<void> {
   const { job } = await runRepair(context, store, { kind: 'survey' });

@@ -1,9 +1,9 @@
 /**
- * Checks of what holds large values, by the code that opens it: the table of devices, the identity
- * of each, and every fragment of every volume, header and blocks.
+ * Checks the devices with the code that opens them: the table of devices, each identity, and the
+ * header and blocks of every fragment.
  *
- * A fragment whose header is damaged is not seen here, because nothing else says where it lies; a
- * scrub, which knows from the log what must be there, misses it.
+ * A fragment with a damaged header goes unnoticed here, because nothing else records its position.
+ * A scrub detects it, by comparing with the manifests.
  */
 import { codeOf, messageOf } from '../../../base/index.js';
 import { checkVolumes, readTable, recognizeFolder } from '../../../device/index.js';
@@ -87,7 +87,7 @@ function deviceFinding({ files, kernel, clusterId }: Around, row: Row): Finding 
     if (first === undefined) return good(topic, text);
     const count = countText(damages.length);
     const what = `${text}; ${count} damaged, the first in ${first.path} at ${first.offset}: ${first.why}`;
-    // What was deleted or repaired lies there too until its room is needed: it may be that.
+    // Deleted and repaired fragments stay until their space is reused, so this may be harmless.
     const advice = 'themis scrub tells whether one is needed, and makes it anew; mind the drive';
     return warn(topic, what, advice);
   } catch (error) {
@@ -96,7 +96,7 @@ function deviceFinding({ files, kernel, clusterId }: Around, row: Row): Finding 
   }
 }
 
-/** Devices that a drive takes with it when it is lost. */
+/** Warns of devices that would be lost together with one drive. */
 function sharedFinding(files: FileSystem, paths: readonly string[]): Finding[] {
   const present = paths.filter((path) => files.stat(path)?.kind === 'directory');
   const ids = new Set(present.map((path) => files.space(path).fileSystemId));

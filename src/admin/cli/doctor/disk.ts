@@ -1,4 +1,4 @@
-/** The doctor's look at the disk: file system, free space, and what a sync costs. */
+/** The doctor's disk checks: file system, free space, and the cost of a sync. */
 import { codeOf, GiB, MiB } from '../../../base/index.js';
 import type { FileSystem } from '../../../io/index.js';
 import type { CommandContext } from '../command.js';
@@ -10,7 +10,7 @@ import { measureSyncs, type SyncCost } from './sync-cost.js';
 const freeBytesFail = 256 * MiB;
 const freeBytesWarn = 2 * GiB;
 const slowSyncMs = 20;
-/** No medium answers a sync faster than its own write: such a disk has not synced. */
+/** No medium completes a sync this fast: such a disk has not synced. */
 const impossibleSyncMs = 0.003;
 
 export async function examineDisk(context: CommandContext, folder: string): Promise<Finding[]> {

@@ -4,9 +4,8 @@ export type Verdict = 'OK' | 'WARN' | 'FAIL';
 export interface Finding {
   readonly topic: string;
   readonly verdict: Verdict;
-  /** What was found. */
   readonly text: string;
-  /** What to do about it; empty when there is nothing to do. */
+  /** The remedy; empty if none is needed. */
   readonly advice: string;
 }
 

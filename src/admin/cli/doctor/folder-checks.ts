@@ -1,7 +1,7 @@
 /**
- * Every check of a closed store, by the code that opens it, over a file system that keeps all
- * changes to itself: what is said here is what the next open would find and do, and nothing on
- * the disk is changed but the lock that is held meanwhile.
+ * Checks a closed store with the code that opens it, over a file system that drops all changes.
+ * The findings are those of the next open. Nothing on the disk changes, except for the lock that
+ * is held meanwhile.
  *
  *   identity    both copies, format, permissions
  *   superblock  its four copies
@@ -74,7 +74,7 @@ async function checkFolder(context: CommandContext, folder: string): Promise<Fin
   }
 }
 
-/** On a read-only disk there is a lock for readers alone. */
+/** A read-only disk allows a shared lock only. */
 async function lockToLook(folder: string, kernel: string | undefined): Promise<FolderLock> {
   try {
     return await acquireFolderLock(folder, kernel);
@@ -84,7 +84,7 @@ async function lockToLook(folder: string, kernel: string | undefined): Promise<F
   }
 }
 
-/** The files of a store in use change, so its process is asked instead. */
+/** The files of an open store keep changing, so this queries its process instead. */
 async function checkInUse({ environment }: CommandContext, folder: string): Promise<Finding> {
   try {
     const store = await environment.attachStore(folder);
@@ -154,7 +154,7 @@ function checkNode(check: Check, node: string, groups: number): Finding[] {
   findings.push(...checkLog(check, identity));
   for (let group = 0; group < groups; group++) {
     const shard = { ...check, folder: shardFolder(check.folder, group) };
-    // Only what is wrong: a cluster may have many shards.
+    // Problems only: a cluster may have many shards.
     const wrong = checkState(shard, identity).filter(({ verdict }) => verdict !== 'OK');
     findings.push(...named(`group ${group}`, wrong));
   }
@@ -177,7 +177,7 @@ function checkClosed(check: Check): Finding[] {
   ];
 }
 
-/** Null when it cannot be told whose the folder is. */
+/** The identity is null if it cannot be read. */
 function checkIdentity(check: Check): [Identity | null, Finding[]] {
   const { clock, random } = check.context.environment;
   let identity: Identity | null = null;
@@ -221,7 +221,7 @@ function checkState(check: Check, identity: Identity): Finding[] {
   ];
 }
 
-/** An error of a check is its finding: the others are still made. */
+/** Turns the error of a check into its finding, so that the other checks still run. */
 function attempt(topic: string, work: () => Finding): Finding {
   try {
     return work();

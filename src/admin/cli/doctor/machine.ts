@@ -1,4 +1,4 @@
-/** The doctor's look at the machine: Node.js, processors, memory, thread pool, kernel. */
+/** The doctor's machine checks: Node.js, processors, memory, thread pool, kernel. */
 import { availableParallelism } from 'node:os';
 import { GiB } from '../../../base/index.js';
 import { memoryBytes } from '../../../config/index.js';

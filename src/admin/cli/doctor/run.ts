@@ -29,7 +29,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 const verdictWidth = 4;
 const adviceWidthMin = 40;
 
-/** One line a finding; advice below it, indented. The last line counts. */
+/** One line a finding, with its advice indented below. The last line has the totals. */
 export function report(findings: readonly Finding[], style: Style, columns: number): string {
   const topicWidth = findings.reduce((most, { topic }) => Math.max(most, textWidth(topic)), 0);
   const indent = ' '.repeat(verdictWidth + topicWidth + 4);

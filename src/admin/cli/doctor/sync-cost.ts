@@ -25,7 +25,7 @@ export type SyncCost = { readonly mode: SyncMode } & (
 
 const blockBytes = 4 * KiB;
 const writes = 100;
-/** A mode stops early when the disk is so slow that the person would wonder. */
+/** Time limit of one mode, for very slow disks. */
 const modeMsMax = 5000;
 
 export async function measureSyncs(context: CommandContext, folder: string): Promise<SyncCost[]> {

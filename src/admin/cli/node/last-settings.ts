@@ -8,10 +8,10 @@ import { writeText } from '../object/target-file.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../settings.js';
 
 const fileName = 'settings.json';
-/** One choice: who makes it anew replaces both. */
+/** These are one choice: setting either one replaces both. */
 const encryption = ['certs', 'insecure'];
 
-/** Null when the folder has none. `given` is what the other sources say. */
+/** Null when the folder has none. `given` has the settings of the other sources. */
 export function lastSettings(
   fileSystem: FileSystem,
   directory: string,

@@ -23,7 +23,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
   };
 }
 
-/** Where probes are answered: `9101`, `127.0.0.1:9101`; null for nowhere. */
+/** The address that answers probes: `9101`, `127.0.0.1:9101`; null for none. */
 export function httpAddress({ settings }: CommandContext): ReturnType<typeof hostPortOf> {
   const text = settings.text('http');
   if (text === null || text === '') return null;

@@ -3,7 +3,7 @@
  *
  *   starting -> ready <-> not ready -> draining -> stopped
  *
- * The first signal lets the node hand over what it leads, within a limit; the second ends the
+ * The first signal lets the node transfer its leaderships, within a limit; the second exits the
  * process at once, which is as safe as any crash.
  */
 import { must } from '../../../base/index.js';
@@ -39,7 +39,7 @@ export async function run(context: CommandContext): Promise<void> {
   let node: RunningNode | null = null;
   let http: HttpServer | null = null;
   try {
-    // First: probes find a process alive that still reads its log.
+    // Started first, so that liveness probes pass while the node reads its log.
     if (address !== null) {
       http = await serveHttpPages(
         address.host,
@@ -70,7 +70,7 @@ export async function run(context: CommandContext): Promise<void> {
   await observers.report({ event: 'stopped' }, 'Stopped.');
 }
 
-/** A node that has served finds its place again by itself, so `--dir` is all that it needs. */
+/** Saves the settings of a node that has served, so that later starts need only `--dir`. */
 function remember(
   { environment, settings }: CommandContext,
   { directory, certificates, zone }: NodeOptions,
@@ -86,7 +86,7 @@ function remember(
   });
 }
 
-/** Resolves with the first signal. From then on the process has so long to end. */
+/** Resolves at the first signal. The process then has `limitMs` to exit. */
 function firstSignal({ signal, environment }: CommandContext, limitMs: number): Promise<null> {
   return new Promise((resolve) => {
     const stop = (): void => {
@@ -117,11 +117,11 @@ async function introduce(
   if (url !== null) pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding`]);
   const text = `Node in ${directory}\n${renderPairs(pairs, Infinity, '  ').trimEnd()}`;
   await report({ event: 'started', directory, address, certificates, http: url }, text);
-  // Not only when the cluster is there: its first node would wait for the others for ever.
+  // Sent before the cluster is up: otherwise its first node would wait for the others forever.
   manager.notify('READY=1');
 }
 
-/** Reports whenever clients should begin or cease to use the node, until the result is called. */
+/** Reports changes of the node's readiness until the returned function is called. */
 function watch(node: RunningNode, timers: Timers, { report, manager }: Observers): () => void {
   let reported: string | null = null;
   const look = (): void => {
@@ -136,7 +136,7 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     void report({ event: isReady ? 'ready' : 'not ready', reasons, notes }, text);
   };
   const timer = timers.every(limits.nodeWatchMs, look);
-  // Its failure ends the command; here it changes nothing.
+  // A failure ends the command elsewhere.
   void node.whenReady().then(look, () => undefined);
   look();
   return () => timer.cancel();

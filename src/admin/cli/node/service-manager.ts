@@ -1,6 +1,6 @@
 /**
- * Tells systemd what a service with `Type=notify` does, by the program systemd-notify: Node has no
- * datagram sockets. Without NOTIFY_SOCKET nothing happens.
+ * Notifies systemd of the state of a `Type=notify` service. Runs the program systemd-notify,
+ * because Node has no Unix datagram sockets. Does nothing without NOTIFY_SOCKET.
  */
 import { spawn } from 'node:child_process';
 import type { TimerHandle } from '../../../io/index.js';
@@ -18,7 +18,7 @@ export class ServiceManager {
     this.#isPresent = (env['NOTIFY_SOCKET'] ?? '') !== '';
     const watchdogMs = Number(env['WATCHDOG_USEC'] ?? 0) / 1000;
     const isWatched = this.#isPresent && watchdogMs > 0;
-    // A process whose event loop does not turn sends nothing, and is started again.
+    // A process whose event loop is stuck sends nothing, so systemd restarts it.
     const beat = (): void => this.notify('WATCHDOG=1');
     this.#watchdog = isWatched ? timers.every(Math.ceil(watchdogMs / 2), beat) : null;
   }

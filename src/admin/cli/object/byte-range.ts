@@ -1,5 +1,5 @@
 /**
- * `--range`, as HTTP and object stores have it: both ends count.
+ * `--range`, as in HTTP and object stores: both ends are inclusive.
  *
  *   0-1023   the first 1,024 bytes
  *   1024-    from there to the end
@@ -10,7 +10,7 @@ import { countText } from '../units-text.js';
 
 export interface ByteSpan {
   readonly start: number;
-  /** Behind the last byte. */
+  /** Exclusive. */
   readonly end: number;
 }
 

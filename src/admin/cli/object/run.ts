@@ -42,7 +42,7 @@ export async function put(context: CommandContext): Promise<Answer> {
   return { value: { key: word, ...stored }, isLine: true, text };
 }
 
-/** A file has its name when it is whole: what is cut short leaves what was there before. */
+/** The file is renamed into place when complete, so an interrupted get keeps the old one. */
 export async function get(context: CommandContext): Promise<Answer | undefined> {
   const { environment, isJson, settings, terminal, words } = context;
   const named = namedKey(context);

@@ -1,6 +1,6 @@
 /**
- * A file that a value is written to: aside at first, synced, and then renamed, so that nobody ever
- * finds half of it under its name. Devices and pipes are written as they are.
+ * The file that a value is written to. It is written under a temporary name, synced and renamed, so
+ * that no reader sees it incomplete. Devices and pipes are written directly.
  */
 import { dirname } from 'node:path';
 import { ThemisError } from '../../../base/index.js';
@@ -8,13 +8,13 @@ import { type FileHandle, type FileSystem, writeWhole } from '../../../io/index.
 
 export interface TargetFile {
   write(bytes: Uint8Array): void;
-  /** All bytes came: the file gets its name. */
+  /** Syncs the file and renames it into place. */
   finish(): void;
-  /** Without `finish` before it: nothing stays. */
+  /** Discards the file unless `finish` was called. */
   close(): void;
 }
 
-/** Throws THEMIS_USAGE for a path that can be no file, and the system's errors. */
+/** Throws THEMIS_USAGE for a path that cannot be a file, and the system's errors. */
 export function openTarget(fileSystem: FileSystem, path: string): TargetFile {
   const kind = fileSystem.stat(path)?.kind ?? null;
   if (kind === 'directory') {
