@@ -1,21 +1,20 @@
 /**
- * io: every side effect behind an interface, with a node and a memory twin.
+ * io: every side effect behind an interface.
  *
- *   interface    node twin           memory twin         beside them
- *   FileSystem   nodeFileSystem      MemoryFileSystem    FaultyFileSystem (wraps either)
- *   BackgroundFiles  nodeBackgroundFiles  backgroundFilesOver (a FileSystem)
- *   Clock        nodeClock           ManualClock
- *   Timers       nodeTimers          memoryTimers
- *   Random       systemRandom        seededRandom
- *   Transport    (gRPC)              MemoryNetwork
- *   FramePort    socketFramePort     memoryFramePorts
- *   ByteSocket   Socket of node:net  (simulations)
+ *   interface        real                 in memory
+ *   FileSystem       nodeFileSystem       test/doubles
+ *   BackgroundFiles  nodeBackgroundFiles  backgroundFilesOver (any FileSystem)
+ *   Clock            nodeClock            test/doubles
+ *   Timers           nodeTimers           test/doubles
+ *   Random           systemRandom         seededRandom
+ *   Transport        (gRPC)               MemoryNetwork
+ *   FramePort        socketFramePort      memoryFramePorts
+ *   ByteSocket       Socket of node:net   (simulations)
  *
  * Invariants:
  * - Nothing outside this folder calls Date.now, Math.random, setTimeout, process.hrtime or fs.
- * - Both twins of an interface pass the same contract suite (test/contract).
- * - Memory twins are deterministic: the same calls and seeds give the same results.
- * - Errors carry the system's `code`; an injected one is recognisable (`isInjected`).
+ * - All implementations of an interface pass the same contract suite (test/contract).
+ * - Errors carry the system's `code`.
  *
  * May import: base, config.
  */
@@ -25,21 +24,11 @@ export { backgroundFilesOver } from './background-files-memory.js';
 export { nodeBackgroundFiles } from './background-files-node.js';
 export { type ByteServer, type ByteSocket, type ServeBytes, serveSockets } from './byte-socket.js';
 export { type Clock, pause, type TimerHandle, type Timers } from './clock.js';
-export { ManualClock } from './clock-memory.js';
 export { nodeClock } from './clock-node.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
 export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';
 export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
 export type { FileHandle, FileSystem, OpenOptions, Space } from './file-system.js';
-export {
-  crashPointOperations,
-  type FaultRule,
-  FaultyFileSystem,
-  type FileCall,
-  type FileOperation,
-  fileOperations,
-} from './file-system-faulty.js';
-export { MemoryFileSystem } from './file-system-memory.js';
 export { nodeFileSystem } from './file-system-node.js';
 export { copyFolder, makeTemporaryFolder, removeFolder, shadowFolder } from './folder-copy.js';
 export { folderBytes } from './folder-size.js';
@@ -49,7 +38,6 @@ export { memoryFramePorts } from './frame-port-memory.js';
 export { socketFramePort } from './frame-port-socket.js';
 export { type HttpPages, type HttpReply, type HttpServer, serveHttpPages } from './http-pages.js';
 export { type JsonCalls, nodeJsonCalls } from './json-calls.js';
-export type { CrashChoice } from './memory-file.js';
 export { claimFolder } from './name-lock.js';
 export { type NameLookup, systemNames } from './name-lookup.js';
 export { isNullDevice } from './null-device.js';
@@ -67,7 +55,6 @@ export {
   type TransientFailure,
 } from './system-failure.js';
 export { timerMsMax } from './timer-delay.js';
-export { memoryTimers } from './timers-memory.js';
 export { holdProcess, nodeTimers } from './timers-node.js';
 export {
   readDamaged,

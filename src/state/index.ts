@@ -44,7 +44,6 @@ export type {
   KeyValueStores,
 } from './key-value-store.js';
 export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
-export { MemoryStores } from './key-value-store-memory.js';
 export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
 export { removeUnusedTables } from './leveldb-unused.js';
 export { LiveSnapshots } from './live-snapshots.js';

@@ -14,18 +14,17 @@ import {
 } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import { DeviceSet } from '../../src/device/index.js';
+import { type FileSystem, seededRandom } from '../../src/io/index.js';
+import { loadCodingKernel } from '../../src/kernel/index.js';
+import { clusterId, FolderLocks, inlineThreads, kernel, nodeId } from '../device/device-fixture.js';
 import {
   type CrashChoice,
   crashPointOperations,
   FaultyFileSystem,
-  type FileSystem,
   ManualClock,
   MemoryFileSystem,
   memoryTimers,
-  seededRandom,
-} from '../../src/io/index.js';
-import { loadCodingKernel } from '../../src/kernel/index.js';
-import { clusterId, FolderLocks, inlineThreads, kernel, nodeId } from '../device/device-fixture.js';
+} from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { key, randomValue } from './blob-fixture.js';
 

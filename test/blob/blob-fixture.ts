@@ -13,8 +13,9 @@ import {
   TaskSetting,
 } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, memoryTimers, seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/io/index.js';
 import { portableKernel as kernel, portableCoding } from '../../src/kernel/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { TwinDevices } from './twin-devices.js';
 
 export const clusterId = Uint8Array.from({ length: 16 }, (_, i) => i + 1);

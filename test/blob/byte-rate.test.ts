@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ByteRate } from '../../src/blob/byte-rate.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 async function turns(): Promise<void> {
   for (let i = 0; i < 5; i++) await Promise.resolve();

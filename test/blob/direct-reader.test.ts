@@ -5,7 +5,7 @@ import { must, ThemisError } from '../../src/base/index.js';
 import { DirectReader, tasksMax } from '../../src/blob/direct-reader.js';
 import { stripeRanges } from '../../src/blob/stripe-layout.js';
 import { limits } from '../../src/config/index.js';
-import { memoryTimers } from '../../src/io/index.js';
+import { memoryTimers } from '../doubles/index.js';
 import {
   clusterId,
   type Fixture,

@@ -6,7 +6,6 @@ import { fragmentLength, slotBytes, strideOf } from '../../src/blob/stripe-layou
 import { TaskSetting } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';
 import { decodeFragment, placeFragment } from '../../src/device/fragment.js';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import {
   Coder,
   portableKernel as kernel,
@@ -14,6 +13,7 @@ import {
   portableCoding,
   Slab,
 } from '../../src/kernel/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { clusterId, randomValue } from './blob-fixture.js';
 
 const nonce = Uint8Array.of(8, 7, 6, 5, 4, 3, 2, 1);

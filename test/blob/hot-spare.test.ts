@@ -5,7 +5,7 @@ import { ThemisError } from '../../src/base/index.js';
 import { HotSpares } from '../../src/blob/hot-spare.js';
 import type { RepairDevices, RepairDeviceView } from '../../src/blob/repair-ports.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 type View = { -readonly [K in keyof RepairDeviceView]: RepairDeviceView[K] };
 

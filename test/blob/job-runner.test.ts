@@ -5,7 +5,7 @@ import { ThemisError } from '../../src/base/index.js';
 import { type JobLook, JobRunner } from '../../src/blob/job-runner.js';
 import type { RepairJob } from '../../src/blob/repair-jobs.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock } from '../../src/io/index.js';
+import { ManualClock } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 
 const what = { shardId: '0', documentId: '', isFullScan: false };

@@ -15,8 +15,8 @@ import { slotBytes } from '../../src/blob/stripe-layout.js';
 import { TaskSetting } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';
 import { fragmentHeaderBytes } from '../../src/device/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { clusterId, fixture, manifestOf, put, randomValue } from './blob-fixture.js';
 
 const width = 6;

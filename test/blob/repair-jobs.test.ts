@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { RepairJobs } from '../../src/blob/repair-jobs.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock } from '../../src/io/index.js';
+import { ManualClock } from '../doubles/index.js';
 
 const what = { shardId: '0', documentId: '', isFullScan: true };
 

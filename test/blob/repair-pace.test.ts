@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { RepairPace } from '../../src/blob/repair-pace.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 function played(isBusy: boolean) {
   const clock = new ManualClock();

@@ -4,8 +4,8 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { defineRepairMetrics } from '../../src/blob/index.js';
 import { RepairTally } from '../../src/blob/repair-tally.js';
-import { ManualClock } from '../../src/io/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
+import { ManualClock } from '../doubles/index.js';
 
 function tallied() {
   const arena = new MetricsArena();

@@ -8,8 +8,8 @@ import {
   writeScrubNote,
 } from '../../src/blob/scrub-note.js';
 import { TaskSetting } from '../../src/blob/task-setting.js';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel, portableCoding } from '../../src/kernel/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 const clusterId = Uint8Array.from({ length: 16 }, (_, i) => i);
 const place = { directory: '/data', clusterId };

@@ -9,8 +9,9 @@ import { Scrub } from '../../src/blob/scrub.js';
 import type { ScrubNote } from '../../src/blob/scrub-note.js';
 import { SharedSlab } from '../../src/blob/shared-slab.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, memoryTimers, seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { listBlobs } from './catalog-twin.js';
 
 const blobs = [1, 2, 3, 4, 5, 6].map((n) => 2 ** 32 + n);

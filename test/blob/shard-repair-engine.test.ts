@@ -6,7 +6,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RepairJob } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import type { RepairRequest } from '../../src/shard/status.js';
 import type { Store } from '../../src/store/store.js';
 import {
@@ -19,6 +18,7 @@ import {
   textOf,
 } from '../crash/memory-machine.js';
 import { copyFolder, rot } from '../device/device-damage.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 
 const paths = [0, 1, 2, 3, 4, 5].map((n) => `/drive-${n}`);
 const options = {

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { TaskSetting } from '../../src/blob/task-setting.js';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { clusterId } from './blob-fixture.js';
 
 function setting(): TaskSetting {

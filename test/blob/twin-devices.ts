@@ -6,8 +6,9 @@ import { must, ThemisError } from '../../src/base/index.js';
 import type { BlobDevices, BlobDeviceView } from '../../src/blob/blob-ports.js';
 import { fragmentHeaderBytes, placeFragment } from '../../src/device/fragment.js';
 import type { FragmentMemory, FragmentName, FragmentPlace } from '../../src/device/index.js';
-import { type FileHandle, MemoryFileSystem } from '../../src/io/index.js';
+import type { FileHandle } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 type State = BlobDeviceView['state'];
 type Done = (error: ThemisError | null) => void;

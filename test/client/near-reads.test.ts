@@ -8,8 +8,6 @@ import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,
   holdProcess,
-  ManualClock,
-  memoryTimers,
   nodeClock,
   nodeTimers,
   systemRandom,
@@ -19,6 +17,7 @@ import { defineCallMetrics, PeerCalls } from '../../src/resilience/index.js';
 import { silentSagaMeter } from '../../src/saga/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { NodeWorld } from '../cluster/node-world.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 const key = Buffer.from('k');
 const timers = nodeTimers();

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock } from '../../src/io/index.js';
+import { ManualClock } from '../doubles/index.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 

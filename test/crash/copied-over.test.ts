@@ -5,8 +5,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assert as check, isThemisError } from '../../src/base/index.js';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import type { Store } from '../../src/store/store.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   bytesOf,
   codeOfFailure,

@@ -4,14 +4,7 @@
  * needed to repeat it, and returns how much it tried.
  */
 import { assert } from '../../src/base/index.js';
-import {
-  crashPointOperations,
-  FaultyFileSystem,
-  type FileCall,
-  type MemoryFileSystem,
-  type SystemErrorCode,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type SystemErrorCode, seededRandom } from '../../src/io/index.js';
 import {
   append,
   disk,
@@ -20,6 +13,12 @@ import {
   readBack,
   replaceEmptied,
 } from '../device/device-fixture.js';
+import {
+  crashPointOperations,
+  FaultyFileSystem,
+  type FileCall,
+  type MemoryFileSystem,
+} from '../doubles/index.js';
 import { DeviceWorkload, type PromisedFragment, workloadVolumeBytes } from './device-workload.js';
 import { explained } from './engine-sweeps.js';
 import type { SweepResult } from './wal-sweeps.js';

@@ -4,13 +4,9 @@
  */
 import { must } from '../../src/base/index.js';
 import type { FragmentName, Session } from '../../src/device/index.js';
-import {
-  type FileSystem,
-  type MemoryFileSystem,
-  type RandomStream,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
 import { append, type Opened, openSet } from '../device/device-fixture.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 
 /** Small, so that volumes fill and are recycled. */
 export const workloadVolumeBytes = 96 * 1024;

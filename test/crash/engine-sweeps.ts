@@ -7,14 +7,13 @@
  * What must hold each time is in store-model.ts; the only other outcome is a typed error.
  */
 import { assert, messageOf } from '../../src/base/index.js';
+import { type SystemErrorCode, seededRandom } from '../../src/io/index.js';
 import {
   type CrashChoice,
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
-  type SystemErrorCode,
-  seededRandom,
-} from '../../src/io/index.js';
+} from '../doubles/index.js';
 import {
   bytesOf,
   contentsOf,

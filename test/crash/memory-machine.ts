@@ -4,19 +4,19 @@
  */
 import { assert, bufferOf, isThemisError, KiB } from '../../src/base/index.js';
 import { type ValidatedOptions, validateOptions } from '../../src/config/index.js';
-import {
-  type CrashChoice,
-  type FileSystem,
-  ManualClock,
-  MemoryFileSystem,
-  memoryTimers,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type FileSystem, seededRandom } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
-import { BlobReference, MemoryStores, type StoredValue } from '../../src/state/index.js';
+import { BlobReference, type StoredValue } from '../../src/state/index.js';
 import { createMemoryBackend, type MemoryBackend } from '../../src/store/backend/backend-memory.js';
 import { openStoreOn } from '../../src/store/open-store.js';
 import type { Store } from '../../src/store/store.js';
+import {
+  type CrashChoice,
+  ManualClock,
+  MemoryFileSystem,
+  MemoryStores,
+  memoryTimers,
+} from '../doubles/index.js';
 import type { Contents } from './store-model.js';
 
 export const location = '/data';

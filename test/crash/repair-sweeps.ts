@@ -3,15 +3,15 @@
  * and heals in the end. Each throws at the first violation, with what is needed to repeat it.
  */
 import { assert, KiB, messageOf } from '../../src/base/index.js';
+import { seededRandom } from '../../src/io/index.js';
+import { replaceEmptied } from '../device/device-fixture.js';
 import {
   type CrashChoice,
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-  seededRandom,
-} from '../../src/io/index.js';
-import { replaceEmptied } from '../device/device-fixture.js';
+} from '../doubles/index.js';
 import {
   assertReadable,
   damages,

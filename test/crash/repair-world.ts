@@ -17,13 +17,7 @@ import {
 } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import { DeviceSet, FragmentReader } from '../../src/device/index.js';
-import {
-  type FileSystem,
-  ManualClock,
-  type MemoryFileSystem,
-  memoryTimers,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type FileSystem, seededRandom } from '../../src/io/index.js';
 import { loadCodingKernel } from '../../src/kernel/index.js';
 import type { BlobEntry } from '../../src/state/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
@@ -37,6 +31,7 @@ import {
   nodeId,
   replaceEmptied,
 } from '../device/device-fixture.js';
+import { ManualClock, type MemoryFileSystem, memoryTimers } from '../doubles/index.js';
 
 const coding = loadCodingKernel({}).kernel;
 /** Small, so that a device has several. */

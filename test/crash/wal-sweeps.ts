@@ -4,16 +4,15 @@
  * violation with what is needed to repeat it, and returns how much it tried.
  */
 import { assert, messageOf } from '../../src/base/index.js';
+import { type SystemErrorCode, seededRandom } from '../../src/io/index.js';
+import type { SyncMode } from '../../src/wal/index.js';
+import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-  type SystemErrorCode,
-  seededRandom,
-} from '../../src/io/index.js';
-import type { SyncMode } from '../../src/wal/index.js';
-import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
+} from '../doubles/index.js';
 import {
   append,
   assertContents,

@@ -2,12 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { volumePath } from '../../src/device/volume.js';
-import {
-  FaultyFileSystem,
-  type FileSystem,
-  type MemoryFileSystem,
-  SystemError,
-} from '../../src/io/index.js';
+import { type FileSystem, SystemError } from '../../src/io/index.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { append, disk, type Opened, openSet, readBack, volumeBytes } from './device-fixture.js';
 
 const bytes = 28_000;

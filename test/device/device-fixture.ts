@@ -14,17 +14,10 @@ import {
   runDeviceTaskOn,
   sealFragment,
 } from '../../src/device/index.js';
-import {
-  alignedBytes,
-  type FileSystem,
-  ManualClock,
-  MemoryFileSystem,
-  memoryTimers,
-  SystemError,
-  seededRandom,
-} from '../../src/io/index.js';
+import { alignedBytes, type FileSystem, SystemError, seededRandom } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { outcomeValue } from '../../src/pool/index.js';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../doubles/index.js';
 
 export const { kernel } = loadKernel({});
 export const clusterId = new Uint8Array(16).fill(7);

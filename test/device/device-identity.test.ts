@@ -8,7 +8,7 @@ import {
   readIdentity,
   writeIdentity,
 } from '../../src/device/device-identity.js';
-import { MemoryFileSystem } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import { clusterId, kernel, nodeId } from './device-fixture.js';
 

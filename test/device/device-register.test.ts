@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readTable } from '../../src/device/device-table.js';
 import type { DeviceThreads } from '../../src/device/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import {
   append,

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
 import type { DeviceSetDeps } from '../../src/device/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../src/io/index.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { append, disk, FolderLocks, openSet, readBack } from './device-fixture.js';
 

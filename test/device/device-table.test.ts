@@ -9,7 +9,7 @@ import {
   readTable,
   writeTable,
 } from '../../src/device/device-table.js';
-import { MemoryFileSystem } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import { clusterId, kernel, nodeId } from './device-fixture.js';
 

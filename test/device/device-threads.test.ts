@@ -3,8 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { SharedDeviceThreads } from '../../src/device/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import type { ThreadPool } from '../../src/pool/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { clusterId } from './device-fixture.js';
 
 interface Running {

@@ -2,11 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { volumePath } from '../../src/device/volume.js';
-import {
-  FaultyFileSystem,
-  type MemoryFileSystem,
-  type SystemErrorCode,
-} from '../../src/io/index.js';
+import type { SystemErrorCode } from '../../src/io/index.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { append, disk, openSet, readBack, volumeBytes, withoutDirect } from './device-fixture.js';
 
 const nameOf = (counter: number) => ({ blob: 2 ** 32 + counter, stripe: 0, number: 1 });

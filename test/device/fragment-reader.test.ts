@@ -4,7 +4,8 @@ import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { fragmentHeaderBytes } from '../../src/device/fragment.js';
 import { FragmentReader, type PlacedFragment } from '../../src/device/fragment-reader.js';
-import { FaultyFileSystem, type FileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { clusterId, contentOf, kernel, sealed } from './device-fixture.js';
 import { filesOn, fill, makeDevice, volumeBytes, volumePath } from './volume-fixture.js';
 

@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../src/base/index.js';
 import { FreeSpace } from '../../src/device/free-space.js';
-import { type FileSystem, MemoryFileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 const totalBytes = 100 * MiB;
 const reserveBytes = 5 * MiB;

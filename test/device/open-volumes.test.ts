@@ -2,12 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { OpenVolumes } from '../../src/device/open-volumes.js';
-import {
-  alignedBytes,
-  FaultyFileSystem,
-  MemoryFileSystem,
-  SystemError,
-} from '../../src/io/index.js';
+import { alignedBytes, SystemError } from '../../src/io/index.js';
+import { FaultyFileSystem, MemoryFileSystem } from '../doubles/index.js';
 
 function files(...names: string[]): FaultyFileSystem {
   const fs = new FaultyFileSystem(new MemoryFileSystem());

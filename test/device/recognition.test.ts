@@ -2,13 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { initializeFolder, recognizeFolder } from '../../src/device/recognition.js';
+import { seededRandom } from '../../src/io/index.js';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   MemoryFileSystem,
-  seededRandom,
-} from '../../src/io/index.js';
+} from '../doubles/index.js';
 import { clusterId, kernel, nodeId } from './device-fixture.js';
 
 const identity = {

@@ -2,13 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readTwin, writeTwin } from '../../src/device/twin-file.js';
-import {
-  crashPointOperations,
-  FaultyFileSystem,
-  type FileSystem,
-  MemoryFileSystem,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type FileSystem, seededRandom } from '../../src/io/index.js';
+import { crashPointOperations, FaultyFileSystem, MemoryFileSystem } from '../doubles/index.js';
 
 const path = '/twin';
 const blockOf = (byte: number, blocks = 1): Uint8Array => new Uint8Array(4_096 * blocks).fill(byte);

@@ -2,13 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeVolumeHeader } from '../../src/device/volume.js';
+import { seededRandom } from '../../src/io/index.js';
 import {
   crashPointOperations,
   FaultyFileSystem,
   type FileCall,
   type MemoryFileSystem,
-  seededRandom,
-} from '../../src/io/index.js';
+} from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import { kernel } from './device-fixture.js';
 import {

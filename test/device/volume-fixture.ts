@@ -6,7 +6,8 @@ import { initializeFolder } from '../../src/device/recognition.js';
 import { Scratch } from '../../src/device/scratch.js';
 import { VolumeFiles } from '../../src/device/volume-files.js';
 import { VolumeWriter } from '../../src/device/volume-writer.js';
-import { type FileSystem, MemoryFileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { clusterId, kernel, nodeId, sealed, volumeBytes } from './device-fixture.js';
 
 export const deviceId = new Uint8Array(16).fill(3);

@@ -8,7 +8,8 @@ import { placeFragment } from '../../src/device/fragment.js';
 import { listedFragment, listLength } from '../../src/device/fragment-list.js';
 import { Scratch } from '../../src/device/scratch.js';
 import { scanVolume } from '../../src/device/volume-scan.js';
-import { FaultyFileSystem, type FileSystem, type MemoryFileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import { clusterId, kernel } from './device-fixture.js';
 import {

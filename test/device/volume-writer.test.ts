@@ -5,7 +5,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { FragmentName } from '../../src/device/fragment.js';
 import { listedFragment } from '../../src/device/fragment-list.js';
-import { alignedBytes, FaultyFileSystem, type FileSystem } from '../../src/io/index.js';
+import { alignedBytes, type FileSystem } from '../../src/io/index.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import { sealed } from './device-fixture.js';
 import {

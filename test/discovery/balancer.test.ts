@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { Balancer, type BalancerName, balancerNames } from '../../src/discovery/index.js';
-import { ManualClock, seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/io/index.js';
+import { ManualClock } from '../doubles/index.js';
 
 const endpoints = [
   { address: 'a', zone: 'east' },

@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { type ResolverDeps, resolverOf } from '../../src/discovery/index.js';
-import { backgroundFilesOver, MemoryFileSystem } from '../../src/io/index.js';
+import { backgroundFilesOver } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 const texts: Readonly<Record<string, string>> = {
   '/nodes': '# all of them\n10.0.0.1:7101  zone-a\n\n[::1]:7101 # no zone\r\n',

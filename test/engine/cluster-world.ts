@@ -11,16 +11,15 @@ import {
   type Clock,
   type FileSystem,
   holdProcess,
-  MemoryFileSystem,
   MemoryNetwork,
   nodeClock,
   nodeTimers,
   systemRandom,
 } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
-import { MemoryStores } from '../../src/state/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
 import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
+import { MemoryFileSystem, MemoryStores } from '../doubles/index.js';
 
 /** What outlives a process. */
 export interface ClusterDisk {

@@ -14,10 +14,7 @@ import {
 } from '../../src/consensus/index.js';
 import {
   type FileSystem,
-  ManualClock,
-  MemoryFileSystem,
   MemoryNetwork,
-  memoryTimers,
   seededRandom,
   type Transport,
 } from '../../src/io/index.js';
@@ -29,6 +26,7 @@ import { firstGroup, firstMembership } from '../../src/store/backend/first-group
 import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
 import { startLog } from '../../src/store/backend/log-service.js';
 import { Log, LogInlineDriver, logControlWords } from '../../src/wal/index.js';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../doubles/index.js';
 
 export const segmentBytes = 64 * KiB;
 export const clusterId = new Uint8Array(16).fill(7);

@@ -8,20 +8,14 @@ import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../src/base/index.js';
 import { RemoteThemis } from '../../src/engine/index.js';
 import { Themis } from '../../src/engine/themis.js';
-import {
-  holdProcess,
-  ManualClock,
-  memoryFramePorts,
-  memoryTimers,
-  nodeClock,
-  nodeTimers,
-} from '../../src/io/index.js';
+import { holdProcess, memoryFramePorts, nodeClock, nodeTimers } from '../../src/io/index.js';
 import { callerOver } from '../../src/session/caller-over.js';
 import { RemoteStore } from '../../src/session/remote-store.js';
 import { serveStore } from '../../src/session/serve-store.js';
 import { SnapshotLeases } from '../../src/shard/snapshot-leases.js';
 import { serveCluster } from '../client/served-cluster.js';
 import { newMachine, onDevices, openOn } from '../crash/memory-machine.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from './cluster-world.js';
 import { remoteDatabase } from './remote/remote-database.js';
 

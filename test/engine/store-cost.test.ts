@@ -6,11 +6,12 @@ import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../src/base/index.js';
 import { validateOptions } from '../../src/config/index.js';
 import { open, type Themis } from '../../src/index.js';
-import { FaultyFileSystem, ManualClock, memoryTimers, seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
 import { openStoreOn } from '../../src/store/open-store.js';
 import { location, newMachine, segmentBytes } from '../crash/memory-machine.js';
+import { FaultyFileSystem, ManualClock, memoryTimers } from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const folder = temporaryFolder();

@@ -4,7 +4,8 @@ import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { Answerer, BodyReader, bodyOf, Caller, Resources } from '../../src/frames/index.js';
-import { type FramePort, ManualClock, memoryFramePorts, memoryTimers } from '../../src/io/index.js';
+import { type FramePort, memoryFramePorts } from '../../src/io/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 
 interface Line {

@@ -2,8 +2,9 @@
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { backgroundFilesOver, MemoryFileSystem, nodeBackgroundFiles } from '../../src/io/index.js';
+import { backgroundFilesOver, nodeBackgroundFiles } from '../../src/io/index.js';
 import { backgroundFilesContract } from '../contract/background-files.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 backgroundFilesContract(test, 'memory', () => {

@@ -1,8 +1,8 @@
 /** The manual clock: the contract of clocks, and its alarms. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ManualClock } from '../../src/io/index.js';
 import { clockContract } from '../contract/clock.js';
+import { ManualClock } from '../doubles/index.js';
 
 clockContract(test, 'manual', () => {
   const clock = new ManualClock();

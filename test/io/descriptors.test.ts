@@ -5,10 +5,10 @@ import * as assert from 'uvu/assert';
 import {
   type FileHandle,
   hasDescriptors,
-  MemoryFileSystem,
   SystemError,
   withDescriptors,
 } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 
 const path = '/dev/file';

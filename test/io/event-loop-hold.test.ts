@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { EventLoopHold, lookMs } from '../../src/io/event-loop-hold.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 test('it holds once for many, looks now and then, and lets go when nobody waits', () => {
   const clock = new ManualClock();

@@ -2,18 +2,20 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
-  crashPointOperations,
-  type FaultRule,
-  FaultyFileSystem,
   type FileHandle,
-  type FileOperation,
   type FileSystem,
-  fileOperations,
   isInjected,
-  MemoryFileSystem,
   nodeFileSystem,
 } from '../../src/io/index.js';
 import { fileSystemContract } from '../contract/file-system.js';
+import {
+  crashPointOperations,
+  type FaultRule,
+  FaultyFileSystem,
+  type FileOperation,
+  fileOperations,
+  MemoryFileSystem,
+} from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const create = { access: 'read-write', create: true } as const;

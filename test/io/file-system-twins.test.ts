@@ -3,12 +3,8 @@ import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import {
-  type FileHandle,
-  type FileSystem,
-  MemoryFileSystem,
-  nodeFileSystem,
-} from '../../src/io/index.js';
+import { type FileHandle, type FileSystem, nodeFileSystem } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const names = ['a', 'b', 'd', 'd/x', 'd/y', 'd/e', 'd/e/z', 'b/q'] as const;

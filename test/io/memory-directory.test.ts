@@ -2,7 +2,8 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type FileSystem, MemoryFileSystem, seededRandom } from '../../src/io/index.js';
+import { type FileSystem, seededRandom } from '../../src/io/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 function put(files: FileSystem, path: string, byte: number): void {
   const handle = files.open(path, { access: 'read-write', create: true });

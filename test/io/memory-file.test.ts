@@ -2,8 +2,9 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type CrashChoice, MemoryFileSystem, seededRandom } from '../../src/io/index.js';
-import { MemoryFile } from '../../src/io/memory-file.js';
+import { seededRandom } from '../../src/io/index.js';
+import { type CrashChoice, MemoryFileSystem } from '../doubles/index.js';
+import { MemoryFile } from '../doubles/memory-file.js';
 
 const sectorBytes = 512;
 /** Coprime to every block size, so that all offsets in a sector come up. */

@@ -1,8 +1,9 @@
 /** Deadlines of which a standstill of the process takes little. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ManualClock, memoryTimers, type Timers } from '../../src/io/index.js';
+import type { Timers } from '../../src/io/index.js';
 import { RunDeadline } from '../../src/io/run-deadline.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 function deadlineOf(delayMs: number, timers?: Timers) {
   const clock = new ManualClock();

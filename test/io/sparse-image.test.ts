@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { allSectors, pageBytes, pageSectorBytes, SparseImage } from '../../src/io/sparse-image.js';
+import { allSectors, pageBytes, pageSectorBytes, SparseImage } from '../doubles/sparse-image.js';
 
 function bytesOf(image: SparseImage): Uint8Array {
   const bytes = new Uint8Array(image.length).fill(0xee);

@@ -1,8 +1,8 @@
 /** The timers of the manual clock: the contract, and their rhythm. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import { timersContract } from '../contract/timers.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 timersContract(test, 'memory', () => {
   const clock = new ManualClock();

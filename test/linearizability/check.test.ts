@@ -1,7 +1,8 @@
 /** Verdicts: what they contain, and that a limit gives neither a pass nor an accusation. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type Clock, ManualClock, seededRandom } from '../../src/io/index.js';
+import { type Clock, seededRandom } from '../../src/io/index.js';
+import { ManualClock } from '../doubles/index.js';
 import { checkLinearizability, mustBeLinearizable } from './check.js';
 import { type Operation, operationsOf } from './history.js';
 import { type KeyValueInput, type KeyValueOutput, keyValueModel } from './key-value-model.js';

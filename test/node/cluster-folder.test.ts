@@ -1,7 +1,6 @@
 /** The files `cluster` and `member`: what they say, when they are damaged, and whose they are. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
 import {
   type ClusterManifest,
@@ -15,6 +14,7 @@ import {
   writeCluster,
   writeMember,
 } from '../../src/node/cluster-folder.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 
 const manifest: ClusterManifest = {

@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, messageOf } from '../../src/base/index.js';
 import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
-import { FaultyFileSystem, type FileHandle, holdProcess, readWhole } from '../../src/io/index.js';
+import { type FileHandle, holdProcess, readWhole } from '../../src/io/index.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import {
   bytes,
   type ClusterDisk,

@@ -1,9 +1,9 @@
 /** Ends of logs that are written down at a close hold for that start of that node only. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
 import { isBehind, readLogEnds, writeLogEnds } from '../../src/node/log-ends.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 const start = { clusterId: new Uint8Array(16).fill(9), node: 2, incarnation: 3, boot: 70 };
 const otherId = new Uint8Array(16);

@@ -3,7 +3,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
 import { newestBoots } from '../../src/cluster/local/node-boots.js';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
 import {
   type ClusterManifest,
@@ -14,6 +13,7 @@ import {
 } from '../../src/node/cluster-folder.js';
 import { isAway, majorityLost, setAside, whyLost } from '../../src/node/lost-nodes.js';
 import { superblockPath, writeSuperblock } from '../../src/wal/index.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 const clusterId = new Uint8Array(16).fill(9);
 const manifest: ClusterManifest = {

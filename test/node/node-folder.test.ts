@@ -4,11 +4,7 @@ import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import {
   backgroundFilesOver,
-  FaultyFileSystem,
-  type FileOperation,
   type FileSystem,
-  ManualClock,
-  MemoryFileSystem,
   MemoryNetwork,
   nodeClock,
   nodeTimers,
@@ -17,9 +13,15 @@ import {
 import { loadKernel } from '../../src/kernel/index.js';
 import { foundingTopology, type NodeMembership } from '../../src/metadata/index.js';
 import { NodeEngine, NodeFolder, type NodeMachine } from '../../src/node/index.js';
-import { MemoryStores } from '../../src/state/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
 import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
+import {
+  FaultyFileSystem,
+  type FileOperation,
+  ManualClock,
+  MemoryFileSystem,
+  MemoryStores,
+} from '../doubles/index.js';
 import { clusterOptions } from '../engine/cluster-world.js';
 
 const membership: NodeMembership = {

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import { SharedThread, type ThreadUser } from '../../src/pool/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 const url = new URL('../fixtures/shared-worker.js', import.meta.url);
 

@@ -3,9 +3,10 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, seededRandom } from '../../src/io/index.js';
+import { seededRandom } from '../../src/io/index.js';
 import { retryDelayMs } from '../../src/resilience/backoff.js';
 import { RetryBudget } from '../../src/resilience/retry-budget.js';
+import { ManualClock } from '../doubles/index.js';
 
 test('a quiet client has a reserve, a busy one a tenth of its calls', () => {
   for (const [calls, extras] of [

@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import { holdMoment } from '../../src/router/moment.js';
 import { ShardLeader } from '../../src/router/shard-leader.js';
 import type { PausedShard, ShardService } from '../../src/shard/shard-service.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 type Step = 'hold' | 'pause' | 'resume' | null;
 

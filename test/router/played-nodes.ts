@@ -1,8 +1,8 @@
 /** Nodes of one shard, without consensus: the log passes to whoever the test lets lead. */
 import { ThemisError } from '../../src/base/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import { ShardLeader } from '../../src/router/shard-leader.js';
 import type { SessionWrite, ShardService } from '../../src/shard/shard-service.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 /** Answers a write when the test says so. */
 interface Taken extends SessionWrite {

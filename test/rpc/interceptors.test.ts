@@ -5,7 +5,6 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import type { CallFailure } from '../../src/frames/index.js';
-import { ManualClock } from '../../src/io/index.js';
 import {
   ServerReflectionDefinition,
   ServerReflectionRequest,
@@ -19,6 +18,7 @@ import {
   shardingService,
 } from '../../src/rpc/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
+import { ManualClock } from '../doubles/index.js';
 import { mapHandlers, startFixture } from './rpc-fixture.js';
 
 const { methods } = ShardingServiceDefinition;

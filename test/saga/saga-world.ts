@@ -5,7 +5,6 @@
 import { sagaDatabase } from '../../src/engine/saga-records.js';
 import { Themis } from '../../src/engine/themis.js';
 import type { Transaction } from '../../src/engine/transaction.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import {
   defineSagaMetrics,
   type SagaDatabase,
@@ -14,6 +13,7 @@ import {
 } from '../../src/saga/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { finished, type Machine, newMachine, openOn, powerCut } from '../crash/memory-machine.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 export type Tx = Transaction<string, string>;
 

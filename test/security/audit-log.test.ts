@@ -3,13 +3,9 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
-import {
-  backgroundFilesOver,
-  ManualClock,
-  MemoryFileSystem,
-  SystemError,
-} from '../../src/io/index.js';
+import { backgroundFilesOver, SystemError } from '../../src/io/index.js';
 import { type AuditEntry, AuditLog } from '../../src/security/index.js';
+import { ManualClock, MemoryFileSystem } from '../doubles/index.js';
 import { nowMs } from './certificates.js';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);

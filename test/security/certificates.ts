@@ -6,14 +6,9 @@ import {
   issueCertificate,
 } from '../../src/admin/cli/cert/issue-certificate.js';
 import { writeText } from '../../src/admin/cli/object/target-file.js';
-import {
-  backgroundFilesOver,
-  ManualClock,
-  MemoryFileSystem,
-  memoryTimers,
-  nodeClock,
-} from '../../src/io/index.js';
+import { backgroundFilesOver, nodeClock } from '../../src/io/index.js';
 import { CertificateFolder, type Identity, type Role, urisOf } from '../../src/security/index.js';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../doubles/index.js';
 
 export const dayMs = 24 * 60 * 60 * 1000;
 /** The machine's time: TLS knows no other. */

@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert';
 import { codeOf, type ErrorCode, ThemisError } from '../../src/base/index.js';
 import type { BlobDraft, BlobWriteStream } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import { StreamSource } from '../../src/shard/stream-source.js';
 import { type BlobSink, ValueWriter } from '../../src/shard/value-writer.js';
 import type { WriteOperation } from '../../src/shard/write-operation.js';
 import type { Committer } from '../../src/store/committer.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 
 const inlineBytesMax = 10;

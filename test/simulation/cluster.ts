@@ -4,9 +4,10 @@
  */
 import { codeOf, messageOf } from '../../src/base/index.js';
 import type { Membership } from '../../src/consensus/index.js';
-import { MemoryFileSystem, type Random, type RandomStream } from '../../src/io/index.js';
+import type { Random, RandomStream } from '../../src/io/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
 import { firstMembership } from '../../src/store/backend/first-group.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import type { Oracles } from './oracles.js';
 import type { Scheduler } from './scheduler.js';
 import { SimClock } from './sim-clock.js';

@@ -8,7 +8,8 @@
  */
 
 import { isZero } from '../../src/base/index.js';
-import type { MemoryFileSystem, RandomStream } from '../../src/io/index.js';
+import type { RandomStream } from '../../src/io/index.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 
 const blockBytes = 4_096;
 

@@ -13,12 +13,7 @@ import {
   type MemberName,
   type Membership,
 } from '../../src/consensus/index.js';
-import {
-  FaultyFileSystem,
-  type FileSystem,
-  type RandomStream,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
 import { type FitnessBounds, fitnessBounds } from '../../src/node/replica/fitness.js';
 import { ReplicaNode } from '../../src/node/replica/replica-node.js';
@@ -26,6 +21,7 @@ import { firstGroup } from '../../src/store/backend/first-group.js';
 import { reviveGroup } from '../../src/store/backend/journal-recovery.js';
 import { type StartedLog, startLog } from '../../src/store/backend/log-service.js';
 import { Log, LogInlineDriver, logControlWords } from '../../src/wal/index.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { DiscardWatch } from './discard-watch.js';
 import { KvMachine } from './kv-machine.js';
 import { LateLogDriver } from './late-log-driver.js';

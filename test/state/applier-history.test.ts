@@ -4,8 +4,9 @@ import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
-import { Applier, type KeyRange, MemoryStores, readStateMeta } from '../../src/state/index.js';
+import { Applier, type KeyRange, readStateMeta } from '../../src/state/index.js';
 import { historyRange, versionsRange } from '../../src/state/state-key.js';
+import { MemoryStores } from '../doubles/index.js';
 import { StateUnderTest } from './state-under-test.js';
 
 test('history is kept only for the versions that snapshots read', async () => {

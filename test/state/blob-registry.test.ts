@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { MemoryStores } from '../../src/state/index.js';
+import { MemoryStores } from '../doubles/index.js';
 import { blobPut } from './commands.js';
 import { StateUnderTest } from './state-under-test.js';
 

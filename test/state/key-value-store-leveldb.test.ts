@@ -11,10 +11,11 @@ import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, KiB, MiB } from '../../src/base/index.js';
-import { FaultyFileSystem, nodeFileSystem } from '../../src/io/index.js';
+import { nodeFileSystem } from '../../src/io/index.js';
 import { loadLevelCalls, portableKernel } from '../../src/kernel/index.js';
 import { type KeyValueStore, levelStores, repairLevelDb } from '../../src/state/index.js';
 import { keyValueStoreContract, powerCutContract } from '../contract/key-value-store.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 
 const root = fs.mkdtempSync(path.join(os.tmpdir(), 'themis-leveldb-'));
 const addonStore = new URL('../../src/state/key-value-store-addon.js', import.meta.url).href;

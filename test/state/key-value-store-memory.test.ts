@@ -2,8 +2,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
-import { type KeyValueStore, MemoryStores } from '../../src/state/index.js';
+import type { KeyValueStore } from '../../src/state/index.js';
 import { keyValueStoreContract, powerCutContract } from '../contract/key-value-store.js';
+import { MemoryStores } from '../doubles/index.js';
 import { codeOfFailure, hasCode } from '../fixtures/failures.js';
 
 keyValueStoreContract(test, 'memory', () => {

@@ -8,12 +8,11 @@ import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { FaultyFileSystem } from '../../src/io/file-system-faulty.js';
-import { MemoryFileSystem } from '../../src/io/file-system-memory.js';
 import { nodeFileSystem } from '../../src/io/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
 import { type AuditResult, auditLevelDb, repairLevelDb } from '../../src/state/leveldb-audit.js';
 import { checkLog } from '../../src/state/leveldb-log.js';
+import { FaultyFileSystem, MemoryFileSystem } from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { logOf } from './leveldb-log-bytes.js';
 

@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { checkLog, type LogVerdict, unmaskCrc } from '../../src/state/leveldb-log.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { tableKernel } from '../wal/table-kernel.js';
 import { blockBytes, fragment, logOf, mask } from './leveldb-log-bytes.js';
 

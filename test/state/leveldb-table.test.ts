@@ -4,8 +4,8 @@ import * as path from 'node:path';
 import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MemoryFileSystem } from '../../src/io/index.js';
 import { checkTable, type TableVerdict } from '../../src/state/leveldb-table.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { tableKernel } from '../wal/table-kernel.js';
 

@@ -3,11 +3,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import { Applier } from '../../src/state/applier.js';
-import { LiveSnapshots, LogReplay, MemoryStores } from '../../src/state/index.js';
+import { LiveSnapshots, LogReplay } from '../../src/state/index.js';
 import { stateFormat } from '../../src/state/state-record.js';
 import { LogReader } from '../../src/wal/index.js';
+import { type MemoryFileSystem, MemoryStores } from '../doubles/index.js';
 import { append, dir, folder, kernel, openLog } from '../wal/log-fixture.js';
 import { commandOf } from './commands.js';
 

@@ -3,9 +3,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import { ManualClock } from '../../src/io/index.js';
-import { type KeyValueStore, MemoryStores } from '../../src/state/index.js';
+import type { KeyValueStore } from '../../src/state/index.js';
 import { ReadBatch } from '../../src/state/read-batch.js';
+import { ManualClock, MemoryStores } from '../doubles/index.js';
 
 const key = Uint8Array.of(1);
 const keyOf = (i: number): Uint8Array => Uint8Array.of(i & 0xff, i >>> 8);

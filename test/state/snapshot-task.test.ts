@@ -2,10 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { FaultyFileSystem, type FileSystem, MemoryFileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
-import { MemoryStores, writeStateSnapshot } from '../../src/state/index.js';
+import { writeStateSnapshot } from '../../src/state/index.js';
 import { openSnapshot, prepareSnapshots } from '../../src/wal/index.js';
+import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../doubles/index.js';
 import { clusterId, StateUnderTest } from './state-under-test.js';
 
 const directory = '/data';

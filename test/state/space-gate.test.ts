@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, MiB } from '../../src/base/index.js';
-import { ManualClock, MemoryFileSystem, memoryTimers } from '../../src/io/index.js';
-import { gatedStores, type KeyValueStore, MemoryStores } from '../../src/state/index.js';
+import { gatedStores, type KeyValueStore } from '../../src/state/index.js';
+import { ManualClock, MemoryFileSystem, MemoryStores, memoryTimers } from '../doubles/index.js';
 
 const key = Uint8Array.of(1);
 const large = Buffer.alloc(100 * KiB, 1);

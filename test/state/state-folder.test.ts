@@ -7,7 +7,6 @@ import { portableKernel as kernel } from '../../src/kernel/index.js';
 import {
   asidePath,
   type KeyValueStore,
-  MemoryStores,
   type OpenedState,
   openState,
   type StateFolderOptions,
@@ -20,6 +19,7 @@ import {
   stateFormat,
 } from '../../src/state/state-record.js';
 import type { SnapshotEntry } from '../../src/wal/index.js';
+import { MemoryStores } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { clusterId } from './state-under-test.js';
 

@@ -10,7 +10,6 @@ import {
   Applier,
   LiveSnapshots,
   levelStores,
-  MemoryStores,
   openState,
   PendingIndex,
   StateControl,
@@ -18,6 +17,7 @@ import {
   VersionedReader,
 } from '../../src/state/index.js';
 import { RingReader, RingWriter, recordHeaderBytes } from '../../src/wal/index.js';
+import { MemoryStores } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import type { StateWorkerData } from '../fixtures/state-worker.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';

@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bufferOf, ThemisError } from '../../src/base/index.js';
-import { type KeyValueStore, MemoryStores, SwitchedStore } from '../../src/state/index.js';
+import { type KeyValueStore, SwitchedStore } from '../../src/state/index.js';
+import { MemoryStores } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 
 const key = Buffer.from('key');

@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { compareBytes } from '../../src/base/index.js';
-import { type KeyRange, MemoryStores } from '../../src/state/index.js';
+import type { KeyRange } from '../../src/state/index.js';
+import { MemoryStores } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { StateUnderTest } from './state-under-test.js';
 

@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
-import { MemoryStores } from '../../src/state/index.js';
 import { historyKey, versionsKey } from '../../src/state/state-key.js';
+import { MemoryStores } from '../doubles/index.js';
 import { StateUnderTest } from './state-under-test.js';
 
 const path = '/state';

@@ -3,10 +3,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
-import { MemoryStores } from '../../src/state/index.js';
 import { blobKey } from '../../src/state/state-key.js';
 import { encodeBlobEntry } from '../../src/state/state-record.js';
 import { BlobCatalog } from '../../src/store/blob-catalog.js';
+import { MemoryStores } from '../doubles/index.js';
 
 const blobs = [3, 2 ** 32 + 1, 2 ** 32 + 2, 2 ** 40];
 

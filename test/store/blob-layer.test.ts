@@ -5,7 +5,6 @@ import { codeOf } from '../../src/base/index.js';
 import type { BlobCompute } from '../../src/blob/index.js';
 import type { ReadArgument } from '../../src/blob/read-pieces.js';
 import { limits, type ValidatedOptions } from '../../src/config/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import { StreamSource } from '../../src/shard/stream-source.js';
 import type { Store } from '../../src/store/store.js';
 import {
@@ -19,6 +18,7 @@ import {
   powerCut,
   textOf,
 } from '../crash/memory-machine.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 
 const devices = onDevices.devices ?? [];
 const key = bytesOf('key');

@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
-import { MemoryStores, PendingIndex } from '../../src/state/index.js';
+import { PendingIndex } from '../../src/state/index.js';
 import { expiryKey } from '../../src/state/state-key.js';
 import { createExpiringCommitter } from '../../src/store/expiring-committer.js';
+import { ManualClock, MemoryStores, memoryTimers } from '../doubles/index.js';
 import { LogInMemory } from './backend/log-in-memory.js';
 
 test('a value whose write takes longer than it lives is deleted, too', async () => {

@@ -1,10 +1,10 @@
 /** The sweeper: when it looks, how much it takes at once, and how it takes a clock that jumps. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ManualClock, memoryTimers } from '../../src/io/index.js';
 import type { Expiry } from '../../src/state/index.js';
 import { ExpirySweeper, sweepKeysMax } from '../../src/store/expiry-sweeper.js';
 import { steadyMs } from '../../src/store/steady-wall.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 /** A list of expiries, and a sweeper over it. */
 class World {

@@ -3,13 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, ThemisError } from '../../src/base/index.js';
 import { validateOptions } from '../../src/config/index.js';
-import {
-  FaultyFileSystem,
-  type FileSystem,
-  ManualClock,
-  memoryTimers,
-  seededRandom,
-} from '../../src/io/index.js';
+import { type FileSystem, seededRandom } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
 import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
@@ -24,6 +18,7 @@ import {
   openOn,
   segmentBytes,
 } from '../crash/memory-machine.js';
+import { FaultyFileSystem, ManualClock, memoryTimers } from '../doubles/index.js';
 
 const kernel = loadKernel({ force: undefined });
 const options = {

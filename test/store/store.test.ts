@@ -2,7 +2,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import type { StoreCursor } from '../../src/state/index.js';
 import type { Store } from '../../src/store/store.js';
 import {
@@ -14,6 +13,7 @@ import {
   openOn,
   textOf,
 } from '../crash/memory-machine.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 
 async function keysOf(cursor: StoreCursor): Promise<string[]> {
   const keys: string[] = [];

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must, ThemisError } from '../../src/base/index.js';
 import { Answerer, Caller } from '../../src/frames/index.js';
-import { ManualClock, memoryFramePorts, memoryTimers, nodeTimers } from '../../src/io/index.js';
+import { memoryFramePorts, nodeTimers } from '../../src/io/index.js';
 import { methods } from '../../src/session/calls.js';
 import { commitHandlers, remoteCommits } from '../../src/session/remote-commits.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
@@ -17,6 +17,7 @@ import {
   type TransactionPeer,
   unfinishedOver,
 } from '../../src/transaction/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 const key = Buffer.from('k');
 const keys = { writes: [nameOf(key)], reads: { keys: [], spans: [] } };

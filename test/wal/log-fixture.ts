@@ -1,6 +1,6 @@
 /** Small logs for tests: records with contents that follow from their names, opening, reading. */
 import { assert, viewOf } from '../../src/base/index.js';
-import { type FileSystem, MemoryFileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
 import { portableKernel } from '../../src/kernel/index.js';
 import type { BatchPlace, BatchSealer } from '../../src/wal/batch.js';
 import {
@@ -14,6 +14,7 @@ import {
   writeRecordHeader,
 } from '../../src/wal/index.js';
 import { StreamIndexes } from '../../src/wal/stream-indexes.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 
 export const dir = '/data';
 export const segmentBytes = 64 * 1024;

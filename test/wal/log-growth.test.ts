@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../src/base/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../src/io/index.js';
 import { logDirectory } from '../../src/wal/segment-store.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import {
   append,
   assertContents,

@@ -2,9 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
-import { FaultyFileSystem, type FileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
 import { LogInlineDriver } from '../../src/wal/log-inline-driver.js';
 import { logPhases, logRefusals } from '../../src/wal/ring.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { folder, namesOf, recover } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';

@@ -4,10 +4,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
 import { recordHeaderBytes } from '../../src/wal/record.js';
 import { logPhases, logRefusals, logWords } from '../../src/wal/ring.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { assertContents, folder, kernel, namesOf, recover } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';
 

@@ -2,9 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
-import { FaultyFileSystem, type FileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
 import { LogReader, positionOf } from '../../src/wal/log-reader.js';
 import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import {
   append,

@@ -1,9 +1,9 @@
 /** Requests reach the writer's methods by name, and a name that nobody knows is refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import { type LogWriter, readSuperblock, writeSuperblock } from '../../src/wal/index.js';
 import { answerRequest } from '../../src/wal/log-request.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { append, dir, folder, identity, kernel, openLog, run } from './log-fixture.js';
 

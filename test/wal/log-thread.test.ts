@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, MiB, ThemisError } from '../../src/base/index.js';
-import { type Clock, FaultyFileSystem, type FileSystem } from '../../src/io/index.js';
+import type { Clock, FileSystem } from '../../src/io/index.js';
 import {
   failure,
   type Outcome,
@@ -13,6 +13,7 @@ import { LogThread } from '../../src/wal/log-thread.js';
 import type { LogWriterStatus } from '../../src/wal/log-writer.js';
 import { type Preparation, prepareFile } from '../../src/wal/preparation.js';
 import { logPhases, logRefusals, logWords } from '../../src/wal/ring.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { folder, namesOf, recover, segmentBytes } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';
 

@@ -1,10 +1,10 @@
 /** The writer: durability, fail-stop, marks, truncation, full disks. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import type { LogWriter } from '../../src/wal/log-writer.js';
 import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
 import type { SyncMode } from '../../src/wal/sync-mode.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import {
   append,

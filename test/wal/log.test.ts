@@ -2,10 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
-import { FaultyFileSystem, type FileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
 import { Log } from '../../src/wal/log.js';
 import { LogInlineDriver } from '../../src/wal/log-inline-driver.js';
 import { logWords } from '../../src/wal/ring.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { assertContents, folder, namesOf, payloadOf, recover } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';

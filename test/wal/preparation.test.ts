@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, MiB } from '../../src/base/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import { makeBallast, type Preparation, prepareFile } from '../../src/wal/preparation.js';
 import { logControlWords, logPhases, logWords } from '../../src/wal/ring.js';
 import { SpareMaker } from '../../src/wal/spare-maker.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
 const spare: Preparation = { kind: 'spare', directory: dir, segmentBytes: 2 * MiB, number: 4 };

@@ -1,7 +1,6 @@
 /** What recovery writes: durable, repeatable, and nothing outside its region. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import {
   fullSize,
   moveAside,
@@ -10,6 +9,7 @@ import {
   saveAside,
   zeroRegion,
 } from '../../src/wal/recovery-repair.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
 const path = `${dir}/log/0000000000000001.wal`;

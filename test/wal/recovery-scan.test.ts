@@ -1,11 +1,11 @@
 /** The scan changes nothing, numbers what it saw, and stops where the log ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import { RecoveryScan, type ScanStop } from '../../src/wal/recovery-scan.js';
 import { segmentDataOffset } from '../../src/wal/segment.js';
 import { findSegments } from '../../src/wal/segment-files.js';
 import { SegmentStore } from '../../src/wal/segment-store.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   append,
   dir,

@@ -1,8 +1,8 @@
 /** Recovery end to end: tails, damage, marks, headers, loss that was accepted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
 import {
   append,

@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf } from '../../src/base/index.js';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import { encodeSegmentHeader, segmentTag } from '../../src/wal/segment.js';
 import { type FoundSegment, findSegments } from '../../src/wal/segment-files.js';
 import { SegmentStore } from '../../src/wal/segment-store.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.js';
 

@@ -2,9 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GiB, isThemisError, MiB } from '../../src/base/index.js';
-import { FaultyFileSystem, MemoryFileSystem, type Space } from '../../src/io/index.js';
+import type { Space } from '../../src/io/index.js';
 import { segmentDataOffset } from '../../src/wal/segment.js';
 import { logDirectory, releaseReserve, SegmentStore } from '../../src/wal/segment-store.js';
+import { FaultyFileSystem, MemoryFileSystem } from '../doubles/index.js';
 import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.js';
 
 function storeOf(fs: MemoryFileSystem, spareSegments = 1, ballastBytes = 0): SegmentStore {

@@ -1,9 +1,9 @@
 /** The survey of what lies behind a bad place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { MemoryFileSystem } from '../../src/io/index.js';
 import { segmentDataOffset, segmentName, segmentTag } from '../../src/wal/segment.js';
 import { SegmentSurvey } from '../../src/wal/segment-survey.js';
+import type { MemoryFileSystem } from '../doubles/index.js';
 import {
   append,
   dir,

@@ -1,8 +1,9 @@
 /** The window slides forward, reads each byte about once, and knows what it could not read. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FaultyFileSystem, type FileHandle, type FileSystem } from '../../src/io/index.js';
+import type { FileHandle, FileSystem } from '../../src/io/index.js';
 import { SegmentWindow } from '../../src/wal/segment-window.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
 const path = `${dir}/file`;

@@ -1,11 +1,11 @@
 /** Snapshots for tests: a folder in memory, entries, and what reading gives. */
 import { codeOf } from '../../src/base/index.js';
-import { MemoryFileSystem } from '../../src/io/file-system-memory.js';
 import type { FileSystem } from '../../src/io/index.js';
 import type { SnapshotHeader, SnapshotManifest } from '../../src/wal/snapshot-file.js';
 import { prepareSnapshots, snapshotPath } from '../../src/wal/snapshot-folder.js';
 import { openSnapshot } from '../../src/wal/snapshot-reader.js';
 import { SnapshotWriter } from '../../src/wal/snapshot-writer.js';
+import { MemoryFileSystem } from '../doubles/index.js';
 import { tableKernel } from './table-kernel.js';
 
 export interface Entry {

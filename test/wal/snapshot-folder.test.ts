@@ -2,7 +2,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf } from '../../src/base/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../src/io/index.js';
 import { encodeHeader, snapshotVersion } from '../../src/wal/snapshot-file.js';
 import {
   adoptSnapshot,
@@ -11,6 +10,7 @@ import {
   pruneSnapshots,
   snapshotPath,
 } from '../../src/wal/snapshot-folder.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import {
   dir,

@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { FaultyFileSystem } from '../../src/io/file-system-faulty.js';
 import { encodeFooter, encodeHeader, sealOf } from '../../src/wal/snapshot-file.js';
 import { snapshotPath } from '../../src/wal/snapshot-folder.js';
 import { openSnapshot, verifySnapshot } from '../../src/wal/snapshot-reader.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import {
   dir,
   emptyFolder,

@@ -3,11 +3,10 @@ import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { FaultyFileSystem } from '../../src/io/file-system-faulty.js';
-import type { MemoryFileSystem } from '../../src/io/file-system-memory.js';
 import { seededRandom } from '../../src/io/index.js';
 import { listSnapshots, prepareSnapshots, snapshotPath } from '../../src/wal/snapshot-folder.js';
 import { SnapshotWriter } from '../../src/wal/snapshot-writer.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import {
   dir,

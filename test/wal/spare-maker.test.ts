@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
-import { FaultyFileSystem } from '../../src/io/index.js';
 import { SpareMaker } from '../../src/wal/spare-maker.js';
+import { FaultyFileSystem } from '../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
 const mib = 1 << 20;

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, viewOf } from '../../src/base/index.js';
-import { FaultyFileSystem, type FileSystem, MemoryFileSystem } from '../../src/io/index.js';
+import type { FileSystem } from '../../src/io/index.js';
 import {
   encodeSuperblock,
   raiseBallotCeiling,
@@ -12,6 +12,7 @@ import {
   superblockCopies,
   writeSuperblock,
 } from '../../src/wal/superblock.js';
+import { FaultyFileSystem, MemoryFileSystem } from '../doubles/index.js';
 import { hasCode } from '../fixtures/failures.js';
 import { tableKernel } from './table-kernel.js';
 

@@ -1,8 +1,9 @@
 /** Sync modes open files as they promise, and fall back to one that promises the same. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FaultyFileSystem, type MemoryFileSystem, type OpenOptions } from '../../src/io/index.js';
+import type { OpenOptions } from '../../src/io/index.js';
 import { openSynced, type SyncMode } from '../../src/wal/sync-mode.js';
+import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import { dir, folder } from './log-fixture.js';
 
 const path = `${dir}/file`;

@@ -5,10 +5,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { FaultyFileSystem, type FileOperation, type SystemErrorCode } from '../../src/io/index.js';
+import type { SystemErrorCode } from '../../src/io/index.js';
 import { LogInlineDriver } from '../../src/wal/log-inline-driver.js';
 import { logPhases } from '../../src/wal/ring.js';
 import type { SyncMode } from '../../src/wal/sync-mode.js';
+import { FaultyFileSystem, type FileOperation } from '../doubles/index.js';
 import { folder, namesOf, recover } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';
 

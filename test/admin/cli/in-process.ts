@@ -7,12 +7,12 @@ import { runProgram } from '../../../src/admin/cli/program.js';
 import { MiB, ThemisError } from '../../../src/base/index.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
 import { Themis } from '../../../src/engine/index.js';
-import { MemoryFileSystem, nodeClock, nodeTimers, seededRandom } from '../../../src/io/index.js';
+import { nodeClock, nodeTimers, seededRandom } from '../../../src/io/index.js';
 import { loadKernel } from '../../../src/kernel/index.js';
-import { MemoryStores } from '../../../src/state/index.js';
 import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/open-store.js';
 import type { UnfinishedTransactions } from '../../../src/transaction/index.js';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { program } from './spawn-cli.js';
 
 /** Collects what is written; `tty` makes it look like a terminal of so many columns. */

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { checkWords } from '../../../src/admin/cli/input-text.js';
 import { codeOf, decodeFileText } from '../../../src/base/index.js';
-import { MemoryFileSystem } from '../../../src/io/index.js';
+import { MemoryFileSystem } from '../../doubles/index.js';
 import { Machine } from './in-process.js';
 
 const text = '{"dir":"/work/café"}\r\n';

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { startProgress } from '../../../src/admin/cli/progress.js';
 import { createTerminal } from '../../../src/admin/cli/terminal.js';
-import { ManualClock } from '../../../src/io/index.js';
+import { ManualClock } from '../../doubles/index.js';
 import { Capture } from './in-process.js';
 
 function start(tty: number | null) {

@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readWholeFile } from '../../../src/admin/cli/read-file.js';
-import { type FileSystem, MemoryFileSystem, nodeFileSystem } from '../../../src/io/index.js';
+import { type FileSystem, nodeFileSystem } from '../../../src/io/index.js';
+import { MemoryFileSystem } from '../../doubles/index.js';
 import { codeThrown } from '../../fixtures/failures.js';
 import { Machine } from './in-process.js';
 

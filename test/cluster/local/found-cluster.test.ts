@@ -3,7 +3,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/base/index.js';
 import { findCluster } from '../../../src/cluster/local/found-cluster.js';
-import { MemoryFileSystem } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import {
   type ClusterManifest,
@@ -11,6 +10,7 @@ import {
   writeCluster,
   writeMember,
 } from '../../../src/node/cluster-folder.js';
+import { MemoryFileSystem } from '../../doubles/index.js';
 
 const clusterId = new Uint8Array(16).fill(9);
 const shape = { isTakenOver: false, clusterId, nodes: 3, groups: 2 };

@@ -6,8 +6,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
-import { FaultyFileSystem, holdProcess, SystemError } from '../../../src/io/index.js';
+import { holdProcess, SystemError } from '../../../src/io/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
+import { FaultyFileSystem } from '../../doubles/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 

@@ -1,7 +1,8 @@
 /** What opening a cluster takes and refuses. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { FaultyFileSystem, holdProcess } from '../../../src/io/index.js';
+import { holdProcess } from '../../../src/io/index.js';
+import { FaultyFileSystem } from '../../doubles/index.js';
 import {
   bytes,
   type ClusterDisk,

@@ -4,13 +4,9 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  FaultyFileSystem,
-  ManualClock,
-  seededRandom,
-  systemRandom,
-} from '../../../src/io/index.js';
+import { seededRandom, systemRandom } from '../../../src/io/index.js';
 import { type Machine, newMachine, powerCut } from '../../crash/memory-machine.js';
+import { FaultyFileSystem, ManualClock } from '../../doubles/index.js';
 import { keysOnDisk, openWorld, pass, type World } from './expiry-world.js';
 
 const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());

@@ -1,7 +1,7 @@
 /** A database in memory whose clock a test moves. */
 
 import { Themis } from '../../../src/engine/themis.js';
-import { type FileSystem, ManualClock } from '../../../src/io/index.js';
+import type { FileSystem } from '../../../src/io/index.js';
 import {
   type Machine,
   newMachine,
@@ -9,6 +9,7 @@ import {
   type SmallOptions,
   statePath,
 } from '../../crash/memory-machine.js';
+import { ManualClock } from '../../doubles/index.js';
 
 export interface World {
   readonly db: Themis;

@@ -3,8 +3,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
-import { FaultyFileSystem, holdProcess } from '../../../src/io/index.js';
+import { holdProcess } from '../../../src/io/index.js';
 import { isDamage, type ReplicaHost } from '../../../src/node/replica/replica-host.js';
+import { FaultyFileSystem } from '../../doubles/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../src/base/index.js';
-import { FaultyFileSystem } from '../../../src/io/index.js';
+import { FaultyFileSystem } from '../../doubles/index.js';
 import { command, World } from '../../engine/replica-world.js';
 
 test('three nodes elect a leader, and what it proposes reaches all of them in order', async () => {

@@ -5,9 +5,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, must } from '../../../src/base/index.js';
 import { open } from '../../../src/index.js';
-import { holdProcess, MemoryFileSystem } from '../../../src/io/index.js';
-import { type KeyValueStore, MemoryStores } from '../../../src/state/index.js';
+import { holdProcess } from '../../../src/io/index.js';
+import type { KeyValueStore } from '../../../src/state/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 

@@ -1,7 +1,7 @@
 /** The state of a replica: opened, applied to from a ring, and there after it was closed. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ManualClock, memoryTimers, seededRandom } from '../../../src/io/index.js';
+import { seededRandom } from '../../../src/io/index.js';
 import { loadKernel } from '../../../src/kernel/index.js';
 import { openReplicaState, prepareReplicaState } from '../../../src/node/replica/replica-state.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
@@ -12,6 +12,7 @@ import {
   recordKinds,
   writeRecordHeader,
 } from '../../../src/wal/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { newDisk } from '../../engine/cluster-world.js';
 import { commandOf } from '../../state/commands.js';
 

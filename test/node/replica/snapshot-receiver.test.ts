@@ -3,12 +3,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../src/base/index.js';
 import type { GroupMessage, PaxosGroup, SnapshotPart } from '../../../src/consensus/index.js';
-import {
-  FaultyFileSystem,
-  ManualClock,
-  MemoryFileSystem,
-  memoryTimers,
-} from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import type { ReplicaNode } from '../../../src/node/replica/replica-node.js';
 import {
@@ -23,6 +17,12 @@ import {
   SnapshotWriter,
   snapshotPath,
 } from '../../../src/wal/index.js';
+import {
+  FaultyFileSystem,
+  ManualClock,
+  MemoryFileSystem,
+  memoryTimers,
+} from '../../doubles/index.js';
 
 const identity = { clusterId: new Uint8Array(16).fill(1), nodeId: new Uint8Array(16).fill(2) };
 const sessions = Uint8Array.of(1, 2, 3);

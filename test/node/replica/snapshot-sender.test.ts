@@ -2,12 +2,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { PaxosGroup } from '../../../src/consensus/index.js';
-import { ManualClock, MemoryFileSystem, memoryTimers } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import type { ReplicaNode } from '../../../src/node/replica/replica-node.js';
 import { SnapshotSender } from '../../../src/node/replica/snapshot-sender.js';
 import { firstMembership } from '../../../src/store/backend/first-group.js';
 import { snapshotPath } from '../../../src/wal/index.js';
+import { ManualClock, MemoryFileSystem, memoryTimers } from '../../doubles/index.js';
 
 const sessions = new Uint8Array(0);
 

@@ -4,8 +4,9 @@ import * as assert from 'uvu/assert';
 import { type ErrorCode, MiB, must, ThemisError } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
-import { holdProcess, MemoryFileSystem } from '../../../src/io/index.js';
-import { type KeyValueStore, MemoryStores } from '../../../src/state/index.js';
+import { holdProcess } from '../../../src/io/index.js';
+import type { KeyValueStore } from '../../../src/state/index.js';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { bytes, clusterOptions, openOnDisk } from '../../engine/cluster-world.js';
 
 const release = holdProcess();

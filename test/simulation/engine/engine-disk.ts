@@ -1,15 +1,14 @@
 /** What outlives a process: the files of all nodes, and the states, whose files LevelDB would have. */
 import type { ThemisError } from '../../../src/base/index.js';
+import { type RandomStream, SystemError } from '../../../src/io/index.js';
+import { toStoredKey } from '../../../src/state/state-key.js';
 import {
   type CrashChoice,
   FaultyFileSystem,
   type FileCall,
   MemoryFileSystem,
-  type RandomStream,
-  SystemError,
-} from '../../../src/io/index.js';
-import { MemoryStores } from '../../../src/state/index.js';
-import { toStoredKey } from '../../../src/state/state-key.js';
+  MemoryStores,
+} from '../../doubles/index.js';
 
 export const location = '/cluster';
 const filler = '/filler';

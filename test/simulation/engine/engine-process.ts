@@ -6,7 +6,8 @@
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { openClusterOn } from '../../../src/cluster/local/open-cluster.js';
 import { validateOptions } from '../../../src/config/index.js';
-import type { FaultyFileSystem, Transport } from '../../../src/io/index.js';
+import type { Transport } from '../../../src/io/index.js';
+import type { FaultyFileSystem } from '../../doubles/index.js';
 import type { SimNetwork } from '../sim-network.js';
 import { type EngineDisk, location } from './engine-disk.js';
 import type { EngineSwarm } from './engine-swarm.js';

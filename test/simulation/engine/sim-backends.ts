@@ -1,12 +1,13 @@
 /** What engines of one life of a process stand on: logs, states and compute threads, all late. */
 import { MiB, ThemisError } from '../../../src/base/index.js';
-import { type FaultyFileSystem, type RandomStream, seededRandom } from '../../../src/io/index.js';
+import { type RandomStream, seededRandom } from '../../../src/io/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import type { Backend } from '../../../src/store/backend/backend.js';
 import {
   createMemoryBackend,
   type MemoryBackend,
 } from '../../../src/store/backend/backend-memory.js';
+import type { FaultyFileSystem } from '../../doubles/index.js';
 import type { Scheduler } from '../scheduler.js';
 import type { SimClock } from '../sim-clock.js';
 import type { EngineDisk } from './engine-disk.js';

@@ -3,7 +3,6 @@ import { codeOf } from '../../../src/base/index.js';
 import { openClientStore } from '../../../src/client/open-client-store.js';
 import {
   backgroundFilesOver,
-  MemoryFileSystem,
   nodeJsonCalls,
   type RandomStream,
   seededRandom,
@@ -11,6 +10,7 @@ import {
 } from '../../../src/io/index.js';
 import type { Kernel } from '../../../src/kernel/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';
+import { MemoryFileSystem } from '../../doubles/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import type { SimLand } from './sim-land.js';

@@ -3,14 +3,10 @@
 import type { RunningNode } from '../../../src/cluster/index.js';
 import { startNodeOn } from '../../../src/cluster/start-node-on.js';
 import { validateOptions } from '../../../src/config/index.js';
-import {
-  backgroundFilesOver,
-  type FaultRule,
-  type Random,
-  seededRandom,
-} from '../../../src/io/index.js';
+import { backgroundFilesOver, type Random, seededRandom } from '../../../src/io/index.js';
 import type { NodeMachine } from '../../../src/node/index.js';
 import { GrpcLinks } from '../../../src/server/grpc-links.js';
+import type { FaultRule } from '../../doubles/index.js';
 import { EngineDisk, location } from '../engine/engine-disk.js';
 import { HealingOracle, type Repair } from '../engine/healing-oracle.js';
 import { NodeDrive } from '../engine/node-drive.js';

@@ -6,17 +6,17 @@
  */
 import { KiB } from '../../../src/base/index.js';
 import { validateOptions } from '../../../src/config/index.js';
-import { MemoryFileSystem, type RandomStream, seededRandom } from '../../../src/io/index.js';
+import { type RandomStream, seededRandom } from '../../../src/io/index.js';
 import {
   type LoadedCodingKernel,
   type LoadedKernel,
   loadCodingKernel,
 } from '../../../src/kernel/index.js';
-import { MemoryStores } from '../../../src/state/index.js';
 import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/open-store.js';
 import type { Store } from '../../../src/store/store.js';
 import { copyFolder, rot } from '../../device/device-damage.js';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';

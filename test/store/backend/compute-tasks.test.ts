@@ -1,10 +1,9 @@
 /** The tasks of compute threads: over memory twins, and one of them over real files. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MemoryFileSystem } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import { outcomeValue } from '../../../src/pool/index.js';
-import { type AuditResult, MemoryStores } from '../../../src/state/index.js';
+import type { AuditResult } from '../../../src/state/index.js';
 import {
   type ComputeTaskDeps,
   type ComputeTasks,
@@ -13,6 +12,7 @@ import {
 } from '../../../src/store/backend/compute-tasks.js';
 import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import { snapshotPath } from '../../../src/wal/index.js';
+import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { entriesOf, identity, writeSnapshot } from '../../wal/snapshot-fixture.js';
 

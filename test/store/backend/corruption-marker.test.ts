@@ -5,8 +5,9 @@ import { ClassicLevel } from 'classic-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
-import { MemoryFileSystem, nodeFileSystem } from '../../../src/io/index.js';
+import { nodeFileSystem } from '../../../src/io/index.js';
 import { clearDoubt, noteDoubt, readDoubt } from '../../../src/store/backend/corruption-marker.js';
+import { MemoryFileSystem } from '../../doubles/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
 const segmentBytes = 1 << 20;

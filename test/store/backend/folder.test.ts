@@ -3,8 +3,6 @@ import * as path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, viewOf } from '../../../src/base/index.js';
-import { FaultyFileSystem } from '../../../src/io/file-system-faulty.js';
-import { MemoryFileSystem } from '../../../src/io/file-system-memory.js';
 import {
   type FileSystem,
   nodeFileSystem,
@@ -12,6 +10,7 @@ import {
   systemRandom,
 } from '../../../src/io/index.js';
 import { type Folder, openFolder, prepareFolder } from '../../../src/store/backend/folder.js';
+import { FaultyFileSystem, MemoryFileSystem } from '../../doubles/index.js';
 import { hasCode } from '../../fixtures/failures.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { tableKernel } from '../../wal/table-kernel.js';

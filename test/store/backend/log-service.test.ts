@@ -2,12 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB } from '../../../src/base/index.js';
-import {
-  FaultyFileSystem,
-  type FileSystem,
-  ManualClock,
-  MemoryFileSystem,
-} from '../../../src/io/index.js';
+import type { FileSystem } from '../../../src/io/index.js';
 import { portableKernel } from '../../../src/kernel/index.js';
 import {
   commandStream,
@@ -24,6 +19,7 @@ import {
   superblockPath,
 } from '../../../src/wal/index.js';
 import { segmentName } from '../../../src/wal/segment.js';
+import { FaultyFileSystem, ManualClock, MemoryFileSystem } from '../../doubles/index.js';
 import { codeThrown } from '../../fixtures/failures.js';
 import { commandOf } from '../../state/commands.js';
 

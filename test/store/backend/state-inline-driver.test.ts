@@ -2,8 +2,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, ThemisError } from '../../../src/base/index.js';
-import { MemoryStores, StateControl, type StateLoop } from '../../../src/state/index.js';
+import { StateControl, type StateLoop } from '../../../src/state/index.js';
 import { StateInlineDriver } from '../../../src/store/backend/state-inline-driver.js';
+import { MemoryStores } from '../../doubles/index.js';
 
 interface Scene {
   readonly driver: StateInlineDriver;

@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../../src/base/index.js';
-import type { MemoryFileSystem } from '../../../src/io/index.js';
 import { BacklogBuilder, PendingIndex, type VersionedReader } from '../../../src/state/index.js';
 import { findInLog, StateReader } from '../../../src/store/backend/state-reader.js';
 import { recoverLog } from '../../../src/wal/index.js';
+import type { MemoryFileSystem } from '../../doubles/index.js';
 import { hasCode } from '../../fixtures/failures.js';
 import { type Change, commandOf, writeCommandRecord } from '../../state/commands.js';
 import {

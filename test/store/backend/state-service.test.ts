@@ -2,14 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { bufferOf, codeOf } from '../../../src/base/index.js';
-import { FaultyFileSystem, type MemoryFileSystem } from '../../../src/io/index.js';
-import { MemoryStores } from '../../../src/state/index.js';
 import {
   prepareState,
   type StatePrepare,
   stateDirectory,
 } from '../../../src/store/backend/state-service.js';
 import { snapshotPath } from '../../../src/wal/index.js';
+import { FaultyFileSystem, type MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import {
   dir,
   emptyFolder,

@@ -3,10 +3,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, ThemisError } from '../../../src/base/index.js';
 import { limits } from '../../../src/config/index.js';
-import { ManualClock, memoryTimers } from '../../../src/io/index.js';
 import { failure } from '../../../src/pool/index.js';
 import { StateControl } from '../../../src/state/index.js';
 import { StateThreadDriver } from '../../../src/store/backend/state-thread-driver.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 import { ThreadPlayed, turns } from '../../engine/thread-played.js';
 
 function played() {

@@ -2,9 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../../src/base/index.js';
-import { ManualClock, memoryTimers, setImmediate } from '../../../src/io/index.js';
+import { setImmediate } from '../../../src/io/index.js';
 import { MetricsArena } from '../../../src/telemetry/index.js';
 import { defineTransactionMetrics, KeyLocks, Participant } from '../../../src/transaction/index.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 

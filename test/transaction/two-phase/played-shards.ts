@@ -3,7 +3,7 @@
  * the state that its committed writes give; its participant is the real one.
  */
 import { isThemisError, must, ThemisError } from '../../../src/base/index.js';
-import { ManualClock, memoryTimers, setImmediate } from '../../../src/io/index.js';
+import { setImmediate } from '../../../src/io/index.js';
 import { MetricsArena } from '../../../src/telemetry/index.js';
 import {
   type CommandOperation,
@@ -19,6 +19,7 @@ import {
   type TransactionPeer,
 } from '../../../src/transaction/index.js';
 import type { WriteCheck } from '../../../src/transaction/write-check.js';
+import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 interface Proposed {
   /** How many writes have come one after the other, with this one. */

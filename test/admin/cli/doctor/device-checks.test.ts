@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { checkDevices } from '../../../../src/admin/cli/doctor/device-checks.js';
-import type { MemoryFileSystem } from '../../../../src/io/index.js';
 import { append, directory, disk, kernel, openSet } from '../../../device/device-fixture.js';
+import type { MemoryFileSystem } from '../../../doubles/index.js';
 
 async function filled(): Promise<MemoryFileSystem> {
   const fs = disk();

@@ -7,7 +7,8 @@ import {
   spaceFinding,
   syncFinding,
 } from '../../../../src/admin/cli/doctor/disk.js';
-import { type FileSystem, MemoryFileSystem } from '../../../../src/io/index.js';
+import type { FileSystem } from '../../../../src/io/index.js';
+import { MemoryFileSystem } from '../../../doubles/index.js';
 
 const mounts = [
   'overlay / overlay rw 0 0',

@@ -7,11 +7,10 @@ import { codeOf } from '../../../../src/base/index.js';
 import {
   type Clock,
   type FileSystem,
-  ManualClock,
-  MemoryFileSystem,
   nodeClock,
   nodeFileSystem,
 } from '../../../../src/io/index.js';
+import { ManualClock, MemoryFileSystem } from '../../../doubles/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 
 function measured(fileSystem: FileSystem, clock: Clock, folder: string, isAborted = false) {

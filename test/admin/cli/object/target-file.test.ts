@@ -3,7 +3,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { openTarget } from '../../../../src/admin/cli/object/target-file.js';
 import { codeOf } from '../../../../src/base/index.js';
-import { MemoryFileSystem, nodeFileSystem } from '../../../../src/io/index.js';
+import { nodeFileSystem } from '../../../../src/io/index.js';
+import { MemoryFileSystem } from '../../../doubles/index.js';
 
 function contents(files: MemoryFileSystem): string {
   return Buffer.from(files.bytesOf('/out')).toString();

@@ -1,10 +1,10 @@
 /** An open file of the memory file system. */
 
-import { checkLength, checkPosition, checkRange } from './file-range.js';
-import type { FileHandle, OpenOptions } from './file-system.js';
+import { checkLength, checkPosition, checkRange } from '../../src/io/file-range.js';
+import type { FileHandle, OpenOptions } from '../../src/io/file-system.js';
+import { SystemError } from '../../src/io/system-error.js';
 import type { MemoryFile } from './memory-file.js';
 import { pageBytes } from './sparse-image.js';
-import { SystemError } from './system-error.js';
 
 /** The file system's services to a handle: space accounting and name lookup. */
 export interface SpaceAccount {

@@ -1,8 +1,8 @@
 /** Timers that fire while a ManualClock advances, in order of time, then of setting. */
-import type { TimerHandle, Timers } from './clock.js';
+import type { TimerHandle, Timers } from '../../src/io/clock.js';
+import { setImmediate } from '../../src/io/real-timers.js';
+import { checkDelay, checkPeriod } from '../../src/io/timer-delay.js';
 import type { ManualClock } from './clock-memory.js';
-import { setImmediate } from './real-timers.js';
-import { checkDelay, checkPeriod } from './timer-delay.js';
 
 export function memoryTimers(clock: ManualClock): Timers {
   return {

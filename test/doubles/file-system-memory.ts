@@ -9,14 +9,20 @@
  * - A file takes the space of its whole length, rounded up to pages.
  */
 import { posix } from 'node:path';
-import { alignUp, assert, must } from '../base/index.js';
-import type { FileHandle, FileStat, FileSystem, OpenOptions, Space } from './file-system.js';
+import { alignUp, assert, must } from '../../src/base/index.js';
+import type {
+  FileHandle,
+  FileStat,
+  FileSystem,
+  OpenOptions,
+  Space,
+} from '../../src/io/file-system.js';
+import type { RandomStream } from '../../src/io/random.js';
+import { SystemError, type SystemErrorCode } from '../../src/io/system-error.js';
 import { MemoryDirectory, type MemoryNode, NameJournal } from './memory-directory.js';
 import { type CrashChoice, MemoryFile, type SettledChoice } from './memory-file.js';
 import { MemoryFileHandle, type SpaceAccount } from './memory-file-handle.js';
-import type { RandomStream } from './random.js';
 import { pageBytes, pageSectorBytes } from './sparse-image.js';
-import { SystemError, type SystemErrorCode } from './system-error.js';
 
 export interface MemoryFileSystemOptions {
   /** Space in all, in bytes; writes beyond it are cut short, then fail with ENOSPC. */
