@@ -11,8 +11,8 @@
  * place is pushed anew under another version; what is in the heaps under an older one is passed
  * over when it comes up.
  */
+import TinyQueue from 'tinyqueue';
 import { limits } from '../config/index.js';
-import { BinaryHeap } from './binary-heap.js';
 
 interface Entry {
   readonly blob: number;
@@ -35,8 +35,8 @@ interface Item {
 
 export class RepairQueue {
   readonly #entries = new Map<number, Entry>();
-  readonly #ready = new BinaryHeap<Item>(isBefore);
-  readonly #parked = new BinaryHeap<Item>((a, b) => a.readyAtMs < b.readyAtMs);
+  readonly #ready = new TinyQueue<Item>([], byUrgency);
+  readonly #parked = new TinyQueue<Item>([], (a, b) => a.readyAtMs - b.readyAtMs);
 
   /** Blobs that wait or are taken, parked ones included. */
   get size(): number {
@@ -148,21 +148,21 @@ export class RepairQueue {
     }
   }
 
-  #push(heap: BinaryHeap<Item>, entry: Entry): void {
+  #push(heap: TinyQueue<Item>, entry: Entry): void {
     entry.version += 1;
     const { version, readyAtMs } = entry;
     heap.push({ entry, version, rank: rankOf(entry), readyAtMs });
     // What is stale never outnumbers the rest by much.
-    if (heap.size > 2 * this.#entries.size + 64) {
-      heap.retain((item) => item.version === item.entry.version);
+    if (heap.length > 2 * this.#entries.size + 64) {
+      const items = Array.from({ length: heap.length }, () => heap.pop() as Item);
+      for (const item of items) if (item.version === item.entry.version) heap.push(item);
     }
   }
 }
 
-function isBefore(a: Item, b: Item): boolean {
-  if (a.rank !== b.rank) return a.rank < b.rank;
-  const [one, other] = [a.entry, b.entry];
-  return one.sinceMs !== other.sinceMs ? one.sinceMs < other.sinceMs : one.blob < other.blob;
+function byUrgency(a: Item, b: Item): number {
+  if (a.rank !== b.rank) return a.rank - b.rank;
+  return a.entry.sinceMs - b.entry.sinceMs || a.entry.blob - b.entry.blob;
 }
 
 function rankOf({ spare }: Entry): number {

@@ -386,8 +386,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'those with the most redundancy are repaired first',
     file: 'src/blob/repair-queue.js',
-    find: `return a.rank < b.rank;`,
-    replace: `return a.rank > b.rank;`,
+    find: `return a.rank - b.rank;`,
+    replace: `return b.rank - a.rank;`,
     test: 'test/blob/repair-queue.test.js',
     expects: 'what can lose the least is first',
   },

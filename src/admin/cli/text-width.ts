@@ -1,31 +1,16 @@
-/** How wide text is on a terminal, and cutting it to a width. Colour escapes take no room. */
+/** Measures, cuts and wraps text for a terminal. Colour escapes take no room. */
 import { stripVTControlCharacters } from 'node:util';
+import stringWidth from 'string-width';
 
 const graphemes = new Intl.Segmenter();
 /** TypeScript refuses the literal for this target; Node 20 has the flag. */
 const unicodeSets: string = 'v';
-const emoji = new RegExp('^\\p{RGI_Emoji}$', unicodeSets);
-const emojiOrHidden = new RegExp(
-  '\\p{RGI_Emoji}|[\\p{Control}\\p{Format}\\u2028\\u2029\\\\]',
-  `g${unicodeSets}`,
-);
-const eastAsian =
-  /^[\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{20000}-\u{3fffd}]/u;
-const invisible = /^[\p{Mark}\p{Format}]+$/u;
-
-function graphemeWidth(grapheme: string): number {
-  if (emoji.test(grapheme) || eastAsian.test(grapheme)) return 2;
-  return invisible.test(grapheme) ? 0 : 1;
-}
+/** Compiled on first use: it takes milliseconds, and most commands never need it. */
+let emojiOrHidden: RegExp | undefined;
 
 /** Columns taken on a terminal. */
 export function textWidth(text: string): number {
-  const plain = stripVTControlCharacters(text);
-  if (/^[ -~]*$/.test(plain)) return plain.length;
-  return Array.from(graphemes.segment(plain)).reduce(
-    (width, { segment }) => width + graphemeWidth(segment),
-    0,
-  );
+  return stringWidth(text);
 }
 
 /**
@@ -43,7 +28,7 @@ export function fit(text: string, width: number): string {
   let cut = '';
   let left = width - 1;
   for (const { segment } of graphemes.segment(start)) {
-    left -= graphemeWidth(segment);
+    left -= textWidth(segment);
     if (left < 0) break;
     cut += segment;
   }
@@ -63,8 +48,13 @@ export function pad(text: string, width: number, align: 'left' | 'right' = 'left
 export function printable(bytes: Uint8Array): string {
   const text = new TextDecoder('utf-8').decode(bytes);
   if (!text.includes('\ufffd') && !text.startsWith('\ufeff')) {
-    return text.replace(emojiOrHidden, (found) =>
-      emoji.test(found) ? found : Array.from(Buffer.from(found), escapeByte).join(''),
+    emojiOrHidden ??= new RegExp(
+      '(\\p{RGI_Emoji})|[\\p{Control}\\p{Format}\\u2028\\u2029\\\\]',
+      `g${unicodeSets}`,
+    );
+    return text.replace(
+      emojiOrHidden,
+      (found, emoji?: string) => emoji ?? Array.from(Buffer.from(found), escapeByte).join(''),
     );
   }
   return Array.from(bytes, (byte) =>
