@@ -7,7 +7,7 @@ const { ok, failure, usage, unhealthy } = exitCodes;
 
 const status: Command = {
   path: ['cluster', 'status'],
-  summary: 'say whether a cluster is well, and what may still fail',
+  summary: 'say whether a cluster is healthy, and what may still fail',
   about:
     'Asks every node. The first sentence says whether all data can be read and written, and how ' +
     'many further nodes may fail; then come the nodes and shards. Ends with 3 when a part of the ' +
@@ -65,7 +65,7 @@ const leave = change('cluster leave', [nodeArgument], {
 const stay = change('cluster stay', [nodeArgument], {
   summary: 'keep a node that was to leave',
   about:
-    'Takes themis cluster leave back, as long as the node is listed by themis cluster status. It ' +
+    'Cancels themis cluster leave, as long as the node is listed by themis cluster status. It ' +
     'keeps the replicas that have not moved yet.',
   examples: [
     { line: 'themis cluster stay 3 --dir ./n1', what: 'on the machine of any node' },
@@ -74,7 +74,7 @@ const stay = change('cluster stay', [nodeArgument], {
 });
 
 const drain = change('node drain', [nodeArgument], {
-  summary: 'hand over what a node leads, before it is stopped',
+  summary: 'move leadership away from a node before it is stopped',
   about:
     'Other nodes take over, and no call fails. The node keeps its replicas and copies writes, ' +
     'but leads nothing until it is started again. One that gets a signal does this by itself.',
@@ -88,7 +88,7 @@ const shards: Command = {
   path: ['shard', 'list'],
   summary: 'show where each shard is, and who leads it',
   about:
-    'Asks every node. Behind is what the slowest replica that answers lacks, in entries of the ' +
+    'Asks every node. Behind is the lag of the slowest responding replica, in entries of the ' +
     'log. A shard without a leader waits for a majority of its nodes.',
   arguments: [],
   flags: connectionFlags,

@@ -31,8 +31,8 @@ const add = storeCommand('device add', async () => (await import('./run.js')).ad
   summary: 'make an empty folder a device, or a spare',
   about:
     'Makes an empty folder a device of the store, which remembers it from then on. New values ' +
-    'are spread over it too. A spare waits: when a device fails, it takes its place, and what ' +
-    'was lost is made anew on it, without anybody doing anything.',
+    'are spread over it too. A spare waits: when a device fails, it takes its place, and the ' +
+    'lost fragments are rebuilt on it automatically.',
   arguments: [pathArgument],
   flags: [{ key: 'spare', kind: 'switch', description: 'waits until a device fails' }],
   examples: [
@@ -44,8 +44,8 @@ const add = storeCommand('device add', async () => (await import('./run.js')).ad
 const replace = storeCommand('device replace', async () => (await import('./run.js')).replace, {
   summary: 'put an empty folder in the place of a device',
   about:
-    'Puts an empty folder in the place of a device and makes anew on it what the old one held, ' +
-    'from the others. Waits until all is whole; after Ctrl-C the next open goes on with it. ' +
+    'Puts an empty folder in the place of a device and rebuilds the old fragments on it, ' +
+    'from the others. Waits for the rebuild; after Ctrl-C the next open continues it. ' +
     'A device that works is replaced only while every value is whole.',
   arguments: [numberArgument, pathArgument],
   flags: [forceFlag],
@@ -58,7 +58,7 @@ const replace = storeCommand('device replace', async () => (await import('./run.
 const remove = storeCommand('device remove', async () => (await import('./run.js')).remove, {
   summary: 'take a device out of the store',
   about:
-    'Forgets a device and makes anew on the others what it held. Its folder stays as it is. ' +
+    'Removes a device and rebuilds its fragments on the others. Its folder stays as it is. ' +
     'Refused when fewer devices would be left than the redundancy needs, or while a value is not ' +
     'whole, unless --force says so.',
   arguments: [numberArgument],
@@ -73,7 +73,7 @@ const scrub = storeCommand('scrub', async () => (await import('../repair-run.js'
   summary: 'read and verify all large values, and repair what is damaged',
   about:
     'Reads every fragment on every device at full speed, compares it with the digest in the log, ' +
-    'and makes anew what is damaged. An open store does the same by itself, slowly ' +
+    'and rebuilds the damaged ones. An open store does the same by itself, slowly ' +
     '(--scrub-bytes-per-second). In a cluster, every node reads its own. Ends with 3 when ' +
     'something could not be repaired.',
   examples: [
@@ -84,9 +84,9 @@ const scrub = storeCommand('scrub', async () => (await import('../repair-run.js'
 });
 
 const repair = storeCommand('repair', async () => (await import('../repair-run.js')).repair, {
-  summary: 'make whole now what lacks fragments',
+  summary: 'rebuild missing fragments now',
   about:
-    'Compares what must be on the devices with what is there, and makes anew what is missing. ' +
+    'Checks which fragments are missing from the devices, and rebuilds them. ' +
     'An open store does so by itself; this command waits for the end. With a key it reads and ' +
     'verifies that value alone. Ends with 3 when something could not be repaired.',
   arguments: [{ ...keyArgument, isOptional: true }],

@@ -64,7 +64,7 @@ interface Row {
   readonly deviceId: Uint8Array;
 }
 
-const rebuiltAdvice = 'values are read from the others; what is lost is made anew when it is open';
+const rebuiltAdvice = 'values are read from the others; the next open rebuilds the lost fragments';
 
 function deviceFinding({ files, kernel, clusterId }: Around, row: Row): Finding {
   const topic = `device ${row.number}`;
@@ -88,7 +88,7 @@ function deviceFinding({ files, kernel, clusterId }: Around, row: Row): Finding 
     const count = countText(damages.length);
     const what = `${text}; ${count} damaged, the first in ${first.path} at ${first.offset}: ${first.why}`;
     // Deleted and repaired fragments stay until their space is reused, so this may be harmless.
-    const advice = 'themis scrub tells whether one is needed, and makes it anew; mind the drive';
+    const advice = 'themis scrub rebuilds those that are still needed; check the drive';
     return warn(topic, what, advice);
   } catch (error) {
     if (codeOf(error) === undefined || codeOf(error) === 'THEMIS_ASSERTION') throw error;

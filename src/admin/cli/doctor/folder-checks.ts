@@ -133,7 +133,7 @@ function checkCluster(check: Check): Finding[] {
       const own = attempt(topic, () => {
         const why = whyLost(ports, folder, found, node);
         if (why === null) return good(topic, 'its folder is the newest');
-        return fail(topic, why, 'with a majority left, the next open lets it join anew');
+        return fail(topic, why, 'with a majority left, the next open lets it rejoin');
       });
       findings.push(own);
       if (own.verdict !== 'OK') continue;

@@ -21,9 +21,10 @@ export function byteSpan(text: string, length: number): ByteSpan {
   if (first === '') return { start: Math.max(0, length - Number(last)), end: length };
   const start = Number(first);
   const end = last === '' ? length : Math.min(length, Number(last) + 1);
-  if (last !== '' && Number(last) < start) throw refused(text, 'a last byte behind the first');
+  if (last !== '' && Number(last) < start)
+    throw refused(text, 'a last byte that is not before the first');
   if (start < length) return { start, end };
-  const message = `--range ${text} begins behind the end: the value has ${countText(length)} bytes`;
+  const message = `--range ${text} begins after the end: the value has ${countText(length)} bytes`;
   throw new ThemisError('THEMIS_USAGE', message);
 }
 

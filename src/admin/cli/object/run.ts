@@ -149,7 +149,7 @@ function statPairs(key: string, stat: ValueStat): [name: string, value: string][
   const lack =
     missing === 0
       ? ''
-      : `; ${plural(missing, 'is', 'are')} missing, and made anew by itself (or now: themis repair)`;
+      : `; ${plural(missing, 'is', 'are')} missing, and rebuilt automatically (or now: themis repair)`;
   const loss =
     large.parity === 0
       ? 'no device of them may be lost'

@@ -41,7 +41,7 @@ const resolve = storeCommand(
     summary: 'end a transaction now',
     about:
       'Asks the shard that decides about the transaction whether it is committed, and ends it so ' +
-      'everywhere. One that is not committed is given up; if its client still waits for it, it ' +
+      'everywhere. One that is not committed is aborted; if its client still waits for it, it ' +
       'runs again. While that shard has no leader, nothing is changed.',
     arguments: [idArgument],
     examples: [
