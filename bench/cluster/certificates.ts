@@ -2,11 +2,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { issueCertificate } from '../../src/admin/cli/cert/issue-certificate.js';
-import { type Identity, roles, urisOf } from '../../src/security/index.js';
+import { type CertificateIdentity, roles, urisOf } from '../../src/security/index.js';
 
 const cluster = 'bench';
 const hourMs = 3_600_000;
-const identities: readonly Identity[] = [
+const identities: readonly CertificateIdentity[] = [
   { kind: 'node', cluster, numbers: new Set([1, 2, 3]) },
   { kind: 'client', cluster, name: 'bench', roles: new Set(roles) },
 ];

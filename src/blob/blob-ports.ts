@@ -1,13 +1,13 @@
 /** What blobs need of the devices: a part of DeviceSet, and of its twin in tests. */
 import type { ThemisError } from '../base/index.js';
 import type {
+  DeviceSession,
   DeviceView,
   FragmentMemory,
   FragmentName,
   FragmentPlace,
   FragmentSpot,
   ReadPlace,
-  Session,
 } from '../device/index.js';
 
 export interface BlobDeviceView
@@ -19,7 +19,7 @@ export interface BlobDeviceView
 /** As DeviceSet documents them. */
 export interface BlobDevices {
   readonly devices: readonly BlobDeviceView[];
-  startSession(knownBlobMax: number): Promise<Session>;
+  startSession(knownBlobMax: number): Promise<DeviceSession>;
   append(
     device: number,
     name: FragmentName,

@@ -31,7 +31,7 @@ export interface ReaderDeps extends JudgeDeps {
 }
 
 /** A part of a stripe that somebody waits for. */
-interface Request {
+interface StripeRequest {
   readonly manifest: Manifest;
   readonly range: StripeRange;
   /** Receives the bytes, which it copies before it returns. */
@@ -47,8 +47,8 @@ interface Request {
 }
 
 /** Requests that one task reads, and what it was told. */
-interface Batch {
-  readonly requests: readonly Request[];
+interface PieceBatch {
+  readonly requests: readonly StripeRequest[];
   readonly plans: readonly PiecePlan[];
   readonly argument: ReadArgument;
   readonly table: PathTable;
@@ -63,7 +63,7 @@ export class BlobReader {
   readonly #slow = new Set<number>();
   /** Words for progress that no task uses. */
   readonly #words: Int32Array[] = [];
-  #waiting: Request[] = [];
+  #waiting: StripeRequest[] = [];
   #running = 0;
   #isScheduled = false;
 
@@ -76,7 +76,7 @@ export class BlobReader {
    * Reads a part of a stripe; `deliver` copies the bytes from where they lie. Errors:
    * THEMIS_BLOB_LOST, THEMIS_OVERLOADED, THEMIS_TASK_FAILED.
    */
-  read(manifest: Manifest, range: StripeRange, deliver: Request['deliver']): Promise<void> {
+  read(manifest: Manifest, range: StripeRange, deliver: StripeRequest['deliver']): Promise<void> {
     if (this.#waiting.length >= limits.blobReadsWaitingMax) {
       const message = `${this.#waiting.length} reads of large values wait for a thread. Retry later.`;
       return Promise.reject(new ThemisError('THEMIS_OVERLOADED', message));
@@ -95,7 +95,7 @@ export class BlobReader {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
   }
 
-  #add(request: Request): void {
+  #add(request: StripeRequest): void {
     this.#waiting.push(request);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
@@ -116,7 +116,7 @@ export class BlobReader {
   }
 
   /** The next requests with their slots; none while there is no memory. */
-  #takeBatch(): { requests: Request[]; slots: number[] } {
+  #takeBatch(): { requests: StripeRequest[]; slots: number[] } {
     let bytes = 0;
     const slots: number[] = [];
     for (const request of this.#waiting) {
@@ -129,7 +129,7 @@ export class BlobReader {
     return { requests: this.#waiting.splice(0, slots.length), slots };
   }
 
-  async #run(requests: readonly Request[], slots: readonly number[]): Promise<void> {
+  async #run(requests: readonly StripeRequest[], slots: readonly number[]): Promise<void> {
     try {
       for (const request of requests) request.attempts += 1;
       await this.#readBatch(this.#plan(requests, slots));
@@ -142,7 +142,7 @@ export class BlobReader {
     }
   }
 
-  #plan(requests: readonly Request[], slots: readonly number[]): Batch {
+  #plan(requests: readonly StripeRequest[], slots: readonly number[]): PieceBatch {
     const { devices, clusterId, slab } = this.#deps;
     const table = new PathTable();
     const plans = requests.map((request, i) => {
@@ -160,7 +160,7 @@ export class BlobReader {
   }
 
   /** Runs the task, with a second one beside it when it is late; ends with the first answer. */
-  #readBatch(batch: Batch): Promise<void> {
+  #readBatch(batch: PieceBatch): Promise<void> {
     const { clock, timers } = this.#deps;
     const began = clock.monotonicMs();
     return new Promise((resolve, reject) => {
@@ -172,7 +172,7 @@ export class BlobReader {
         isDone = true;
         timer?.cancel();
       };
-      const run = async (one: Batch): Promise<void> => {
+      const run = async (one: PieceBatch): Promise<void> => {
         running += 1;
         try {
           const results = await this.#deps.compute.run('read-pieces', one.argument);
@@ -212,7 +212,7 @@ export class BlobReader {
   }
 
   /** The same requests in slots of their own, around slow devices; null while there is no memory. */
-  #planHedge({ requests }: Batch): Batch | null {
+  #planHedge({ requests }: PieceBatch): PieceBatch | null {
     const { slab } = this.#deps;
     const slots: number[] = [];
     for (const { slotBytes } of requests) {
@@ -227,13 +227,13 @@ export class BlobReader {
   }
 
   /** A task has ended: nobody writes to its slots any more. */
-  #release({ argument }: Batch): void {
+  #release({ argument }: PieceBatch): void {
     for (const { offset } of argument.pieces) this.#deps.slab.free(offset);
     this.#words.push(argument.progress);
     this.#next();
   }
 
-  #settle(batch: Batch, results: readonly PieceResult[]): void {
+  #settle(batch: PieceBatch, results: readonly PieceResult[]): void {
     for (const [i, { kind, findings }] of results.entries()) {
       const request = must(batch.requests[i], 'a request for each result');
       const plan = must(batch.plans[i], 'a plan for each result');
@@ -243,13 +243,13 @@ export class BlobReader {
     }
   }
 
-  #deliver({ deliver, bytes, resolve }: Request, { piece }: PiecePlan): void {
+  #deliver({ deliver, bytes, resolve }: StripeRequest, { piece }: PiecePlan): void {
     const start = piece.offset + pieceLayout(piece).start;
     deliver(this.#deps.slab.bytes.subarray(start, start + bytes));
     resolve();
   }
 
-  #mayRetry(request: Request, plan: PiecePlan): boolean {
+  #mayRetry(request: StripeRequest, plan: PiecePlan): boolean {
     // Slow is not lost: a last plan leaves nothing out, however long that takes.
     request.isThorough = true;
     return request.attempts < limits.blobReadAttempts && this.#judge.mayChange(plan);

@@ -45,7 +45,7 @@ export interface BlobRepairDeps {
 }
 
 /** Where a fragment is made anew, and where it is now. */
-interface Target {
+interface RepairTarget {
   readonly number: number;
   readonly device: number;
   readonly old: readonly FragmentPlace[];
@@ -53,7 +53,7 @@ interface Target {
 
 /** Fragments of a stripe that were made anew, and what came of writing each. */
 interface Made {
-  readonly targets: readonly Target[];
+  readonly targets: readonly RepairTarget[];
   readonly answers: readonly PromiseSettledResult<void>[];
   /** That were read. */
   readonly bytes: number;
@@ -146,7 +146,7 @@ export class BlobRepair {
   async #rebuild(
     manifest: Manifest,
     stripe: StripeToCheck,
-    targets: readonly Target[],
+    targets: readonly RepairTarget[],
   ): Promise<number> {
     const { blob, parity } = manifest;
     if (parity === 0) throw lost(manifest, stripe.stripe, 'it was kept without redundancy');
@@ -171,7 +171,7 @@ export class BlobRepair {
   #append(
     manifest: Manifest,
     { blob, stripe, offset, length }: StripeToCheck,
-    targets: readonly Target[],
+    targets: readonly RepairTarget[],
   ): Promise<PromiseSettledResult<void>[]> {
     const { devices, slab } = this.#deps;
     const stride = strideOf(fragmentLength(manifest, length));
@@ -191,7 +191,7 @@ export class BlobRepair {
   async #readBack(
     { blob, data, parity, digests }: Manifest,
     stripe: number,
-    appended: readonly Target[],
+    appended: readonly RepairTarget[],
   ): Promise<void> {
     const { devices } = this.#deps;
     // One whose device was removed meanwhile is nowhere.
@@ -215,7 +215,7 @@ export class BlobRepair {
   }
 
   /** The fragments are where they belong: their old copies are not needed any more. */
-  #letGo(blob: number, stripe: number, placed: readonly Target[]): void {
+  #letGo(blob: number, stripe: number, placed: readonly RepairTarget[]): void {
     const { devices, damaged } = this.#deps;
     for (const { number, old } of placed) {
       for (const place of old) devices.forgetFragment({ blob, stripe, number }, place);
@@ -235,9 +235,9 @@ export class BlobRepair {
   }
 
   /** Where each missing fragment goes; those that no device can take are left out. */
-  #targets(manifest: Manifest, { stripe, missing }: StripeSurvey): Target[] {
+  #targets(manifest: Manifest, { stripe, missing }: StripeSurvey): RepairTarget[] {
     const taken = this.#holders(manifest, stripe, missing);
-    const targets: Target[] = [];
+    const targets: RepairTarget[] = [];
     for (const number of missing) {
       const old = this.#deps.devices.places({ blob: manifest.blob, stripe, number });
       const device = this.#target(taken, old);

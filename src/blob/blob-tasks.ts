@@ -68,14 +68,14 @@ export interface BlobMessage {
   readonly argument: { readonly names: KernelNames; readonly argument: BlobTask['argument'] };
 }
 
-type Implementations = {
+type BlobTaskTable = {
   readonly [T in keyof BlobTasks]: (
     argument: BlobTasks[T]['argument'],
     setting: TaskSetting,
   ) => BlobTasks[T]['result'];
 };
 
-const tasks: Implementations = {
+const tasks: BlobTaskTable = {
   'encode-stripes': encodeStripes,
   'scrub-stripe': scrubStripe,
   'read-back': readBack,

@@ -14,7 +14,7 @@ export interface StreamTarget {
   fail(error: ThemisError): void;
 }
 
-type State =
+type WriteStreamState =
   | { readonly kind: 'open' }
   | { readonly kind: 'finished' }
   | { readonly kind: 'failed'; readonly error: ThemisError };
@@ -26,7 +26,7 @@ export class BlobWriteStream implements PartSource {
   readonly #gathered: Uint8Array;
   #filled = 0;
   #length = 0;
-  #state: State = { kind: 'open' };
+  #state: WriteStreamState = { kind: 'open' };
   /** True from when the gathered part is handed out until it was copied. */
   #isTaken = false;
   /** The chunk that is waited for. */

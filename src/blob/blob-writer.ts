@@ -69,7 +69,7 @@ export interface WriterListener {
   incomplete(missing: readonly FragmentName[]): void;
 }
 
-type State = 'writing' | 'finished' | 'durable' | 'committed' | 'failed' | 'abandoned';
+type BlobWriterState = 'writing' | 'finished' | 'durable' | 'committed' | 'failed' | 'abandoned';
 
 export class BlobWriter implements StripeListener {
   readonly blob: number;
@@ -85,7 +85,7 @@ export class BlobWriter implements StripeListener {
   /** Stripes whose slot is taken. */
   readonly #underWay = new Set<StripeWrite>();
   readonly #missing: FragmentName[] = [];
-  #state: State = 'writing';
+  #state: BlobWriterState = 'writing';
   #withdraw: Withdraw | null = null;
   #isPulling = false;
   #length = 0;

@@ -56,7 +56,7 @@ interface Begun {
   readonly draft: Promise<BlobDraft>;
 }
 
-interface Waiting {
+interface DraftWaiter {
   readonly resolve: (draft: BlobDraft) => void;
   readonly reject: (error: ThemisError) => void;
 }
@@ -70,7 +70,7 @@ export class BlobWrites implements WriterListener {
   #setting: Setting | null = null;
   #starting: Promise<Setting> | null = null;
   /** Writers that still have something under way. */
-  readonly #active = new Map<BlobWriter, Waiting>();
+  readonly #active = new Map<BlobWriter, DraftWaiter>();
   /** Durable values that wait for the log's answer. */
   readonly #unsettled = new Map<number, BlobWriter>();
   readonly #turns = new StreamTurns();

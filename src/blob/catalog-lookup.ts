@@ -5,14 +5,14 @@
  */
 import { limits } from '../config/index.js';
 import type { BlobEntry } from '../state/index.js';
-import type { BlobCatalog } from './repair-ports.js';
+import type { BlobListing } from './repair-ports.js';
 import { TaskLine } from './task-line.js';
 
 export class CatalogLookup {
-  readonly #catalog: BlobCatalog;
+  readonly #catalog: BlobListing;
   readonly #line: TaskLine<number, BlobEntry | null>;
 
-  constructor(catalog: BlobCatalog) {
+  constructor(catalog: BlobListing) {
     this.#catalog = catalog;
     this.#line = new TaskLine({
       run: (blobs) => findAll(catalog, blobs),
@@ -34,7 +34,7 @@ export class CatalogLookup {
   }
 }
 
-async function findAll(catalog: BlobCatalog, blobs: number[]): Promise<(BlobEntry | null)[]> {
+async function findAll(catalog: BlobListing, blobs: number[]): Promise<(BlobEntry | null)[]> {
   const found = new Map<number, BlobEntry>();
   const wanted = blobs.toSorted((a, b) => a - b);
   for (let at = 0; at < wanted.length; ) {

@@ -6,12 +6,12 @@ import type { BlobEntry } from '../state/index.js';
 import type { DamagedFragments } from './damaged-fragments.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { spareOf, surveyBlob } from './redundancy-survey.js';
-import type { BlobCatalog, RepairDevices } from './repair-ports.js';
+import type { BlobListing, RepairDevices } from './repair-ports.js';
 import { slotBytes } from './stripe-layout.js';
 import { asThemisError } from './task-error.js';
 
 export interface SurveyDeps {
-  readonly catalog: BlobCatalog;
+  readonly catalog: BlobListing;
   readonly devices: RepairDevices;
   readonly kernel: Kernel;
   readonly damaged: DamagedFragments;

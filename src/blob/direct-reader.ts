@@ -43,7 +43,7 @@ interface Value {
 }
 
 /** A stripe of it. */
-interface Part {
+interface DirectPart {
   readonly value: Value;
   readonly range: StripeRange;
   /** Where in the value's memory. */
@@ -51,7 +51,7 @@ interface Part {
 }
 
 /** A fragment, and where it lies. */
-interface Place {
+interface DirectPlace {
   readonly number: number;
   readonly path: string;
   /** Of the path. */
@@ -60,8 +60,8 @@ interface Place {
 }
 
 /** What one task reads. */
-interface Batch {
-  readonly parts: Part[];
+interface DirectBatch {
+  readonly parts: DirectPart[];
   /** Behind the last row of each part. */
   readonly ends: number[];
   /** The volume of each row. */
@@ -86,7 +86,7 @@ export class DirectReader {
   readonly #volumes = new Map<string, number>();
   /** Described here, and copied by the call. */
   readonly #rows = new Float64Array(rowsMax * fragmentRowNumbers);
-  #waiting: Part[] = [];
+  #waiting: DirectPart[] = [];
   #running = 0;
   /** Tasks that are late. While there are some, everything goes the long way. */
   #late = 0;
@@ -135,7 +135,7 @@ export class DirectReader {
 
   /** Sends the next stripes to a task; what cannot go there takes the long way. */
   #start(): void {
-    const batch: Batch = {
+    const batch: DirectBatch = {
       parts: [],
       ends: [],
       paths: [],
@@ -155,7 +155,7 @@ export class DirectReader {
   }
 
   /** Adds a stripe to a task; false when too little of it is left. */
-  #plan(part: Part, batch: Batch): boolean {
+  #plan(part: DirectPart, batch: DirectBatch): boolean {
     const { value, range, at } = part;
     const { manifest } = value;
     const { data, parity } = manifest;
@@ -190,9 +190,9 @@ export class DirectReader {
    * Where to read a stripe whose first `count` data fragments hold bytes of the value: these, or
    * when some are nowhere `data` others, parity last; null when there are not so many.
    */
-  #places({ blob, data, parity }: Manifest, stripe: number, count: number): Place[] | null {
+  #places({ blob, data, parity }: Manifest, stripe: number, count: number): DirectPlace[] | null {
     const { devices } = this.#deps;
-    const places: Place[] = [];
+    const places: DirectPlace[] = [];
     const add = (number: number): void => {
       const place = devices.locate(blob, stripe, number);
       if (place === null) return;
@@ -207,10 +207,10 @@ export class DirectReader {
   }
 
   #addRow(
-    batch: Batch,
+    batch: DirectBatch,
     { blob, blockBytes, data, parity, digests }: Manifest,
     stripe: number,
-    { number, path, volume, offset }: Place,
+    { number, path, volume, offset }: DirectPlace,
     bytes: number,
     target: number,
     at: number,
@@ -230,7 +230,7 @@ export class DirectReader {
     batch.paths.push(path);
   }
 
-  #run(batch: Batch): void {
+  #run(batch: DirectBatch): void {
     const { reads, clusterId, timers } = this.#deps;
     const rows = this.#rows.subarray(0, batch.paths.length * fragmentRowNumbers);
     const rebuilds = Float64Array.from(batch.rebuilds);
@@ -261,7 +261,7 @@ export class DirectReader {
     }
   }
 
-  #settle({ parts, ends, paths }: Batch, failed: readonly number[]): void {
+  #settle({ parts, ends, paths }: DirectBatch, failed: readonly number[]): void {
     for (const row of failed) {
       // A file that was open may not be the one that has the name now.
       this.#forget(must(paths[row], 'a path for each row'));

@@ -3,7 +3,7 @@ import { ThemisError } from '../base/index.js';
 import type { FragmentPlace } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { PiecePlan } from './piece-plan.js';
-import type { Finding } from './read-pieces.js';
+import type { FragmentFinding } from './read-pieces.js';
 
 /** A fragment of a value that a read could not use. */
 export interface FragmentDamage {
@@ -30,7 +30,7 @@ export class ReadJudge {
   }
 
   /** Tells of damage. A fragment that is not where the plan says any more was moved: no damage. */
-  note({ piece, places }: PiecePlan, findings: readonly Finding[]): void {
+  note({ piece, places }: PiecePlan, findings: readonly FragmentFinding[]): void {
     const { devices, damaged } = this.#deps;
     const { blob, stripe } = piece;
     for (const finding of findings) {
@@ -53,7 +53,7 @@ export class ReadJudge {
   }
 
   /** THEMIS_BLOB_LOST, naming what is missing and where. */
-  lost({ piece }: PiecePlan, findings: readonly Finding[]): ThemisError {
+  lost({ piece }: PiecePlan, findings: readonly FragmentFinding[]): ThemisError {
     const { blob, stripe, data, parity } = piece;
     const missing: string[] = [];
     for (let number = 0; number < data + parity; number++) {

@@ -55,12 +55,12 @@ export interface ReadArgument {
 }
 
 /** A fragment that was not as it should be. */
-export type Finding = { readonly number: number } & FragmentFailure;
+export type FragmentFinding = { readonly number: number } & FragmentFailure;
 
 export interface PieceResult {
   /** `lost`: fewer than `data` fragments could be read. */
   readonly kind: 'ok' | 'lost';
-  readonly findings: readonly Finding[];
+  readonly findings: readonly FragmentFinding[];
 }
 
 /** How a piece lies in its slot. */
@@ -107,7 +107,7 @@ class PieceReader {
   readonly #argument: ReadArgument;
   readonly #setting: TaskSetting;
   readonly #reader: FragmentReader;
-  readonly #findings: Finding[] = [];
+  readonly #findings: FragmentFinding[] = [];
 
   constructor(piece: Piece, slab: Slab, argument: ReadArgument, setting: TaskSetting) {
     this.#piece = piece;

@@ -45,7 +45,7 @@ export type JobProgress = Partial<
   >
 >;
 
-interface Entry {
+interface TrackedJob {
   job: RepairJob;
   readonly beganMs: number;
   readonly onChange: (job: RepairJob) => void;
@@ -55,7 +55,7 @@ interface Entry {
 
 export class RepairJobs {
   readonly #clock: Clock;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new Map<string, TrackedJob>();
   #count = 0;
   #active = 0;
 

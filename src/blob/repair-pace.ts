@@ -13,7 +13,7 @@ export interface PaceDeps {
 /** How often the foreground is looked at while a stripe waits, in milliseconds. */
 const stepMs = 1;
 
-interface Waiting {
+interface PacedWaiter {
   /** When it may go on beside the foreground. */
   readonly untilMs: number;
   readonly goOn: () => void;
@@ -22,7 +22,7 @@ interface Waiting {
 export class RepairPace {
   readonly #deps: PaceDeps;
   /** In the order in which they came. */
-  #waiting: Waiting[] = [];
+  #waiting: PacedWaiter[] = [];
   #timer: TimerHandle | null = null;
   /** When the present span of repairYieldMs began, and who went on in it beside the foreground. */
   #spanBegan = Number.NEGATIVE_INFINITY;

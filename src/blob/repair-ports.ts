@@ -4,7 +4,7 @@ import type { BlobEntry } from '../state/index.js';
 import type { BlobDevices } from './blob-ports.js';
 
 /** The blobs that readable values name. */
-export interface BlobCatalog {
+export interface BlobListing {
   /** Up to `count` blobs behind `after`, in the order of their numbers. */
   list(after: number, count: number): Promise<readonly BlobEntry[]>;
 }

@@ -14,7 +14,7 @@
 import TinyQueue from 'tinyqueue';
 import { limits } from '../config/index.js';
 
-interface Entry {
+interface QueuedBlob {
   readonly blob: number;
   /** How many more fragments may be lost. */
   spare: number;
@@ -27,14 +27,14 @@ interface Entry {
 
 /** Holds the order's keys as they were: those of the entry may change while it is in a heap. */
 interface Item {
-  readonly entry: Entry;
+  readonly entry: QueuedBlob;
   readonly version: number;
   readonly rank: number;
   readonly readyAtMs: number;
 }
 
 export class RepairQueue {
-  readonly #entries = new Map<number, Entry>();
+  readonly #entries = new Map<number, QueuedBlob>();
   readonly #ready = new TinyQueue<Item>([], byUrgency);
   readonly #parked = new TinyQueue<Item>([], (a, b) => a.readyAtMs - b.readyAtMs);
 
@@ -148,7 +148,7 @@ export class RepairQueue {
     }
   }
 
-  #push(heap: TinyQueue<Item>, entry: Entry): void {
+  #push(heap: TinyQueue<Item>, entry: QueuedBlob): void {
     entry.version += 1;
     const { version, readyAtMs } = entry;
     heap.push({ entry, version, rank: rankOf(entry), readyAtMs });
@@ -165,6 +165,6 @@ function byUrgency(a: Item, b: Item): number {
   return a.entry.sinceMs - b.entry.sinceMs || a.entry.blob - b.entry.blob;
 }
 
-function rankOf({ spare }: Entry): number {
+function rankOf({ spare }: QueuedBlob): number {
   return spare < 0 ? Number.POSITIVE_INFINITY : spare;
 }

@@ -17,14 +17,14 @@ import type { BlobCompute } from './blob-tasks.js';
 import { ByteRate } from './byte-rate.js';
 import type { DamagedFragments } from './damaged-fragments.js';
 import { decodeManifest, type Manifest } from './manifest.js';
-import type { BlobCatalog, RepairBlobs, RepairDevices } from './repair-ports.js';
+import type { BlobListing, RepairBlobs, RepairDevices } from './repair-ports.js';
 import type { ScrubNote, ScrubPlace } from './scrub-note.js';
 import type { SharedSlab } from './shared-slab.js';
 import { slotBytes, stripeCount, stripeLength } from './stripe-layout.js';
 import { asThemisError } from './task-error.js';
 
 export interface ScrubDeps {
-  readonly catalog: BlobCatalog;
+  readonly catalog: BlobListing;
   readonly devices: RepairDevices;
   readonly blobs: RepairBlobs;
   readonly compute: BlobCompute;

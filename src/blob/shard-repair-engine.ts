@@ -29,7 +29,7 @@ import { spareOf, surveyBlob } from './redundancy-survey.js';
 import type { RepairJob } from './repair-jobs.js';
 import { type RepairMetrics, showRedundancy } from './repair-metrics.js';
 import { RepairPace } from './repair-pace.js';
-import type { BlobCatalog, RepairBlobs, RepairDevices, RepairDeviceView } from './repair-ports.js';
+import type { BlobListing, RepairBlobs, RepairDevices, RepairDeviceView } from './repair-ports.js';
 import { RepairQueue } from './repair-queue.js';
 import { RepairTally } from './repair-tally.js';
 import { Scrub } from './scrub.js';
@@ -43,7 +43,7 @@ import { asThemisError } from './task-error.js';
 export const shardId = '0';
 
 export interface ShardRepairDeps {
-  readonly catalog: BlobCatalog & {
+  readonly catalog: BlobListing & {
     /** The blob that is the value of a key now; null when it is none. */
     find(key: Uint8Array): Promise<BlobEntry | null>;
   };

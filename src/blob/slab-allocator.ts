@@ -12,7 +12,7 @@ interface Extent {
   bytes: number;
 }
 
-interface Waiter {
+interface SlabWaiter {
   readonly bytes: number;
   readonly granted: (offset: number) => void;
 }
@@ -24,7 +24,7 @@ export class SlabAllocator {
   /** Free extents by offset. */
   readonly #free: Extent[];
   readonly #taken = new Map<number, number>();
-  #waiting: Waiter[] = [];
+  #waiting: SlabWaiter[] = [];
   #freeBytes: number;
   readonly byteLength: number;
 
@@ -76,7 +76,7 @@ export class SlabAllocator {
     this.#serve();
   }
 
-  #withdraw(waiter: Waiter): void {
+  #withdraw(waiter: SlabWaiter): void {
     this.#waiting = this.#waiting.filter((one) => one !== waiter);
     this.#serve();
   }

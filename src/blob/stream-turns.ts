@@ -2,14 +2,14 @@
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 
-interface Waiting {
+interface StreamWaiter {
   readonly begin: () => void;
   readonly fail: (error: ThemisError) => void;
 }
 
 export class StreamTurns {
   #running = 0;
-  readonly #waiting = new Set<Waiting>();
+  readonly #waiting = new Set<StreamWaiter>();
 
   /**
    * Resolves when a stream may be written; `leave` ends its turn. Errors: THEMIS_OVERLOADED when

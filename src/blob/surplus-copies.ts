@@ -14,7 +14,7 @@ import { noteFinding, stripeToCheck } from './blob-repair.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { DamagedFragments } from './damaged-fragments.js';
 import { decodeManifest, type Manifest } from './manifest.js';
-import type { BlobCatalog, RepairBlobs, RepairDevices, RepairDeviceView } from './repair-ports.js';
+import type { BlobListing, RepairBlobs, RepairDevices, RepairDeviceView } from './repair-ports.js';
 import type { SharedSlab } from './shared-slab.js';
 import { slotBytes, stripeCount, stripeLength } from './stripe-layout.js';
 
@@ -24,7 +24,7 @@ export interface SurplusDeps {
   readonly slab: SharedSlab;
   readonly clusterId: Uint8Array;
   readonly damaged: DamagedFragments;
-  readonly catalog: BlobCatalog;
+  readonly catalog: BlobListing;
   readonly blobs: RepairBlobs;
   readonly kernel: Kernel;
   /** Runs a task in a later turn of the loop. */

@@ -16,7 +16,7 @@ export interface LineOptions<A, R> {
   readonly bytesMax: number;
 }
 
-interface Waiting<A, R> {
+interface QueuedPiece<A, R> {
   readonly piece: A;
   readonly resolve: (result: R) => void;
   readonly reject: (error: unknown) => void;
@@ -24,7 +24,7 @@ interface Waiting<A, R> {
 
 export class TaskLine<A, R> {
   readonly #options: LineOptions<A, R>;
-  #waiting: Waiting<A, R>[] = [];
+  #waiting: QueuedPiece<A, R>[] = [];
   #running = 0;
   #isScheduled = false;
 
@@ -53,7 +53,7 @@ export class TaskLine<A, R> {
     }
   }
 
-  #take(): Waiting<A, R>[] {
+  #take(): QueuedPiece<A, R>[] {
     const { bytesOf, bytesMax } = this.#options;
     let bytes = 0;
     let count = 0;
@@ -65,7 +65,7 @@ export class TaskLine<A, R> {
     return this.#waiting.splice(0, count);
   }
 
-  async #run(batch: readonly Waiting<A, R>[]): Promise<void> {
+  async #run(batch: readonly QueuedPiece<A, R>[]): Promise<void> {
     try {
       const results = await this.#options.run(batch.map(({ piece }) => piece));
       for (const [i, { resolve }] of batch.entries()) {

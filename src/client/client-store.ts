@@ -9,12 +9,12 @@ import type { SagaMeter } from '../saga/index.js';
 import { RelayedPort, RemoteNode, RemoteShard } from '../session/index.js';
 import type { Health, StoreStatus } from '../shard/index.js';
 import { healthOf, type NodeAnswer, statusOf } from './cluster-report.js';
-import type { ClusterView } from './cluster-view.js';
-import { NearReads, type NearReadsOptions, type NearReplica } from './near-reads.js';
-import { NodeWay } from './node-way.js';
+import type { ClusterTracker } from './cluster-view.js';
+import { NearReads, type NearReadsDeps, type NearReplica } from './near-reads.js';
+import { NodeDialer } from './node-way.js';
 
 export interface ClientStoreDeps {
-  readonly view: ClusterView;
+  readonly view: ClusterTracker;
   readonly kernel: Kernel;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -29,13 +29,13 @@ export interface ClientStoreDeps {
   readonly sagaMeter: SagaMeter;
   readonly conflicted: () => void;
   /** Null: the leader of a shard answers all reads. */
-  readonly near: NearReadsOptions | null;
+  readonly near: NearReadsDeps | null;
 }
 
 interface KnownNode {
   readonly node: RemoteNode;
   readonly address: string;
-  readonly way: NodeWay;
+  readonly way: NodeDialer;
 }
 
 /** The nodes that are known, and their shards. */
@@ -95,7 +95,7 @@ class RemoteNodes {
     if (known?.address === address) return known.node;
     known?.node.close();
     const { clock, timers, hold, openSession, view } = this.#deps;
-    const way = new NodeWay({
+    const way = new NodeDialer({
       clock,
       openDirect: () => openSession(address),
       relays: () => this.#relaysTo(number),

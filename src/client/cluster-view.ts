@@ -16,25 +16,25 @@ export interface ClusterDescription {
   readonly shards: readonly { readonly shard: number; readonly nodes: readonly number[] }[];
 }
 
-export interface ClusterViewOptions {
+export interface ClusterTrackerDeps {
   readonly timers: Timers;
   /** Asks any node. */
   readonly describe: () => Promise<ClusterDescription>;
   readonly changed: (description: ClusterDescription) => void;
 }
 
-export class ClusterView {
-  readonly #options: ClusterViewOptions;
+export class ClusterTracker {
+  readonly #options: ClusterTrackerDeps;
   #newest: ClusterDescription;
   #isRefreshing = false;
   #isClosed = false;
 
   /** Rejects when no node answers. */
-  static async open(options: ClusterViewOptions): Promise<ClusterView> {
-    return new ClusterView(options, await options.describe());
+  static async open(options: ClusterTrackerDeps): Promise<ClusterTracker> {
+    return new ClusterTracker(options, await options.describe());
   }
 
-  private constructor(options: ClusterViewOptions, newest: ClusterDescription) {
+  private constructor(options: ClusterTrackerDeps, newest: ClusterDescription) {
     this.#options = options;
     this.#newest = newest;
     options.changed(newest);

@@ -13,7 +13,7 @@ import type { ShardLeader } from '../router/index.js';
 import type { RemoteShard } from '../session/index.js';
 import type { ClusterDescription } from './cluster-view.js';
 
-export interface NearReadsOptions {
+export interface NearReadsDeps {
   readonly maxStalenessMs: number;
   /** Replicas there come first; null for a client without a zone. */
   readonly zone: string | null;
@@ -28,7 +28,7 @@ export interface NearReplica {
   readonly service: RemoteShard;
 }
 
-export interface Replicas {
+export interface ReplicaSource {
   /** Another object after each change of the cluster. */
   readonly newest: () => ClusterDescription;
   readonly replicasOf: (group: number) => readonly NearReplica[];
@@ -44,11 +44,11 @@ interface Proof {
 const renewalShare = 0.5;
 
 export class NearReads {
-  readonly #options: NearReadsOptions;
-  readonly #replicas: Replicas;
+  readonly #options: NearReadsDeps;
+  readonly #replicas: ReplicaSource;
   readonly #shards = new Map<number, NearShard>();
 
-  constructor(options: NearReadsOptions, replicas: Replicas) {
+  constructor(options: NearReadsDeps, replicas: ReplicaSource) {
     this.#options = options;
     this.#replicas = replicas;
   }
@@ -70,8 +70,8 @@ export class NearReads {
 }
 
 class NearShard {
-  readonly #options: NearReadsOptions;
-  readonly #replicas: Replicas;
+  readonly #options: NearReadsDeps;
+  readonly #replicas: ReplicaSource;
   readonly #leader: ShardLeader;
   readonly #balancer: Balancer;
   readonly #services = new Map<string, RemoteShard>();
@@ -80,7 +80,7 @@ class NearShard {
   #proofs: readonly Proof[] = [];
   #asking: Promise<Proof> | null = null;
 
-  constructor(options: NearReadsOptions, replicas: Replicas, leader: ShardLeader) {
+  constructor(options: NearReadsDeps, replicas: ReplicaSource, leader: ShardLeader) {
     const { zone, clock, random } = options;
     this.#options = options;
     this.#replicas = replicas;

@@ -5,21 +5,21 @@
 import { limits } from '../config/index.js';
 import type { Clock, FrameListener, FramePort } from '../io/index.js';
 
-export interface NodeWayDeps {
+export interface NodeDialerDeps {
   readonly clock: Clock;
   readonly openDirect: () => FramePort;
   /** Connections through each of the other nodes that answer. */
   readonly relays: () => readonly (() => FramePort)[];
 }
 
-export class NodeWay {
-  readonly #deps: NodeWayDeps;
+export class NodeDialer {
+  readonly #deps: NodeDialerDeps;
   /** When the first of the attempts began that failed since the node answered last. */
   #failingSinceMs: number | null = null;
   #triedMs = Number.NEGATIVE_INFINITY;
   #failedRelays = 0;
 
-  constructor(deps: NodeWayDeps) {
+  constructor(deps: NodeDialerDeps) {
     this.#deps = deps;
   }
 

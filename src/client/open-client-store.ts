@@ -23,7 +23,7 @@ import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { ClientStore } from './client-store.js';
-import { type ClusterDescription, ClusterView } from './cluster-view.js';
+import { type ClusterDescription, ClusterTracker } from './cluster-view.js';
 import type { ConnectOptions } from './connect-options.js';
 
 /** The clock, files and names that a client uses. */
@@ -119,7 +119,7 @@ async function openOnce(
       arena,
     });
     calls = opened;
-    const view = await ClusterView.open({
+    const view = await ClusterTracker.open({
       timers,
       describe: () => opened.run(description),
       changed: ({ nodes }) => opened.update(nodes),

@@ -14,7 +14,7 @@ export interface FragmentPeersDeps {
   readonly isHeard: (record: NodeRecord) => boolean;
 }
 
-interface Peer {
+interface FragmentPeer {
   readonly record: NodeRecord;
   readonly remote: RemoteNode;
   readonly fragments: RemoteFragments;
@@ -22,7 +22,7 @@ interface Peer {
 
 export class FragmentPeers {
   readonly #deps: FragmentPeersDeps;
-  readonly #peers = new Map<number, Peer>();
+  readonly #peers = new Map<number, FragmentPeer>();
 
   constructor(deps: FragmentPeersDeps) {
     this.#deps = deps;
@@ -46,7 +46,7 @@ export class FragmentPeers {
     for (const { remote } of this.#peers.values()) remote.close();
   }
 
-  #peer(record: NodeRecord): Peer {
+  #peer(record: NodeRecord): FragmentPeer {
     const { node: number, address, state } = record;
     const known = this.#peers.get(number);
     if (known?.record.address === address && known.record.state === state) return known;

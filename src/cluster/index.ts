@@ -10,10 +10,10 @@ export { openClusterOn } from './local/open-cluster.js';
 export { openScratchCluster } from './local/scratch-cluster.js';
 export type {
   NodeCheck,
-  NodeEngineOptions,
   NodeOptions,
   NodePhase,
   NodeStatus,
+  NodeStoreOptions,
   RunningNode,
 } from './node.js';
 export type { NodeHandlers, NodeLinks } from './node-links.js';

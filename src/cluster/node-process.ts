@@ -26,7 +26,7 @@ import { nodeChecks } from './node-checks.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from './node-links.js';
 import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
-import { Outcome } from './outcome.js';
+import { Deferred } from './outcome.js';
 import { replicaStatuses, reportOf } from './replica-statuses.js';
 import { TopologyWatch } from './topology-watch.js';
 
@@ -45,8 +45,8 @@ export class NodeProcess implements RunningNode {
   readonly #directory: DirectoryLeader;
   readonly #slots: NodeSlots;
   readonly #watch: TopologyWatch;
-  readonly #ready = new Outcome<void>();
-  readonly #stopped = new Outcome<Error | null>();
+  readonly #ready = new Deferred<void>();
+  readonly #stopped = new Deferred<Error | null>();
   readonly #calls: ServedNode;
   readonly #peers: FragmentPeers;
   readonly #journals = new KnownJournals(() => {

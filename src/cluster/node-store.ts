@@ -25,7 +25,7 @@ export interface NodeStoreDeps {
   readonly openOwnSession: () => FramePort;
 }
 
-type Place = Pick<NodeRecord, 'node' | 'address'>;
+type NodeAddress = Pick<NodeRecord, 'node' | 'address'>;
 
 interface Reached {
   readonly address: string;
@@ -40,7 +40,7 @@ export class NodeStore extends RoutedStore {
     const { kernel, clock, timers, engine, membership, refresh, openSession, openOwnSession } =
       deps;
     const reached = new Map<number, Reached>();
-    const reach = ({ node: number, address }: Place): Reached => {
+    const reach = ({ node: number, address }: NodeAddress): Reached => {
       const known = reached.get(number);
       if (known?.address === address) return known;
       known?.node.close();
@@ -57,7 +57,7 @@ export class NodeStore extends RoutedStore {
       reached.set(number, made);
       return made;
     };
-    const connectedAt = (record: Place, group: number): RemoteShard => {
+    const connectedAt = (record: NodeAddress, group: number): RemoteShard => {
       const { node, shards } = reach(record);
       const shard = shards.get(group) ?? new RemoteShard(node, group);
       shards.set(group, shard);

@@ -5,7 +5,7 @@ import type { NodeRecord, ShardRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
 
 /** Options of the engine that a node takes; a cluster decides the others. */
-export type NodeEngineOptions = Pick<
+export type NodeStoreOptions = Pick<
   ThemisOptions,
   | 'syncMode'
   | 'kernel'
@@ -38,7 +38,7 @@ export interface NodeOptions {
   readonly announce?: string | undefined;
   /** Shards of a cluster that is founded. Default 4. */
   readonly shards?: number | undefined;
-  readonly engine?: NodeEngineOptions | undefined;
+  readonly engine?: NodeStoreOptions | undefined;
   /** Told of calls that failed for reasons of this node, or were not allowed; ten a second. */
   readonly callFailed?: ((failure: CallFailure) => void) | undefined;
 }

@@ -1,5 +1,5 @@
 /** A promise that is settled from outside, once; nobody has to wait for it. */
-export class Outcome<T> {
+export class Deferred<T> {
   readonly promise: Promise<T>;
   resolve: (value: T) => void = () => undefined;
   reject: (error: Error) => void = () => undefined;

@@ -4,7 +4,7 @@
  */
 import { type Ballot, ballotAbove } from './ballot.js';
 import type { GroupState } from './group-state.js';
-import type { LogEnd } from './log-choice.js';
+import type { PromisedLog } from './log-choice.js';
 import { isMember, isVoter, type MemberName } from './membership.js';
 import type { Entries, GroupMessage } from './message.js';
 import { PhaseOne } from './phase-one.js';
@@ -44,7 +44,7 @@ export class Candidacy {
   }
 
   /** The log ends of the nodes that promised. */
-  get ends(): ReadonlyMap<number, LogEnd> {
+  get ends(): ReadonlyMap<number, PromisedLog> {
     return this.#phase.promises;
   }
 

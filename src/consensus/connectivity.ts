@@ -29,7 +29,7 @@ export interface ConnectivityOptions {
   readonly timing?: ConnectivityTiming | undefined;
 }
 
-interface Peer {
+interface PeerState {
   readonly node: number;
   /** A heartbeat arrived within the timeout. */
   fresh: boolean;
@@ -50,7 +50,7 @@ export class Connectivity implements ClusterView {
   readonly #self: number;
   readonly #boot: number;
   readonly #timing: ConnectivityTiming;
-  readonly #peers = new Map<number, Peer>();
+  readonly #peers = new Map<number, PeerState>();
   readonly #changed = new Set<number>();
   #heardHere: ReadonlySet<number>;
   /** The same nodes, sorted as heartbeats carry them. */
@@ -191,7 +191,7 @@ export class Connectivity implements ClusterView {
     return changed;
   }
 
-  #expiryOf(peer: Peer): number {
+  #expiryOf(peer: PeerState): number {
     return peer.heardAtMs + this.#timing.heartbeatTimeoutMs;
   }
 
@@ -215,7 +215,7 @@ export class Connectivity implements ClusterView {
     }
   }
 
-  #silence(peer: Peer): void {
+  #silence(peer: PeerState): void {
     if (!peer.fresh) return;
     for (const node of peer.heard) this.#change(node);
     peer.fresh = false;
@@ -240,7 +240,7 @@ export class Connectivity implements ClusterView {
  * Whether a heartbeat is reordered, repeated, or from before the sender's last start. Applies only
  * while the peer is fresh, because a node that lost its folder restarts both counters.
  */
-function isOld({ boot, sequence }: Heartbeat, peer: Peer): boolean {
+function isOld({ boot, sequence }: Heartbeat, peer: PeerState): boolean {
   if (!peer.fresh) return false;
   return boot === peer.boot ? sequence <= peer.sequence : boot < peer.boot;
 }

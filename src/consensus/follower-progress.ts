@@ -15,7 +15,7 @@ export interface WindowLimits {
   readonly bytesMax: number;
 }
 
-interface Sent {
+interface SentAccept {
   readonly lastIndex: number;
   readonly bytes: number;
 }
@@ -42,7 +42,7 @@ export class FollowerProgress {
   boot: number;
   #enoughFrom = 0;
   #probedFrom = 0;
-  #sent: Sent[] = [];
+  #sent: SentAccept[] = [];
   #bytes = 0;
 
   constructor(name: MemberName, nextIndex: number, boot: number, limits: WindowLimits) {

@@ -21,7 +21,7 @@ interface Written {
 /** Records of one run: the journal is shortened by whole runs. */
 const runSequencesMax = 256;
 
-interface Held {
+interface HeldMessage {
   readonly sequence: number;
   readonly to: number;
   readonly message: GroupMessage;
@@ -34,7 +34,7 @@ export class GroupJournal {
   #settled: Written[] = [];
   #pending: Written[] = [];
   #lastIndex: number;
-  #held: Held[] = [];
+  #held: HeldMessage[] = [];
   /** The newest base, and the sequence up to which it made records unneeded. */
   #base: { sequence: number; needless: number } | null = null;
 

@@ -15,7 +15,7 @@ import type { GroupEffect } from './group-effect.js';
 import type { RecoveredGroup } from './group-event.js';
 import { GroupJournal } from './group-journal.js';
 import { GroupLog } from './group-log.js';
-import type { LogEnd } from './log-choice.js';
+import type { PromisedLog } from './log-choice.js';
 import { isMember, type MemberName, type Membership } from './membership.js';
 import { decodeMembership } from './membership-codec.js';
 import type { GroupMessage, IndexRange } from './message.js';
@@ -23,7 +23,7 @@ import type { GroupMessage, IndexRange } from './message.js';
 /** Fraction of a group's entry budget that is kept after a snapshot, for members that lag. */
 const laggingPart = 1 / 8;
 
-export interface GroupOptions {
+export interface GroupDeps {
   readonly group: number;
   readonly self: MemberName;
   /** Between candidates of one epoch the higher one wins. */
@@ -101,7 +101,7 @@ export class GroupState {
   /** The last entry that the journal's base covers. */
   #journalBase: EntryName;
 
-  constructor(options: GroupOptions) {
+  constructor(options: GroupDeps) {
     const { recovered } = options;
     this.group = options.group;
     this.self = options.self;
@@ -192,7 +192,7 @@ export class GroupState {
   }
 
   /** How this log ends, for a candidate. */
-  logEnd(): LogEnd {
+  logEnd(): PromisedLog {
     const { log } = this;
     const holes = log.holes.slice(0, limits.promiseHolesMax);
     const { ballot: lastBallot, index: lastIndex } = log.last;

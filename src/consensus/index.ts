@@ -31,7 +31,7 @@ export type { GroupEvent, MembershipChange, RecoveredGroup } from './group-event
 export { GroupLog } from './group-log.js';
 export type { GroupObserver } from './group-observer.js';
 export type { GroupReplica } from './group-replica.js';
-export type { GroupOptions } from './group-state.js';
+export type { GroupDeps } from './group-state.js';
 export { readRecord, recordBytes, writeRecord } from './journal-codec.js';
 export type { BaseRecord, JournalRecord } from './journal-record.js';
 export { JournalReplay, type LostSequences } from './journal-replay.js';

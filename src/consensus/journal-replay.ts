@@ -49,7 +49,7 @@ export interface JournalEnd {
 
 type AcceptRecord = Extract<JournalRecord, { type: 'accept' }>;
 
-export interface JournalReplayOptions {
+export interface JournalReplayDeps {
   readonly kernel: Kernel;
   /** Entries up to here are in the state already: the older ones may be discarded. */
   readonly appliedIndex: number;
@@ -59,7 +59,7 @@ export interface JournalReplayOptions {
 }
 
 export class JournalReplay {
-  readonly #options: JournalReplayOptions;
+  readonly #options: JournalReplayDeps;
   readonly #blocks = new ReplayedBlocks();
   #base: RaisedBase | null = null;
   #promised: Ballot = 0;
@@ -74,7 +74,7 @@ export class JournalReplay {
   #firstSequence = 0;
   #sequence = 0;
 
-  constructor(options: JournalReplayOptions) {
+  constructor(options: JournalReplayDeps) {
     this.#options = options;
   }
 

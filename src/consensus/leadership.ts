@@ -11,7 +11,7 @@ import { blockOf, type EntryDraft, entryKinds, joined } from './entry-block.js';
 import { FollowerProgress } from './follower-progress.js';
 import type { MembershipChange } from './group-event.js';
 import type { GroupState } from './group-state.js';
-import type { LogEnd } from './log-choice.js';
+import type { PromisedLog } from './log-choice.js';
 import {
   isVoter,
   type MemberName,
@@ -28,7 +28,7 @@ import { ReadIndex } from './read-index.js';
 const never = Number.POSITIVE_INFINITY;
 const nothing = new Uint8Array(0);
 
-type Transfer = { readonly to: number; readonly deadlineMs: number; asked: boolean };
+type PendingTransfer = { readonly to: number; readonly deadlineMs: number; asked: boolean };
 
 export class Leadership {
   readonly ballot: Ballot;
@@ -37,13 +37,13 @@ export class Leadership {
   readonly #reads = new ReadIndex();
   /** The first entry of this ballot; only entries from here on are committed by counting. */
   readonly #noopIndex: number;
-  #transfer: Transfer | null = null;
+  #transfer: PendingTransfer | null = null;
   #quorumLostAtMs = never;
   #noticeAtMs = never;
   #viewVersion = -1;
   #isOver = false;
 
-  constructor(state: GroupState, ballot: Ballot, ends: ReadonlyMap<number, LogEnd>) {
+  constructor(state: GroupState, ballot: Ballot, ends: ReadonlyMap<number, PromisedLog>) {
     this.#state = state;
     this.ballot = ballot;
     this.#noopIndex = state.log.lastIndex + 1;
@@ -368,7 +368,7 @@ export class Leadership {
     this.#state.send(best.name.node, { type: 'transfer', group, ballot: this.ballot });
   }
 
-  #follow(name: MemberName, end: LogEnd | undefined): void {
+  #follow(name: MemberName, end: PromisedLog | undefined): void {
     const { self, log, view, window } = this.#state;
     if (name.node === self.node) return;
     const next =

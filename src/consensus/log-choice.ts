@@ -17,12 +17,12 @@
 import type { Quorums } from './membership.js';
 import type { Promised } from './message.js';
 
-export type LogEnd = Omit<Promised, 'type'>;
+export type PromisedLog = Omit<Promised, 'type'>;
 
 /** Is the log that ends like `a` to be preferred to the one that ends like `b`? */
 export function isBetter(
-  a: Pick<LogEnd, 'lastBallot' | 'lastIndex'>,
-  b: Pick<LogEnd, 'lastBallot' | 'lastIndex'>,
+  a: Pick<PromisedLog, 'lastBallot' | 'lastIndex'>,
+  b: Pick<PromisedLog, 'lastBallot' | 'lastIndex'>,
 ): boolean {
   return (
     a.lastBallot > b.lastBallot || (a.lastBallot === b.lastBallot && a.lastIndex > b.lastIndex)
@@ -34,13 +34,13 @@ export function isBetter(
  * logs `preferred` has the best, and then the one with fewer holes.
  */
 export function bestOf(
-  promises: ReadonlyMap<number, LogEnd>,
+  promises: ReadonlyMap<number, PromisedLog>,
   quorums: Quorums,
   preferred: number,
 ): number | null {
   let known = 0;
   let best: number | null = null;
-  let end: LogEnd | null = null;
+  let end: PromisedLog | null = null;
   for (const [node, promise] of promises) {
     if (promise.tailKnown) known++;
     const isEqual = end !== null && !isBetter(end, promise) && !isBetter(promise, end);
@@ -59,7 +59,12 @@ export function neverNeeded({ never, phaseOne }: Quorums): number {
   return Math.max(never, phaseOne);
 }
 
-function isPreferred(node: number, promise: LogEnd, end: LogEnd, preferred: number): boolean {
+function isPreferred(
+  node: number,
+  promise: PromisedLog,
+  end: PromisedLog,
+  preferred: number,
+): boolean {
   if (promise.holes.length !== end.holes.length) return promise.holes.length < end.holes.length;
   return node === preferred;
 }
@@ -68,7 +73,7 @@ function isPreferred(node: number, promise: LogEnd, end: LogEnd, preferred: numb
 export type Holding = 'holds' | 'never' | 'unknown';
 
 /** From the promise alone; a voter that has something at the slot may have something else there. */
-export function holdingOf(promise: LogEnd, index: number): Holding {
+export function holdingOf(promise: PromisedLog, index: number): Holding {
   if (index > promise.lastIndex) return promise.tailKnown ? 'never' : 'unknown';
   if (promise.holes.some(({ first, last }) => first <= index && index <= last)) return 'unknown';
   return 'holds';

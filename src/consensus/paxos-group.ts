@@ -12,7 +12,7 @@ import type { EntryBlock, EntryName } from './entry-block.js';
 import type { GroupEffect, GroupRole } from './group-effect.js';
 import type { GroupEvent, RecoveredGroup } from './group-event.js';
 import type { GroupReplica } from './group-replica.js';
-import { type GroupOptions, GroupState } from './group-state.js';
+import { type GroupDeps, GroupState } from './group-state.js';
 import { Leadership } from './leadership.js';
 import { isVoter, type MemberName, type Membership, quorumsOf, votersOf } from './membership.js';
 import type { GroupMessage } from './message.js';
@@ -36,7 +36,7 @@ export class PaxosGroup implements GroupReplica {
   /** Roles change in steps only. */
   #told: GroupRole;
 
-  constructor(options: GroupOptions) {
+  constructor(options: GroupDeps) {
     this.#state = new GroupState(options);
     this.#acceptor = new Acceptor(this.#state);
     this.#told = this.role;

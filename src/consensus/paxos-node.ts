@@ -21,7 +21,7 @@ import type { NodeEffect, NodeEvent } from './node-event.js';
 import { type Divergence, StateHashes } from './state-hashes.js';
 import { WakeQueue } from './wake-queue.js';
 
-export interface PaxosNodeOptions {
+export interface PaxosNodeDeps {
   readonly self: MemberName;
   /** Higher at every start of this node. */
   readonly boot: number;
@@ -30,7 +30,7 @@ export interface PaxosNodeOptions {
   readonly observer?: GroupObserver | undefined;
 }
 
-interface Hosted<Replica> {
+interface NodeGroup<Replica> {
   readonly group: number;
   readonly replica: Replica;
   /** Under which leader the group is listed; 0 for none. */
@@ -46,10 +46,10 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #self: MemberName;
   readonly #connectivity: Connectivity;
   readonly #observer: GroupObserver | null;
-  readonly #hosted = new Map<number, Hosted<Replica>>();
-  readonly #wakes = new WakeQueue<Hosted<Replica>>();
+  readonly #hosted = new Map<number, NodeGroup<Replica>>();
+  readonly #wakes = new WakeQueue<NodeGroup<Replica>>();
   /** Groups by their leader. */
-  readonly #led = new Map<number, Set<Hosted<Replica>>>();
+  readonly #led = new Map<number, Set<NodeGroup<Replica>>>();
   /** In how many groups of this node a name is a member: by node, by incarnation. */
   readonly #members = new Map<number, Map<number, number>>();
   /** Incarnations, by node, that sent a request to a group whose membership lacks them. */
@@ -60,7 +60,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   #outgoing = new Map<number, Envelope[]>();
   #dropped = 0;
 
-  constructor({ self, boot, timing, observer }: PaxosNodeOptions) {
+  constructor({ self, boot, timing, observer }: PaxosNodeDeps) {
     this.#self = self;
     this.#observer = observer ?? null;
     this.#connectivity = new Connectivity({ self: self.node, boot, timing });
@@ -177,7 +177,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   #stepGroup(
-    hosted: Hosted<Replica>,
+    hosted: NodeGroup<Replica>,
     event: GroupEvent,
     nowMs: number,
     effects: NodeEffect[],
@@ -229,7 +229,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   #compare(
-    hosted: Hosted<Replica>,
+    hosted: NodeGroup<Replica>,
     from: MemberName,
     { group, index, hash }: StateHashMessage,
     effects: NodeEffect[],
@@ -244,19 +244,19 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return { type: 'group', group, effect: { type: 'stateDiverged', index } };
   }
 
-  #list(hosted: Hosted<Replica>): void {
+  #list(hosted: NodeGroup<Replica>): void {
     const groups = this.#led.get(hosted.leader);
     if (groups === undefined) this.#led.set(hosted.leader, new Set([hosted]));
     else groups.add(hosted);
     this.#connectivity.leaderless = this.#led.get(0)?.size ?? 0;
   }
 
-  #unlist(hosted: Hosted<Replica>): void {
+  #unlist(hosted: NodeGroup<Replica>): void {
     this.#led.get(hosted.leader)?.delete(hosted);
     this.#connectivity.leaderless = this.#led.get(0)?.size ?? 0;
   }
 
-  #recount(hosted: Hosted<Replica>): void {
+  #recount(hosted: NodeGroup<Replica>): void {
     this.#count(hosted.membership, -1);
     hosted.membership = hosted.replica.membership;
     this.#count(hosted.membership, 1);

@@ -12,7 +12,7 @@
  * so the choice is made again among the voters of the newer one, until nothing newer turns up.
  */
 import type { GroupLog } from './group-log.js';
-import { bestOf, holdingOf, type LogEnd, neverNeeded } from './log-choice.js';
+import { bestOf, holdingOf, neverNeeded, type PromisedLog } from './log-choice.js';
 import { type Membership, quorumsOf, votersOf } from './membership.js';
 
 export type PhaseOneStep =
@@ -44,7 +44,7 @@ export class PhaseOne {
   #membership: Membership;
   #voters: ReadonlySet<number>;
   /** Of voters and learners; only those of voters are counted. */
-  readonly #promises = new Map<number, LogEnd>();
+  readonly #promises = new Map<number, PromisedLog>();
   /** The node whose log is taken over, once that is known. */
   #best: number | null = null;
   /** This log is the best one up to here. */
@@ -65,22 +65,22 @@ export class PhaseOne {
     return this.#membership;
   }
 
-  promise(node: number, end: LogEnd): void {
+  promise(node: number, end: PromisedLog): void {
     if (!this.#promises.has(node)) this.#promises.set(node, end);
   }
 
-  get promises(): ReadonlyMap<number, LogEnd> {
+  get promises(): ReadonlyMap<number, PromisedLog> {
     return this.#promises;
   }
 
   /** The own log's end has changed: the best log is chosen again. */
-  replaceOwn(end: LogEnd): void {
+  replaceOwn(end: PromisedLog): void {
     this.#promises.set(this.#self, end);
     this.#best = null;
   }
 
   /** The own log holds a newer membership: its voters decide. */
-  adopt(membership: Membership, end: LogEnd): void {
+  adopt(membership: Membership, end: PromisedLog): void {
     this.#membership = membership;
     this.#voters = nodesOf(membership);
     this.replaceOwn(end);
@@ -97,7 +97,7 @@ export class PhaseOne {
     const best = bestOf(counted, quorumsOf(this.#membership), this.#self);
     if (best === null) return false;
     this.#best = best;
-    const { lastBallot, lastIndex } = this.#promises.get(best) as LogEnd;
+    const { lastBallot, lastIndex } = this.#promises.get(best) as PromisedLog;
     const isOwn = lastBallot === log.last.ballot && lastIndex === log.lastIndex;
     this.#takenTo = isOwn ? lastIndex : Math.min(commitIndex, log.wholeTo);
     return true;
@@ -106,7 +106,7 @@ export class PhaseOne {
   /** The next piece of the best log, or null when all of it is here. */
   #take(): PhaseOneStep | null {
     const best = this.#best as number;
-    const end = this.#promises.get(best) as LogEnd;
+    const end = this.#promises.get(best) as PromisedLog;
     if (this.#takenTo >= end.lastIndex) return null;
     const first = this.#takenTo + 1;
     if (end.firstIndex > first) return { kind: 'yield', to: best };

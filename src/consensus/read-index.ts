@@ -4,14 +4,14 @@
  * a round is in flight share the next one; each has an id of its own, and a round is never used
  * again (etcd #20418: a late answer to an earlier attempt confirmed a later one).
  */
-interface Waiting {
+interface PendingRead {
   readonly id: number;
   readonly index: number;
   readonly round: number;
 }
 
 export class ReadIndex {
-  #waiting: Waiting[] = [];
+  #waiting: PendingRead[] = [];
   /** The current or most recent round. */
   #round = 0;
   #underWay = false;

@@ -6,7 +6,7 @@ import { assert } from '../base/index.js';
 import type { LogStorage } from './log-storage.js';
 import type { ReplicatedLog, ReplicatedLogListener } from './replicated-log.js';
 
-export interface SingleVoterOptions {
+export interface SingleVoterDeps {
   readonly storage: LogStorage;
   /** The logical log that this group writes. */
   readonly stream: number;
@@ -25,7 +25,7 @@ export class SingleVoter implements ReplicatedLog {
   #committed: number;
   listener: ReplicatedLogListener = { committed: () => undefined, failed: () => undefined };
 
-  constructor(options: SingleVoterOptions) {
+  constructor(options: SingleVoterDeps) {
     this.memory = options.storage.memory;
     this.#storage = options.storage;
     this.#stream = options.stream;

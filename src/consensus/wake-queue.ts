@@ -2,13 +2,13 @@
  * Wake-up times of many items in a binary heap, earliest first. A postponed time stays in the heap
  * until it is due; then the item is rescheduled.
  */
-interface Entry<T> {
+interface WakeEntry<T> {
   readonly atMs: number;
   readonly item: T;
 }
 
 export class WakeQueue<T> {
-  readonly #heap: Entry<T>[] = [];
+  readonly #heap: WakeEntry<T>[] = [];
   /** The earliest entry of an item. */
   readonly #planned = new Map<T, number>();
 
@@ -36,7 +36,7 @@ export class WakeQueue<T> {
   takeDue(nowMs: number, wishOf: (item: T) => number): T[] {
     if (this.nextMs > nowMs) return [];
     const due: T[] = [];
-    const later: Entry<T>[] = [];
+    const later: WakeEntry<T>[] = [];
     while (this.nextMs <= nowMs) {
       const { item, atMs } = this.#pop();
       if (this.#planned.get(item) !== atMs) continue;
@@ -49,12 +49,12 @@ export class WakeQueue<T> {
     return due;
   }
 
-  #push(entry: Entry<T>): void {
+  #push(entry: WakeEntry<T>): void {
     const heap = this.#heap;
     let at = heap.length;
     while (at > 0) {
       const up = (at - 1) >> 1;
-      const parent = heap[up] as Entry<T>;
+      const parent = heap[up] as WakeEntry<T>;
       if (parent.atMs <= entry.atMs) break;
       heap[at] = parent;
       at = up;
@@ -62,23 +62,23 @@ export class WakeQueue<T> {
     heap[at] = entry;
   }
 
-  #pop(): Entry<T> {
+  #pop(): WakeEntry<T> {
     const heap = this.#heap;
-    const top = heap[0] as Entry<T>;
-    const last = heap.pop() as Entry<T>;
+    const top = heap[0] as WakeEntry<T>;
+    const last = heap.pop() as WakeEntry<T>;
     if (heap.length > 0) this.#sink(last);
     return top;
   }
 
-  #sink(entry: Entry<T>): void {
+  #sink(entry: WakeEntry<T>): void {
     const heap = this.#heap;
     let at = 0;
     for (;;) {
       let child = 2 * at + 1;
       if (child >= heap.length) break;
       const right = heap[child + 1];
-      if (right !== undefined && right.atMs < (heap[child] as Entry<T>).atMs) child++;
-      const below = heap[child] as Entry<T>;
+      if (right !== undefined && right.atMs < (heap[child] as WakeEntry<T>).atMs) child++;
+      const below = heap[child] as WakeEntry<T>;
       if (below.atMs >= entry.atMs) break;
       heap[at] = below;
       at = child;

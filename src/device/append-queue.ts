@@ -20,7 +20,7 @@ import type { Volume, VolumeBook } from './volume-book.js';
 import type { CopiedFragments } from './volume-writer.js';
 
 /** A sealed fragment in memory. */
-export interface Append {
+export interface AppendJob {
   readonly kind: 'append';
   readonly name: FragmentName;
   readonly memory: Uint8Array;
@@ -31,7 +31,7 @@ export interface Append {
 }
 
 /** A step of a compaction. */
-export interface Copy {
+export interface CopyJob {
   readonly kind: 'copy';
   readonly from: number;
   readonly rows: Uint32Array;
@@ -43,14 +43,14 @@ export interface Copy {
 }
 
 /** Seals the current volume, if it is this one. */
-export interface Seal {
+export interface SealJob {
   readonly kind: 'seal';
   readonly volume: Volume;
   readonly bytes: 0;
   readonly done: () => void;
 }
 
-type Job = Append | Copy | Seal;
+type Job = AppendJob | CopyJob | SealJob;
 
 export interface AppendQueueDeps {
   readonly call: DeviceCall;
@@ -58,7 +58,7 @@ export interface AppendQueueDeps {
   /** Why nothing of that kind can be written now; null when it can. */
   readonly refusal: (kind: 'append' | 'copy') => ThemisError | null;
   /** Indexes durable fragments, before their callers are notified. */
-  readonly appended: (group: readonly Append[], volume: number, position: number) => void;
+  readonly appended: (group: readonly AppendJob[], volume: number, position: number) => void;
   /** A volume is full; its index is worth writing. */
   readonly sealed: (volume: Volume) => void;
   /** Returns the error for the callers. */
@@ -166,7 +166,7 @@ export class AppendQueue {
 
   async #append(volume: Volume): Promise<void> {
     const group = this.#takeGroup(volume);
-    const memory = (group[0] as Append).memory;
+    const memory = (group[0] as AppendJob).memory;
     const pieces = new Uint32Array(2 * group.length);
     let end = volume.end;
     for (const [i, { offset, bytes }] of group.entries()) {
@@ -192,8 +192,8 @@ export class AppendQueue {
   }
 
   /** The fragments at the head of the queue that one call writes. */
-  #takeGroup(volume: Volume): Append[] {
-    const group: Append[] = [];
+  #takeGroup(volume: Volume): AppendJob[] {
+    const group: AppendJob[] = [];
     let bytes = 0;
     for (const job of this.#jobs) {
       if (job.kind !== 'append' || group.length === limits.groupFragmentsMax) break;
@@ -209,7 +209,7 @@ export class AppendQueue {
     return group;
   }
 
-  async #copy(job: Copy, volume: Volume): Promise<void> {
+  async #copy(job: CopyJob, volume: Volume): Promise<void> {
     this.#jobs.shift();
     const step = { from: job.from, to: volume.number, position: volume.end, rows: job.rows };
     const copied = await this.#deps.call.run('copy', { step });

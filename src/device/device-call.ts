@@ -1,7 +1,7 @@
 /** Runs the tasks of one device in its thread, and converts errors into faults. */
 import { faultOf } from './device-fault.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
-import type { DeviceSetting } from './volume-files.js';
+import type { DeviceLocation } from './volume-files.js';
 
 /** A task's argument without the fields common to all tasks of the device. */
 export type CallArgument<T extends keyof DeviceTasks> = Omit<DeviceTasks[T]['argument'], 'setting'>;
@@ -11,10 +11,10 @@ export type CallResult<R> =
   | { readonly kind: 'fault'; readonly fault: ReturnType<typeof faultOf> };
 
 export class DeviceCall {
-  readonly setting: DeviceSetting;
+  readonly setting: DeviceLocation;
   readonly #threads: DeviceThreads;
 
-  constructor(threads: DeviceThreads, setting: DeviceSetting) {
+  constructor(threads: DeviceThreads, setting: DeviceLocation) {
     this.#threads = threads;
     this.setting = setting;
   }

@@ -42,7 +42,7 @@ export interface DeviceSetListener {
   readonly fragmentDamaged?: (device: DeviceView, name: FragmentName, why: string) => void;
 }
 
-export interface Session {
+export interface DeviceSession {
   readonly session: number;
   /** 8 random bytes, so that two sessions with the same number would not mix their data. */
   readonly nonce: Uint8Array;
@@ -65,7 +65,7 @@ export class DeviceSet {
   /** Pending changes: devices being created, replaced or removed, and the start of a session. */
   readonly #changes = new Set<Promise<unknown>>();
   #listener: DeviceSetListener = {};
-  #session: Promise<Session> | null = null;
+  #session: Promise<DeviceSession> | null = null;
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
@@ -130,7 +130,7 @@ export class DeviceSet {
    * session is returned at every call. Throws THEMIS_DEVICE_FAILED when the table cannot be
    * written.
    */
-  startSession(knownBlobMax: number): Promise<Session> {
+  startSession(knownBlobMax: number): Promise<DeviceSession> {
     this.#session ??= this.#awaited(this.#startSession(knownBlobMax));
     return this.#session;
   }
@@ -327,7 +327,7 @@ export class DeviceSet {
     this.#startWatch();
   }
 
-  async #startSession(knownBlobMax: number): Promise<Session> {
+  async #startSession(knownBlobMax: number): Promise<DeviceSession> {
     const register = this.#register;
     const known = Math.max(knownBlobMax, this.#index.blobMax());
     const session = 1 + Math.max(register.session, Math.floor(known / 2 ** 32));

@@ -14,7 +14,7 @@ import { type FoundFolder, initializeFolder, makeFolder, recognizeFolder } from 
 import { Scratch } from './scratch.js';
 import { volumePath } from './volume.js';
 import {
-  type DeviceSetting,
+  type DeviceLocation,
   type LoadedVolume,
   VolumeFiles,
   type VolumeListing,
@@ -24,13 +24,13 @@ import {
   type CopiedFragments,
   type CopyStep,
   type FoundDamage,
-  type Group,
   VolumeWriter,
+  type WriteGroup,
 } from './volume-writer.js';
 
 /** In every argument: which device, and the kernel to load in a thread. */
 interface OnDevice {
-  readonly setting: DeviceSetting;
+  readonly setting: DeviceLocation;
   /** Another thread served the device meanwhile, so this thread's open files may be stale. */
   readonly isMoved?: boolean;
 }
@@ -67,7 +67,7 @@ export interface DeviceTasks {
     result: null;
   };
   /** `full`: nothing was written, the rest of the room is for compaction. */
-  append: { argument: OnDevice & { readonly group: Group }; result: 'written' | 'full' };
+  append: { argument: OnDevice & { readonly group: WriteGroup }; result: 'written' | 'full' };
   copy: { argument: OnDevice & { readonly step: CopyStep }; result: CopiedFragments };
   verify: { argument: OnVolume & { readonly rows: Uint32Array }; result: readonly FoundDamage[] };
   'free-volume': { argument: OnVolume; result: DeviceRoom };
@@ -101,14 +101,14 @@ export interface DeviceTaskDeps {
   readonly checked: Scratch;
 }
 
-type Implementations = {
+type DeviceTaskTable = {
   readonly [T in keyof DeviceTasks]: (
     argument: DeviceTasks[T]['argument'],
     around: DeviceTaskDeps,
   ) => DeviceTasks[T]['result'];
 };
 
-const tasks: Implementations = {
+const tasks: DeviceTaskTable = {
   'make-folder': ({ setting }, { fileSystem }) => {
     makeFolder(fileSystem, setting.path);
     return null;
@@ -172,7 +172,7 @@ const tasks: Implementations = {
   },
 };
 
-function bytesOf({ pieces }: Group): number {
+function bytesOf({ pieces }: WriteGroup): number {
   let bytes = 0;
   for (let at = 1; at < pieces.length; at += 2) bytes += pieces[at] as number;
   return bytes;
@@ -185,7 +185,7 @@ function refuseDevice(found: FoundFolder, path: string): void {
   throw new ThemisError('THEMIS_DEVICE_DUPLICATE', message);
 }
 
-function filesOf(setting: DeviceSetting, around: DeviceTaskDeps): VolumeFiles {
+function filesOf(setting: DeviceLocation, around: DeviceTaskDeps): VolumeFiles {
   return new VolumeFiles(around.fileSystem, around.kernel, setting, around.checked);
 }
 

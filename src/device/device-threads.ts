@@ -10,7 +10,7 @@ import { must } from '../base/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import { type ThreadPool, UserTasks } from '../pool/index.js';
 import type { DeviceTasks, DeviceThreads } from './device-tasks.js';
-import type { DeviceSetting } from './volume-files.js';
+import type { DeviceLocation } from './volume-files.js';
 
 /** About the time of a few multi-megabyte values on drives that take 5 ms to sync. */
 const waitedMaxMs = 500;
@@ -35,7 +35,7 @@ interface Task {
 
 /** The tasks of a device that wait. */
 interface Lane {
-  readonly setting: DeviceSetting;
+  readonly setting: DeviceLocation;
   readonly tasks: Task[];
   isRunning: boolean;
   /** Has the files of the device open. */
@@ -84,7 +84,7 @@ export class SharedDeviceThreads {
 
   /** Closes the files of unused devices, so that their drives can be unmounted. */
   async closeFiles(lanes: Iterable<Lane>): Promise<void> {
-    const settings = new Map<Thread, DeviceSetting>();
+    const settings = new Map<Thread, DeviceLocation>();
     for (const { thread, setting } of lanes) {
       if (thread !== null && this.#threads.includes(thread)) settings.set(thread, setting);
     }

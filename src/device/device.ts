@@ -6,7 +6,7 @@
 import { must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
-import { type Append, AppendQueue } from './append-queue.js';
+import { type AppendJob, AppendQueue } from './append-queue.js';
 import { Compaction } from './compaction.js';
 import { DeviceCall } from './device-call.js';
 import { type DeviceFault, faultError, faultOf } from './device-fault.js';
@@ -228,7 +228,7 @@ export class Device {
     await this.load();
   }
 
-  append(append: Append): void {
+  append(append: AppendJob): void {
     const refusal = this.#refusal();
     if (refusal === null) this.#queue.push(append);
     else queueMicrotask(() => append.done(refusal));
@@ -356,7 +356,7 @@ export class Device {
     return faultError(this.path, { kind: 'broken', why, cause: undefined });
   }
 
-  #appended(group: readonly Append[], volume: number, position: number): void {
+  #appended(group: readonly AppendJob[], volume: number, position: number): void {
     let offset = position;
     for (const { name, memory, offset: at, bytes } of group) {
       const sealed = sealedFragment(memory, at);

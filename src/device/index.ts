@@ -15,7 +15,12 @@
  * device-tasks.ts runs in threads; device-set.ts is the interface for the layers above. May import:
  * base, config, io, telemetry, kernel, pool.
  */
-export { DeviceSet, type FragmentMemory, type FragmentPlace, type Session } from './device-set.js';
+export {
+  type DeviceSession,
+  DeviceSet,
+  type FragmentMemory,
+  type FragmentPlace,
+} from './device-set.js';
 export type { DeviceSetDeps } from './device-set-deps.js';
 export { type DeviceRole, readTable } from './device-table.js';
 export {

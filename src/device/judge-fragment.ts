@@ -25,14 +25,14 @@ export type FragmentCheck =
   | { readonly kind: 'ok'; readonly header: FragmentHeader; readonly bytes: Uint8Array }
   | FragmentFailure;
 
-interface JudgeDeps {
+interface FragmentCheckDeps {
   readonly kernel: Kernel;
   readonly clusterId: Uint8Array;
 }
 
 /** Checks a whole fragment, `length` bytes from `at` on, against the manifest. */
 export function judgeFragment(
-  deps: JudgeDeps,
+  deps: FragmentCheckDeps,
   found: { readonly bytes: Uint8Array; readonly at: number; readonly length: number },
   expected: ExpectedFragment,
 ): FragmentCheck {
@@ -50,7 +50,7 @@ export function judgeFragment(
 
 /** The header at `at`, if it is that of the fragment. */
 export function expectedHeader(
-  { kernel, clusterId }: JudgeDeps,
+  { kernel, clusterId }: FragmentCheckDeps,
   bytes: Uint8Array,
   at: number,
   expected: ExpectedFragment,

@@ -31,7 +31,7 @@ import { decodeVolumeIndex, encodeVolumeIndex, type VolumeIndex } from './volume
 import { headerAt, type ScannedVolume, scanVolume } from './volume-scan.js';
 
 /** Identifies the device for all work in its folder. */
-export interface DeviceSetting {
+export interface DeviceLocation {
   readonly path: string;
   readonly clusterId: Uint8Array;
   readonly deviceId: Uint8Array;
@@ -62,12 +62,12 @@ export interface LoadedVolume {
 export class VolumeFiles {
   readonly #fileSystem: FileSystem;
   readonly #kernel: Kernel;
-  readonly #setting: DeviceSetting;
+  readonly #setting: DeviceLocation;
   readonly #folder: string;
   readonly #scratch: Scratch;
 
   /** `scratch`: memory for scans. */
-  constructor(fileSystem: FileSystem, kernel: Kernel, setting: DeviceSetting, scratch: Scratch) {
+  constructor(fileSystem: FileSystem, kernel: Kernel, setting: DeviceLocation, scratch: Scratch) {
     this.#scratch = scratch;
     this.#fileSystem = fileSystem;
     this.#kernel = kernel;

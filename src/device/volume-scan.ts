@@ -31,7 +31,7 @@ export interface ScannedVolume {
   readonly end: number;
 }
 
-export interface ScanOptions {
+export interface VolumeScanDeps {
   readonly handle: FileHandle;
   readonly kernel: Kernel;
   readonly clusterId: Uint8Array;
@@ -45,7 +45,7 @@ export interface ScanOptions {
  * Throws THEMIS_FORMAT_NEWER at a fragment that a later version wrote, and the system's errors. A
  * block that cannot be read (EIO) counts as damaged.
  */
-export function scanVolume(options: ScanOptions): ScannedVolume {
+export function scanVolume(options: VolumeScanDeps): ScannedVolume {
   const { handle } = options;
   const size = handle.size();
   const list = new FragmentList();
@@ -74,7 +74,7 @@ export function scanVolume(options: ScanOptions): ScannedVolume {
 export function headerAt(
   bytes: Uint8Array,
   start: number,
-  options: Pick<ScanOptions, 'kernel' | 'clusterId' | 'number'>,
+  options: Pick<VolumeScanDeps, 'kernel' | 'clusterId' | 'number'>,
 ): FragmentHeader | null {
   if (!looksLikeFragment(viewOf(bytes), start)) return null;
   const decoded = decodeFragment(options.kernel, bytes, start);

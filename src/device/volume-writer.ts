@@ -11,9 +11,9 @@ import { wholeFragmentProblem } from './judge-fragment.js';
 import type { OpenVolumes } from './open-volumes.js';
 import type { Scratch } from './scratch.js';
 import { volumePath } from './volume.js';
-import type { DeviceSetting } from './volume-files.js';
+import type { DeviceLocation } from './volume-files.js';
 
-export interface Group {
+export interface WriteGroup {
   readonly volume: number;
   /** Where the first fragment goes; the others follow without a gap. */
   readonly position: number;
@@ -52,7 +52,7 @@ export interface VolumeWriterDeps {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   readonly volumes: OpenVolumes;
-  readonly setting: DeviceSetting;
+  readonly setting: DeviceLocation;
   /** For the copies of a step. */
   readonly copies: Scratch;
   /** For the fragment that is checked. */
@@ -69,7 +69,7 @@ export class VolumeWriter {
   /**
    * Durable when it returns. Throws the system's errors; then the group's state on disk is unknown.
    */
-  append({ volume, position, memory, pieces }: Group): void {
+  append({ volume, position, memory, pieces }: WriteGroup): void {
     const sources: Uint8Array[] = [];
     for (let i = 0; i < pieces.length; i += 2) {
       const offset = pieces[i] as number;

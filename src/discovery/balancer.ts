@@ -1,6 +1,6 @@
 /** Chooses among the current endpoints, by one strategy. */
 import type { Clock, RandomStream } from '../io/index.js';
-import type { Outcome, PeerChoice } from '../resilience/index.js';
+import type { CallOutcome, PeerChoice } from '../resilience/index.js';
 import type { Endpoint } from './endpoint.js';
 import { leastLoaded } from './least-loaded.js';
 import { PeerView } from './peer-view.js';
@@ -61,7 +61,7 @@ export class Balancer implements PeerChoice {
     if (view !== undefined) view.inFlight++;
   }
 
-  ended(peer: string, tookMs: number, outcome: Outcome): void {
+  ended(peer: string, tookMs: number, outcome: CallOutcome): void {
     const view = this.#byAddress.get(peer);
     if (view === undefined) return;
     // A peer that was removed and added again has not counted the start of this call.

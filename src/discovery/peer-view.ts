@@ -1,7 +1,7 @@
 /** A peer as one client sees it. */
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
-import { LatencyWindow, type Outcome } from '../resilience/index.js';
+import { type CallOutcome, LatencyWindow } from '../resilience/index.js';
 import type { Endpoint } from './endpoint.js';
 
 const slowest = 0.99;
@@ -34,7 +34,7 @@ export class PeerView {
   }
 
   /** A failure counts as a slow answer: a peer that fails fast must not look like the best one. */
-  observe(tookMs: number, outcome: Outcome): void {
+  observe(tookMs: number, outcome: CallOutcome): void {
     const costMs = outcome === 'failure' ? Math.max(tookMs, limits.failureCostMs) : tookMs;
     this.#latencies.observe(costMs);
     const usualMs = this.latencyMs;

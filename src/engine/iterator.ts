@@ -5,7 +5,7 @@ import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { BlobReference, type StoreCursor } from '../state/index.js';
 import type { IteratorOptions } from './level-options.js';
 
-type Entry = [Uint8Array | undefined, Uint8Array | undefined, number?];
+type IteratorEntry = [Uint8Array | undefined, Uint8Array | undefined, number?];
 type StoredEntry = [Uint8Array | undefined, Uint8Array | BlobReference | undefined, number?];
 
 /** Entries fetched ahead by `next`. */
@@ -39,7 +39,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#signal = options.signal;
   }
 
-  async _next(): Promise<Entry | undefined> {
+  async _next(): Promise<IteratorEntry | undefined> {
     if (this.#hasCached) return this.#entryAt(this.#at++);
     // Without a limit often only one entry is wanted.
     const wanted = this.limit - this.count;
@@ -51,7 +51,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return this.#entryAt(this.#at++);
   }
 
-  async _nextv(size: number): Promise<Entry[]> {
+  async _nextv(size: number): Promise<IteratorEntry[]> {
     this.#first = false;
     if (this.#hasCached) {
       const taken = this.#cache.slice(this.#at, this.#at + size);
@@ -79,20 +79,20 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   }
 
   /** Nothing is awaited for a value that is there already. */
-  #entryAt(at: number): Entry | undefined | Promise<Entry> {
+  #entryAt(at: number): IteratorEntry | undefined | Promise<IteratorEntry> {
     const entry = this.#cache[at];
     return entry === undefined || isWhole(entry) ? entry : this.#wholeEntry(entry);
   }
 
-  async #wholeEntry([key, value, ...expiry]: StoredEntry): Promise<Entry> {
+  async #wholeEntry([key, value, ...expiry]: StoredEntry): Promise<IteratorEntry> {
     if (!(value instanceof BlobReference)) return [key, value, ...expiry];
     return [key, await this.#cursor.use(() => this.#store.whole(value)), ...expiry];
   }
 
   /** One after the other: how much memory that takes is up to who asked for so many. */
-  async #wholeEntries(entries: StoredEntry[]): Promise<Entry[]> {
+  async #wholeEntries(entries: StoredEntry[]): Promise<IteratorEntry[]> {
     if (entries.every(isWhole)) return entries;
-    const whole: Entry[] = [];
+    const whole: IteratorEntry[] = [];
     for (const entry of entries) whole.push(await this.#wholeEntry(entry));
     return whole;
   }
@@ -121,6 +121,6 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   }
 }
 
-function isWhole(entry: StoredEntry): entry is Entry {
+function isWhole(entry: StoredEntry): entry is IteratorEntry {
   return !(entry[1] instanceof BlobReference);
 }

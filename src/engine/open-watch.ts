@@ -8,7 +8,7 @@ import type { Sublevel } from './sublevel.js';
 import { bytesOf } from './transaction.js';
 import { type ShardFeeds, Watch } from './watch.js';
 
-type Level<K, V> = AbstractLevel<Uint8Array, K, V>;
+type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
 interface WatchRange<K> {
   readonly gt?: K;
@@ -48,7 +48,7 @@ export interface WatchedDatabase {
 
 /** Throws THEMIS_CONFIG_INVALID. */
 export function openWatch<K, V>(
-  level: Level<K, V>,
+  level: WatchedLevel<K, V>,
   { opened, open }: WatchedDatabase,
   options: WatchRange<K>,
 ): Watch<K, V> {
@@ -73,7 +73,7 @@ export function openWatch<K, V>(
 }
 
 function encodedRange<K, V>(
-  level: Level<K, V>,
+  level: WatchedLevel<K, V>,
   prefix: Uint8Array,
   options: WatchRange<K>,
 ): KeyRange {

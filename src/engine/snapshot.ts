@@ -3,7 +3,7 @@ import { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { PublicStore, SnapshotLease } from '../shard/index.js';
 
-type Store = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
+type SnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 'leases'>;
 
 /** abstract-level's types leave out the constructor's options. */
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
@@ -11,10 +11,10 @@ const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = Abstract
 export class ThemisSnapshot extends Snapshot {
   /** Reads see every write up to this version and none after it. */
   readonly version: number;
-  readonly #store: Store;
+  readonly #store: SnapshotSource;
   readonly #lease: SnapshotLease;
 
-  constructor(options: { owner: unknown }, store: Store) {
+  constructor(options: { owner: unknown }, store: SnapshotSource) {
     // First, because it may fail: what the superclass has registered will be closed.
     const version = store.acquireSnapshot();
     super(options);

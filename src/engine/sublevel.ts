@@ -24,8 +24,8 @@ export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Arra
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-type Level = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {
-  readonly parent: Level | null;
+type HookedLevel = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {
+  readonly parent: HookedLevel | null;
 };
 
 /** An operation as abstract-level's hooks get it. */
@@ -90,7 +90,7 @@ export class ThemisSublevel<Parent, K, V>
       giveTtl(operation, operation.sublevel ?? this);
     });
     // A batch further up may name this sublevel; what is below gets the key alone.
-    let above: Level | null = parent as Level;
+    let above: HookedLevel | null = parent as HookedLevel;
     for (; above !== null; above = above.parent) above.hooks.prewrite.add(giveSublevelTtl);
   }
 

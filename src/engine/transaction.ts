@@ -24,7 +24,7 @@ import type { ValueEntry } from './entry-methods.js';
 import { levelOf, type Sublevel, ttlOf } from './sublevel.js';
 
 /** A database, or a sublevel of one. */
-type Level<K, V> = AbstractLevel<Uint8Array, K, V>;
+type TransactionLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
 export interface WriteEncodings {
   readonly keyEncoding?: string;
@@ -45,11 +45,11 @@ export type TransactionBatch<K, V> = readonly (WriteEncodings & {
   ))[];
 
 export class Transaction<K = string, V = string> {
-  readonly #level: Level<K, V>;
+  readonly #level: TransactionLevel<K, V>;
   readonly #attempt: Attempt;
   readonly #clock: Clock;
 
-  constructor(level: Level<K, V>, attempt: Attempt, clock: Clock) {
+  constructor(level: TransactionLevel<K, V>, attempt: Attempt, clock: Clock) {
     this.#level = level;
     this.#attempt = attempt;
     this.#clock = clock;
@@ -126,17 +126,21 @@ export class Transaction<K = string, V = string> {
   }
 
   /** Entries as of the call, what the transaction has written among them. */
-  iterator(options: AbstractIteratorOptions<K, V> = {}): AbstractIterator<Level<K, V>, K, V> {
+  iterator(
+    options: AbstractIteratorOptions<K, V> = {},
+  ): AbstractIterator<TransactionLevel<K, V>, K, V> {
     return this.#level.iterator(this.#with(options));
   }
 
-  keys(options: AbstractKeyIteratorOptions<K> = {}): AbstractKeyIterator<Level<K, V>, K> {
+  keys(
+    options: AbstractKeyIteratorOptions<K> = {},
+  ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
     return this.#level.keys(this.#with(options));
   }
 
   values(
     options: AbstractValueIteratorOptions<K, V> = {},
-  ): AbstractValueIterator<Level<K, V>, K, V> {
+  ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
     return this.#level.values(this.#with(options));
   }
 
@@ -164,7 +168,7 @@ export class Transaction<K = string, V = string> {
     return within(this.#attempt, options);
   }
 
-  #own<SubK, SubV>(sublevel: Sublevel<SubK, SubV>): Level<SubK, SubV> {
+  #own<SubK, SubV>(sublevel: Sublevel<SubK, SubV>): TransactionLevel<SubK, SubV> {
     const level = levelOf(sublevel);
     if (rootOf(level) === rootOf(this.#level)) return level;
     const message = 'The sublevel is one of another database; a transaction works within one.';
@@ -181,7 +185,7 @@ export class Transaction<K = string, V = string> {
   }
 
   #putOf(
-    level: Level<K, V>,
+    level: TransactionLevel<K, V>,
     key: K,
     value: V,
     options: WriteEncodings & Lifetime,
@@ -198,20 +202,20 @@ export class Transaction<K = string, V = string> {
     };
   }
 
-  #delOf(level: Level<K, V>, key: K, options: WriteEncodings): TransactionOperation {
+  #delOf(level: TransactionLevel<K, V>, key: K, options: WriteEncodings): TransactionOperation {
     const encodedKey = this.#encodedKey(level, key, options);
     checkUserKey(encodedKey);
     return { type: 'del', key: encodedKey };
   }
 
-  #encodedKey(level: Level<K, V>, key: K, names: ReadEncodings): Uint8Array {
+  #encodedKey(level: TransactionLevel<K, V>, key: K, names: ReadEncodings): Uint8Array {
     const encoded = encodingOf(level, 'keyEncoding', names).encode(present(key, 'key'));
     return bytesOf(level.prefixKey(bytesOf(encoded), 'view'));
   }
 }
 
 /** The database that a sublevel is of. */
-function rootOf<K, V>(level: Level<K, V>): unknown {
+function rootOf<K, V>(level: TransactionLevel<K, V>): unknown {
   return 'db' in level ? level.db : level;
 }
 
@@ -230,7 +234,7 @@ function observed<T>(work: Promise<T>): Promise<T> {
 }
 
 function encodingOf<K, V>(
-  level: Level<K, V>,
+  level: TransactionLevel<K, V>,
   kind: 'keyEncoding' | 'valueEncoding',
   names: ReadEncodings,
 ): { encode(data: unknown): unknown; decode(data: Uint8Array): unknown } {

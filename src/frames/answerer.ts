@@ -6,16 +6,16 @@ import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { FramePort } from '../io/index.js';
 import type { BodyReader } from './body-reader.js';
-import { Connection, type ConnectionOptions } from './connection.js';
+import { Connection, type ConnectionDeps } from './connection.js';
 import { kinds, writeError } from './message.js';
 
 /** Body of the answer; undefined for none. */
-export type Answer = Promise<Uint8Array | undefined> | Promise<void>;
+export type PendingAnswer = Promise<Uint8Array | undefined> | Promise<void>;
 
 /** Begins a call. The arguments may be read until it returns; a thrown error becomes the answer. */
-export type Serve = (method: number, body: BodyReader) => Answer;
+export type Serve = (method: number, body: BodyReader) => PendingAnswer;
 
-export interface AnswererOptions extends ConnectionOptions {
+export interface AnswererDeps extends ConnectionDeps {
   readonly serve: Serve;
   /** Called when the caller is gone, to close its open resources. */
   readonly ended: () => void;
@@ -27,7 +27,7 @@ export class Answerer {
   #open = 0;
   #isEnded = false;
 
-  constructor(port: FramePort, options: AnswererOptions) {
+  constructor(port: FramePort, options: AnswererDeps) {
     this.#serve = options.serve;
     const isBusy = (): boolean => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax;
     this.#connection = new Connection(
@@ -63,7 +63,7 @@ export class Answerer {
       throw new ThemisError('THEMIS_MESSAGE_INVALID', message);
     }
     const { out } = this.#connection;
-    let answer: Answer;
+    let answer: PendingAnswer;
     try {
       answer = this.#serve(body.u8(), body);
     } catch (error) {

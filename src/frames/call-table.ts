@@ -2,16 +2,16 @@
  * A service at the other end of a connection, described once: the table of its calls makes the
  * object that is called at one end, and the handlers at the other.
  */
-import type { Answer } from './answerer.js';
+import type { PendingAnswer } from './answerer.js';
 import { BodyReader } from './body-reader.js';
 import { type BodyWriter, bodyOf } from './body-writer.js';
 import type { Caller } from './caller.js';
 import { type Codec, nothing } from './codec.js';
-import type { Method } from './message.js';
+import type { MethodNumber } from './message.js';
 
 /** Begins a call; its arguments may be read until it returns. */
-export type Handler = (body: BodyReader) => Answer;
-export type Handlers = Readonly<Record<Method, Handler>>;
+export type Handler = (body: BodyReader) => PendingAnswer;
+export type Handlers = Readonly<Record<MethodNumber, Handler>>;
 
 /** Runs work on the current connection, and translates the error when that is lost. */
 export type Answered = <T>(work: (caller: Caller) => Promise<T>) => Promise<T>;
@@ -19,7 +19,7 @@ export type Answered = <T>(work: (caller: Caller) => Promise<T>) => Promise<T>;
 type Arguments = readonly unknown[];
 
 interface TableCall<Asked extends Arguments, T> {
-  readonly method: Method;
+  readonly method: MethodNumber;
   /** The arguments in their order. */
   readonly takes: { readonly [At in keyof Asked]-?: Codec<Asked[At]> };
   /** `read` gets the arguments, too: the answer may not repeat them. */

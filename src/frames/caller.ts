@@ -7,13 +7,13 @@ import { limits } from '../config/index.js';
 import type { FramePort, Timers } from '../io/index.js';
 import type { BodyReader } from './body-reader.js';
 import type { BodyWriter } from './body-writer.js';
-import { Connection, type ConnectionOptions } from './connection.js';
-import { kinds, type Method, readError } from './message.js';
+import { Connection, type ConnectionDeps } from './connection.js';
+import { kinds, type MethodNumber, readError } from './message.js';
 
 /** Reads an answer; `null` for a call that succeeded and answers nothing. */
 export type Decode<T> = (body: BodyReader | null) => T;
 
-export interface CallerOptions extends ConnectionOptions {
+export interface CallerDeps extends ConnectionDeps {
   /** To be called for every call: keeps the process alive until it is answered. */
   readonly keep: () => void;
 }
@@ -40,7 +40,7 @@ export class Caller {
   #pins = 0;
   #ended: ThemisError | null = null;
 
-  constructor(port: FramePort, options: CallerOptions) {
+  constructor(port: FramePort, options: CallerDeps) {
     this.#keep = options.keep;
     this.#timers = options.timers;
     const listener = {
@@ -86,7 +86,7 @@ export class Caller {
    * Begins a call: its arguments are written next, and then `read` or `write` is called. Throws the
    * error that ended the connection, and THEMIS_OVERLOADED.
    */
-  begin(method: Method): BodyWriter {
+  begin(method: MethodNumber): BodyWriter {
     if (this.#ended !== null) throw this.#ended;
     const { out } = this.#connection;
     if (
@@ -100,7 +100,7 @@ export class Caller {
   }
 
   /** The same for a call that makes room: it is not refused for others that wait. */
-  beginAlways(method: Method): BodyWriter {
+  beginAlways(method: MethodNumber): BodyWriter {
     if (this.#ended !== null) throw this.#ended;
     this.#keep();
     do this.#next = (this.#next + 1) >>> 0;

@@ -10,9 +10,9 @@ import { limits } from '../config/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
 import { BodyReader } from './body-reader.js';
 import { headBytes, kinds, mark, protocols, readError, writeError } from './message.js';
-import { Outbox } from './outbox.js';
+import { FrameOutbox } from './outbox.js';
 
-export interface ConnectionOptions {
+export interface ConnectionDeps {
   readonly timers: Timers;
   /** How long the other end may be silent, in milliseconds. Default limits.callerIdleMs. */
   readonly idleMs?: number;
@@ -39,7 +39,7 @@ interface Parts {
 }
 
 export class Connection {
-  readonly out: Outbox;
+  readonly out: FrameOutbox;
   readonly #port: FramePort;
   readonly #listener: ConnectionListener;
   readonly #body = new BodyReader();
@@ -51,11 +51,11 @@ export class Connection {
   #silentLooks = 0;
   #error: ThemisError | null = null;
 
-  constructor(port: FramePort, listener: ConnectionListener, options: ConnectionOptions) {
+  constructor(port: FramePort, listener: ConnectionListener, options: ConnectionDeps) {
     const { timers, idleMs = limits.callerIdleMs } = options;
     this.#port = port;
     this.#listener = listener;
-    this.out = new Outbox(port, (task) => timers.defer(task));
+    this.out = new FrameOutbox(port, (task) => timers.defer(task));
     port.listener = {
       received: (frame) => this.#arrived(frame),
       drained: () => {

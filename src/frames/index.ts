@@ -15,7 +15,7 @@
  * the right form. Everything that waits is bounded. The layers above define the methods. May
  * import: base, config, io.
  */
-export { type Answer, Answerer } from './answerer.js';
+export { Answerer, type PendingAnswer } from './answerer.js';
 export { BodyReader } from './body-reader.js';
 export { BodyWriter, bodyOf, jsonBody } from './body-writer.js';
 export type { CallFailure } from './call-failure.js';

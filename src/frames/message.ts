@@ -36,7 +36,7 @@ export const mark = 0x53_4d_48_54;
 export const protocols = { oldest: 2, newest: 2 } as const;
 
 /** The method of a call; the answering end defines the methods. */
-export type Method = number;
+export type MethodNumber = number;
 
 export function writeError(out: BodyWriter, error: unknown): void {
   const isOurs = isThemisError(error);

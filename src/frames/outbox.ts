@@ -20,7 +20,7 @@ interface LongAnswer {
   at: number;
 }
 
-export class Outbox {
+export class FrameOutbox {
   readonly #port: FramePort;
   readonly #defer: (task: () => void) => void;
   #open = new BodyWriter(frameBytes);

@@ -18,7 +18,7 @@ export function memoryFramePorts(options: MemoryFramePortOptions): [FramePort, F
 }
 
 /** Null marks the end of the stream. */
-type Sent = Uint8Array | null;
+type SentFrame = Uint8Array | null;
 
 class MemoryFramePort implements FramePort {
   readonly #defer: MemoryFramePortOptions['defer'];
@@ -26,7 +26,7 @@ class MemoryFramePort implements FramePort {
   listener = noListener;
   peer: MemoryFramePort | null = null;
   /** Frames that the other end sent and this one has not received. */
-  #arriving: Sent[] = [];
+  #arriving: SentFrame[] = [];
   #arrivingBytes = 0;
   #isPaused = false;
   #isEnding = false;
@@ -61,7 +61,7 @@ class MemoryFramePort implements FramePort {
     this.#defer(() => this.#end());
   }
 
-  #arrives(sent: Sent): boolean {
+  #arrives(sent: SentFrame): boolean {
     this.#arriving.push(sent);
     this.#arrivingBytes += sent?.length ?? 0;
     this.#defer(() => this.#receive());

@@ -9,12 +9,12 @@ import { must, ThemisError } from '../base/index.js';
 
 const packageName = 'themis-engine';
 
-interface Manifest {
+interface PackageManifest {
   readonly name?: string;
   readonly version?: string;
 }
 
-function manifestOf(folder: string): Manifest {
+function manifestOf(folder: string): PackageManifest {
   return JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
 }
 

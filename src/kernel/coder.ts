@@ -27,7 +27,7 @@ import {
 import type { CodingKernel, PreparedProduct } from './coding-kernel.js';
 import { type CodingMatrix, parityRows } from './coding-matrix.js';
 import { PlanCache } from './plan-cache.js';
-import { type Code, reconstruction } from './reconstruction.js';
+import { type CodeMatrix, reconstruction } from './reconstruction.js';
 import type { Slab } from './slab.js';
 
 export interface CoderShape {
@@ -64,7 +64,7 @@ export class Coder {
   readonly matrix: CodingMatrix;
   /** Name of the kernel that computes. */
   readonly kernel: string;
-  readonly #code: Code;
+  readonly #code: CodeMatrix;
   readonly #encoding: PreparedProduct;
   readonly #plans: PlanCache;
   /** The plan of the latest reconstruction; it is the last one that the cache would drop. */

@@ -17,12 +17,12 @@ function standardPaths(): string[] {
   return folders.map((folder) => join(packageFolder, folder, 'themis.node'));
 }
 
-type Attempt =
+type AddonLoad =
   | { readonly kind: 'loaded'; readonly addon: Addon }
   | { readonly kind: 'absent'; readonly why: string }
   | { readonly kind: 'broken'; readonly why: string };
 
-function attempt(path: string): Attempt {
+function attempt(path: string): AddonLoad {
   let loaded: unknown;
   try {
     loaded = load(path);

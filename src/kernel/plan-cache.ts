@@ -5,7 +5,7 @@
  */
 import type { PreparedProduct, ShardProduct } from './coding-kernel.js';
 
-interface Entry {
+interface CachedPlan {
   readonly prepared: PreparedProduct;
   readonly coefficients: number;
 }
@@ -15,7 +15,7 @@ export class PlanCache {
   readonly #coefficientsMax: number;
   readonly #prepare: (product: ShardProduct) => PreparedProduct;
   /** In order of use: a Map iterates as its keys were inserted. */
-  readonly #entries = new Map<bigint, Entry>();
+  readonly #entries = new Map<bigint, CachedPlan>();
   #coefficients = 0;
 
   constructor(

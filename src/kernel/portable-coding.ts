@@ -25,12 +25,12 @@ interface Term {
 }
 
 /** Two sources that are taken in one pass over a block: more would not leave registers enough. */
-type Pass = readonly [Term, Term];
+type TermPair = readonly [Term, Term];
 
 /** Up to four targets, and the passes that sum them up. */
-interface Group {
+interface PortableGroup {
   readonly targets: readonly number[];
-  readonly passes: readonly Pass[];
+  readonly passes: readonly TermPair[];
 }
 
 /** table[b]: lane i is the i-th coefficient times b. */
@@ -45,14 +45,14 @@ function tableOf(coefficients: readonly number[]): Int32Array {
 }
 
 /** The group of targets first ... first+3; an odd source is joined by one that adds nothing. */
-function groupOf({ coefficients, sources, targets }: ShardProduct, first: number): Group {
+function groupOf({ coefficients, sources, targets }: ShardProduct, first: number): PortableGroup {
   const rows = Array.from(targets.subarray(first, first + laneCount), (_, lane) => first + lane);
   const terms = Array.from(sources, (source, j) => {
     const column = rows.map((row) => coefficients[row * sources.length + j] as number);
     return { source, table: tableOf(column) };
   });
   const nothing: Term = { source: sources[0] as number, table: tableOf([]) };
-  const passes: Pass[] = [];
+  const passes: TermPair[] = [];
   for (let j = 0; j < terms.length; j += 2) {
     const [a = nothing, b = nothing] = terms.slice(j, j + 2);
     passes.push([a, b]);
@@ -106,12 +106,12 @@ function addPair(
 }
 
 /** The computed bytes of one target in a block. */
-class Lane {
+class ByteLane {
   readonly bytes = new Uint8Array(blockBytes);
   readonly view = new DataView(this.bytes.buffer);
 }
 
-type Lanes = readonly [Lane, Lane, Lane, Lane];
+type Lanes = readonly [ByteLane, ByteLane, ByteLane, ByteLane];
 
 /**
  * As addPair, but the sums go to the lanes, of which the first `targets` matter, and not back to
@@ -149,7 +149,7 @@ function cutPair(
 }
 
 /** The first of `count` bytes from `at` on that differs from its lane, or -1. */
-function compare(lane: Lane, count: number, view: DataView, at: number): number {
+function compare(lane: ByteLane, count: number, view: DataView, at: number): number {
   const whole = count & ~3;
   let i = 0;
   while (i < whole && view.getInt32(at + i, true) === lane.view.getInt32(i, true)) i += 4;
@@ -159,16 +159,22 @@ function compare(lane: Lane, count: number, view: DataView, at: number): number 
 
 /** Sums of the current block. Calls never overlap, so they can share it. */
 const words = new Int32Array(blockBytes);
-const lanes: Lanes = [new Lane(), new Lane(), new Lane(), new Lane()];
+const lanes: Lanes = [new ByteLane(), new ByteLane(), new ByteLane(), new ByteLane()];
 
 /** Computes `count` bytes of the group's targets, from `at` on, into the lanes. */
-function sum(view: DataView, at: number, stride: number, count: number, group: Group): void {
+function sum(
+  view: DataView,
+  at: number,
+  stride: number,
+  count: number,
+  group: PortableGroup,
+): void {
   const whole = count & ~3;
   const { passes } = group;
   const last = passes.length - 1;
   if (last === 0) words.fill(0, 0, whole);
   for (let i = 0; i <= last; i++) {
-    const [{ source: a, table: ta }, { source: b, table: tb }] = passes[i] as Pass;
+    const [{ source: a, table: ta }, { source: b, table: tb }] = passes[i] as TermPair;
     const [p, q] = [at + a * stride, at + b * stride];
     if (i === last) cutPair(words, whole, view, p, q, ta, tb, lanes, group.targets.length);
     else if (i === 0) setPair(words, whole, view, p, q, ta, tb);
@@ -178,7 +184,13 @@ function sum(view: DataView, at: number, stride: number, count: number, group: G
 }
 
 /** One byte of the lanes, `i`: of the last three in a shard. */
-function sumByte(view: DataView, at: number, stride: number, i: number, group: Group): void {
+function sumByte(
+  view: DataView,
+  at: number,
+  stride: number,
+  i: number,
+  group: PortableGroup,
+): void {
   let word = 0;
   for (const [a, b] of group.passes) {
     word ^= at4(a.table, view.getUint8(at + a.source * stride), 0);
@@ -193,7 +205,7 @@ function viewOf({ bytes }: Slab): DataView {
 
 function prepare(shardProduct: ShardProduct): PreparedProduct {
   const { sources, targets } = shardProduct;
-  const groups: Group[] = [];
+  const groups: PortableGroup[] = [];
   for (let first = 0; first < targets.length; first += laneCount) {
     groups.push(groupOf(shardProduct, first));
   }

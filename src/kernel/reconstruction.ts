@@ -12,7 +12,7 @@ import { product } from './galois-field.js';
 import { inverseOf } from './matrix-inverse.js';
 
 /** A systematic code: shards 0 ... data-1 are the data, the others rows x data. */
-export interface Code {
+export interface CodeMatrix {
   readonly data: number;
   readonly parity: number;
   /** Row-major, `parity` rows of `data` coefficients. */
@@ -28,7 +28,7 @@ function range(from: number, end: number): number[] {
   return Array.from({ length: end - from }, (_, i) => from + i);
 }
 
-function tooFew(code: Code, present: bigint): never {
+function tooFew(code: CodeMatrix, present: bigint): never {
   const shards = code.data + code.parity;
   const missing = range(0, shards).filter((shard) => !isIn(present, shard));
   throw new ThemisError(
@@ -39,7 +39,7 @@ function tooFew(code: Code, present: bigint): never {
 }
 
 /** Rows that give the lost data shards from the sources: data that is there, then used parity. */
-function lostRows(code: Code, there: number[], lost: number[], used: number[]): Uint8Array {
+function lostRows(code: CodeMatrix, there: number[], lost: number[], used: number[]): Uint8Array {
   const { data, rows } = code;
   const e = lost.length;
   const block = new Uint8Array(e * e);
@@ -69,7 +69,7 @@ function lostRows(code: Code, there: number[], lost: number[], used: number[]): 
  * of them: data shards first. Wanted shards must not be among the present. Throws
  * THEMIS_SHARDS_MISSING when fewer than `data` shards are there.
  */
-export function reconstruction(code: Code, present: bigint, wanted: bigint): ShardProduct {
+export function reconstruction(code: CodeMatrix, present: bigint, wanted: bigint): ShardProduct {
   const { data, parity, rows } = code;
   const there = range(0, data).filter((shard) => isIn(present, shard));
   const lost = range(0, data).filter((shard) => !isIn(present, shard));

@@ -9,10 +9,10 @@
  */
 
 /** Encoded instructions. */
-export type Code = readonly number[];
+export type Bytecode = readonly number[];
 
 /** An unsigned number in LEB128. */
-function unsigned(value: number): Code {
+function unsigned(value: number): Bytecode {
   const bytes: number[] = [];
   let rest = value;
   while (rest > 0x7f) {
@@ -23,7 +23,7 @@ function unsigned(value: number): Code {
 }
 
 /** A signed 32-bit number in LEB128. */
-function signed(value: number): Code {
+function signed(value: number): Bytecode {
   const bytes: number[] = [];
   let rest = value;
   while (rest < -64 || rest > 63) {
@@ -33,35 +33,35 @@ function signed(value: number): Code {
   return [...bytes, rest & 0x7f];
 }
 
-function vector(items: readonly Code[]): Code {
+function vector(items: readonly Bytecode[]): Bytecode {
   return [...unsigned(items.length), ...items.flat()];
 }
 
-function sized(code: Code): Code {
+function sized(code: Bytecode): Bytecode {
   return [...unsigned(code.length), ...code];
 }
 
-function text(value: string): Code {
+function text(value: string): Bytecode {
   return sized([...Buffer.from(value, 'utf8')]);
 }
 
 /** Instructions, by their names in the specification. */
 export const op = {
-  get: (local: number): Code => [0x20, ...unsigned(local)],
-  set: (local: number): Code => [0x21, ...unsigned(local)],
-  i32Const: (value: number): Code => [0x41, ...signed(value)],
+  get: (local: number): Bytecode => [0x20, ...unsigned(local)],
+  set: (local: number): Bytecode => [0x21, ...unsigned(local)],
+  i32Const: (value: number): Bytecode => [0x41, ...signed(value)],
   i32Add: [0x6a],
   i32Sub: [0x6b],
   i32ShrU: [0x76],
   /** Repeats `body` while it leaves a number that is not zero. */
-  loopWhile: (body: Code): Code => [0x03, 0x40, ...body, 0x0d, 0x00, 0x0b],
+  loopWhile: (body: Bytecode): Bytecode => [0x03, 0x40, ...body, 0x0d, 0x00, 0x0b],
   /** Runs `body` when the number on the stack is not zero. */
-  ifThen: (body: Code): Code => [0x04, 0x40, ...body, 0x0b],
+  ifThen: (body: Bytecode): Bytecode => [0x04, 0x40, ...body, 0x0b],
   return: [0x0f],
   /** 16 bytes at the address on the stack, at any alignment. */
   v128Load: [0xfd, 0x00, 0x00, 0x00],
   v128Store: [0xfd, 0x0b, 0x00, 0x00],
-  v128Const: (bytes: readonly number[]): Code => [0xfd, 0x0c, ...bytes],
+  v128Const: (bytes: readonly number[]): Bytecode => [0xfd, 0x0c, ...bytes],
   v128And: [0xfd, 0x4e],
   v128Xor: [0xfd, 0x51],
   v128AnyTrue: [0xfd, 0x53],
@@ -80,15 +80,15 @@ export interface FunctionSource {
   readonly vectors: number;
   /** True when it returns an i32. */
   readonly returns: boolean;
-  readonly body: Code;
+  readonly body: Bytecode;
 }
 
-function typeOf({ parameters, returns }: FunctionSource): Code {
+function typeOf({ parameters, returns }: FunctionSource): Bytecode {
   const inputs = vector(Array.from({ length: parameters }, () => [i32]));
   return [0x60, ...inputs, ...vector(returns ? [[i32]] : [])];
 }
 
-function bodyOf({ vectors, body }: FunctionSource): Code {
+function bodyOf({ vectors, body }: FunctionSource): Bytecode {
   const locals = vector(vectors === 0 ? [] : [[...unsigned(vectors), v128]]);
   return sized([...locals, ...body, 0x0b]);
 }
@@ -97,7 +97,10 @@ function bodyOf({ vectors, body }: FunctionSource): Code {
 export function assemble(functions: readonly FunctionSource[]): Uint8Array {
   // One page at least, without a maximum, so that every memory fits.
   const memory = [0x02, 0x00, ...unsigned(1)];
-  const section = (id: number, items: readonly Code[]): Code => [id, ...sized(vector(items))];
+  const section = (id: number, items: readonly Bytecode[]): Bytecode => [
+    id,
+    ...sized(vector(items)),
+  ];
   return Uint8Array.from([
     ...[0x00, 0x61, 0x73, 0x6d, 0x01, 0x00, 0x00, 0x00],
     ...section(1, functions.map(typeOf)),

@@ -39,7 +39,7 @@ interface Instance {
 }
 
 /** One call of a tile: targets summed up over one source, or over several. */
-interface Pass {
+interface WasmPass {
   /** Index of the tile that writes; the next one adds. */
   readonly tile: number;
   /** Addresses of targets and sources, the length (set for each call), and the coefficients. */
@@ -48,9 +48,9 @@ interface Pass {
 }
 
 /** Up to four targets, and the passes that sum them up. */
-interface Group {
+interface WasmGroup {
   readonly targets: readonly number[];
-  readonly passes: readonly Pass[];
+  readonly passes: readonly WasmPass[];
 }
 
 /** A block of shards: shard i has `length` bytes, a multiple of stepBytes, from at + i x stride. */
@@ -67,10 +67,10 @@ function powers(coefficient: number, first: number): number {
   return word;
 }
 
-function groupOf({ coefficients, sources, targets }: ShardProduct, first: number): Group {
+function groupOf({ coefficients, sources, targets }: ShardProduct, first: number): WasmGroup {
   const rows = Array.from(targets.subarray(first, first + lanes), (_, lane) => first + lane);
   const fitting = [...tiles.entries()].filter(([, [height]]) => height === rows.length);
-  const passes: Pass[] = [];
+  const passes: WasmPass[] = [];
   for (let j = 0; j < sources.length; ) {
     const left = sources.length - j;
     const [tile, [, width]] = must(
@@ -93,7 +93,7 @@ function groupOf({ coefficients, sources, targets }: ShardProduct, first: number
 }
 
 /** Sums the sources that were copied up into the lanes. */
-function sum(instance: Instance, { passes }: Group, length: number): void {
+function sum(instance: Instance, { passes }: WasmGroup, length: number): void {
   for (const [i, { tile, numbers, lengthAt }] of passes.entries()) {
     numbers[lengthAt] = length;
     const call = instance.tiles[i > 0 ? tile + 1 : tile] as WasmFunction;
@@ -115,7 +115,7 @@ function difference({ bytes, compare }: Instance, lane: number, expected: Uint8A
 class WasmProduct implements PreparedProduct {
   readonly #instance: Instance;
   readonly #product: ShardProduct;
-  readonly #groups: Group[] = [];
+  readonly #groups: WasmGroup[] = [];
   #portable: PreparedProduct | undefined;
 
   constructor(instance: Instance, shardProduct: ShardProduct) {

@@ -14,7 +14,7 @@
  * bytes c, 2c, 4c, 8c and `high` 16c ... 128c, lowest first; there is a pair for each target and
  * source, those of the first target first.
  */
-import { assemble, type Code, type FunctionSource, op } from './wasm-assembler.js';
+import { assemble, type Bytecode, type FunctionSource, op } from './wasm-assembler.js';
 
 /** Bytes of each shard in one loop iteration. */
 export const stepBytes = 16;
@@ -37,8 +37,8 @@ const bits = [0, 1, 2, 3].map((bit) =>
 );
 
 /** The table of 16 products, from the four bytes of a parameter; `masks` is the first of bits. */
-function table(parameter: number, masks: number): Code {
-  const parts = bits.map((_, bit): Code => {
+function table(parameter: number, masks: number): Bytecode {
+  const parts = bits.map((_, bit): Bytecode => {
     const byte = [...op.get(parameter), ...op.i32Const(8 * bit), ...op.i32ShrU, ...op.i8x16Splat];
     const sum = bit === 0 ? [] : op.v128Xor;
     return [...byte, ...op.get(masks + bit), ...op.v128And, ...sum];
@@ -47,7 +47,7 @@ function table(parameter: number, masks: number): Code {
 }
 
 /** local += number */
-function advance(local: number, number: number): Code {
+function advance(local: number, number: number): Bytecode {
   return [...op.get(local), ...op.i32Const(number), ...op.i32Add, ...op.set(local)];
 }
 
@@ -63,15 +63,15 @@ function tile(targets: number, sources: number, adding: boolean): FunctionSource
   const high = low + 1;
 
   /** Splits 16 bytes of each source into nibbles: locals low and high + 2 x source. */
-  const split = (source: number): Code => [
+  const split = (source: number): Bytecode => [
     ...[...op.get(targets + source), ...op.v128Load, ...op.set(low + 2 * source)],
     ...[...op.get(low + 2 * source), ...op.i32Const(4), ...op.i16x8ShrU],
     ...[...op.get(nibble), ...op.v128And, ...op.set(high + 2 * source)],
     ...[...op.get(low + 2 * source), ...op.get(nibble), ...op.v128And],
     ...op.set(low + 2 * source),
   ];
-  const sum = (target: number): Code => {
-    const terms: Code[] = [];
+  const sum = (target: number): Bytecode => {
+    const terms: Bytecode[] = [];
     for (let source = 0; source < sources; source++) {
       const at = tables + 2 * (target * sources + source);
       terms.push(

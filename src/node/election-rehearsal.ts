@@ -19,7 +19,7 @@ export interface Candidate {
   readonly recovered: RecoveredGroup;
 }
 
-interface Sent {
+interface RehearsedMessage {
   readonly to: number;
   readonly event: GroupEvent;
 }
@@ -49,7 +49,7 @@ export function canElect(
       return [self.node, { self, replica: new PaxosGroup(options) }];
     }),
   );
-  const sent: Sent[] = [];
+  const sent: RehearsedMessage[] = [];
   const step = (node: number, event: GroupEvent, nowMs: number): void => {
     const player = replicas.get(node);
     if (player === undefined) return;

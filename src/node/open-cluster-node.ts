@@ -4,13 +4,13 @@ import type { RecoveredGroup } from '../consensus/index.js';
 import type { FragmentNode } from '../shard/index.js';
 import {
   type Backend,
+  type ComputeTarget,
   damageText,
   defineMetrics,
   type LogReport,
   openFolder,
   prepareFolder,
   reviveGroup,
-  type TaskSetting,
 } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import type { Identity } from '../wal/index.js';
@@ -140,7 +140,7 @@ function prepareShard(
 ): Promise<PreparedReplica> {
   const shard = shardFolder(directory, group);
   makeFolder(backend, shard, `${directory}/shards`);
-  const setting: TaskSetting = { directory: shard, kernel: options.kernel, identity };
+  const setting: ComputeTarget = { directory: shard, kernel: options.kernel, identity };
   return prepareReplicaState(backend, setting, logStart);
 }
 
@@ -153,7 +153,7 @@ function makeFolder({ fileSystem }: Backend, path: string, parent: string): void
 /** Reads a group's journal from the log of a running node, from the newest snapshot on. */
 async function readJournal(
   { backend, options, directory }: ClusterNodeOptions,
-  { identity }: TaskSetting,
+  { identity }: ComputeTarget,
   group: number,
 ): Promise<RecoveredGroup> {
   const known = { group, appliedIndex: 0, snapshot: null };

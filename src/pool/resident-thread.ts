@@ -22,13 +22,13 @@ export interface ResidentThreadOptions {
 }
 
 /** A request and its answer, paired by number. */
-interface Request {
+interface PendingRequest {
   readonly resolve: (value: unknown) => void;
   readonly reject: (error: unknown) => void;
   readonly task: string;
 }
 
-interface Answer {
+interface ThreadAnswer {
   readonly id: number;
   readonly outcome: Outcome<unknown>;
 }
@@ -56,13 +56,13 @@ export class ResidentThread implements ThreadPart {
   readonly #piscina: Piscina;
   readonly #port: MessagePort;
   readonly #workerPort: MessagePort;
-  readonly #requests = new Map<number, Request>();
+  readonly #requests = new Map<number, PendingRequest>();
   readonly #worker: Worker;
   /** Rejects when the thread exits unexpectedly. */
   readonly #dying: Promise<never>;
   #rejectDying: (death: ThemisError) => void = () => undefined;
   readonly #loading = new LoadingThreads();
-  readonly #parts = new Map<number, Part>();
+  readonly #parts = new Map<number, ResidentPart>();
   #nextId = 1;
   #nextPart = 1;
   #references = 0;
@@ -86,7 +86,7 @@ export class ResidentThread implements ThreadPart {
     this.#port = port1;
     this.#workerPort = port2;
     this.#piscina.on('error', (error: unknown) => this.#die(messageOf(error)));
-    port1.on('message', (message: Answer | PartEvent) => this.#receive(message));
+    port1.on('message', (message: ThreadAnswer | PartEvent) => this.#receive(message));
     port1.unref();
     this.#dying = new Promise((_, reject) => {
       this.#rejectDying = reject;
@@ -112,7 +112,7 @@ export class ResidentThread implements ThreadPart {
   /** Creates a part. Its requests carry a number that identifies it to the thread. */
   part(): ThreadPart {
     const number = this.#nextPart++;
-    const part = new Part(this, number, () => this.#parts.delete(number));
+    const part = new ResidentPart(this, number, () => this.#parts.delete(number));
     this.#parts.set(number, part);
     return part;
   }
@@ -162,7 +162,7 @@ export class ResidentThread implements ThreadPart {
     this.#rejectAll(new ThemisError('THEMIS_CLOSED', `The ${this.#name} thread was closed.`));
   }
 
-  #receive(message: Answer | PartEvent): void {
+  #receive(message: ThreadAnswer | PartEvent): void {
     if ('event' in message) {
       if (message.part === 0) this.#onEvent?.(message.event);
       else this.#parts.get(message.part)?.reported(message.event);
@@ -204,7 +204,7 @@ export class ResidentThread implements ThreadPart {
   }
 }
 
-class Part implements ThreadPart {
+class ResidentPart implements ThreadPart {
   readonly #thread: ResidentThread;
   readonly #number: number;
   readonly #closed: () => void;

@@ -9,7 +9,7 @@ import {
   type StoreEntry,
 } from '../state/index.js';
 
-export type Entry = Readonly<StoreEntry>;
+export type BackupEntry = Readonly<StoreEntry>;
 
 /** Read at a time: as many entries as have about so many bytes, if they are as those before them. */
 const readBytes = 1 * MiB;
@@ -18,21 +18,21 @@ const entriesAtFirst = 8;
 
 export class EntryReader {
   readonly #cursor: StoreCursor;
-  readonly #read: (entries: readonly Entry[], bytes: number) => Promise<void>;
-  #ahead: readonly Entry[] = [];
+  readonly #read: (entries: readonly BackupEntry[], bytes: number) => Promise<void>;
+  #ahead: readonly BackupEntry[] = [];
   #at = 0;
   #count = entriesAtFirst;
 
   /** `read` is told of all entries that were read, before the first of them is given out. */
   constructor(
     cursor: StoreCursor,
-    read: (entries: readonly Entry[], bytes: number) => Promise<void>,
+    read: (entries: readonly BackupEntry[], bytes: number) => Promise<void>,
   ) {
     this.#cursor = cursor;
     this.#read = read;
   }
 
-  async next(): Promise<Entry | null> {
+  async next(): Promise<BackupEntry | null> {
     if (this.#at === this.#ahead.length) await this.#readAhead();
     return this.#ahead[this.#at++] ?? null;
   }

@@ -10,7 +10,7 @@ import { type PublicStore, StreamSource, type WriteOperation } from '../shard/in
 import { BlobReference, userRange } from '../state/index.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
-import { type Entry, EntryReader, WholeCursor } from './entry-reader.js';
+import { type BackupEntry, EntryReader, WholeCursor } from './entry-reader.js';
 
 export interface MirrorProgress {
   /** Entries of the source that were read, and their bytes; large values count when copied. */
@@ -101,7 +101,7 @@ export class Mirror {
   }
 
   /** Of each entry of the source, once. */
-  async #read(entries: readonly Entry[], bytes: number): Promise<void> {
+  async #read(entries: readonly BackupEntry[], bytes: number): Promise<void> {
     for (const [key, value, expiresMs = 0] of entries) {
       const bytes = value instanceof BlobReference ? identityOf(value) : value;
       this.#digest.add(key, bytes, expiresMs);
@@ -113,7 +113,7 @@ export class Mirror {
   }
 
   /** A value that a cluster stores whole may be a large value in the copy. */
-  async #isSame([, here, ends]: Entry, [, there, endsThere]: Entry): Promise<boolean> {
+  async #isSame([, here, ends]: BackupEntry, [, there, endsThere]: BackupEntry): Promise<boolean> {
     const { copied, target } = this.#options;
     if (ends !== endsThere) return false;
     if (here instanceof BlobReference) {
@@ -122,7 +122,7 @@ export class Mirror {
     return here.equals(there instanceof BlobReference ? await target.whole(there) : there);
   }
 
-  async #put([key, value, expiresMs]: Entry): Promise<void> {
+  async #put([key, value, expiresMs]: BackupEntry): Promise<void> {
     this.#written++;
     if (value instanceof BlobReference) await this.#putLarge(key, value, expiresMs);
     else await this.#add({ type: 'put', key, value, expiresMs }, key.length + value.length);

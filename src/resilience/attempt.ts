@@ -3,7 +3,7 @@ import { ThemisError } from '../base/index.js';
 import type { Timers } from '../io/index.js';
 import type { Deadline } from './deadline.js';
 
-export class Attempt {
+export class CallAttempt {
   readonly peer: string;
   readonly deadline: Deadline;
   #isAborted = false;
@@ -33,7 +33,7 @@ export class Attempt {
   }
 
   /** Rejects with THEMIS_DEADLINE_EXCEEDED, and aborts, when the deadline passes first. */
-  run<T>(timers: Timers, send: (attempt: Attempt) => Promise<T>): Promise<T> {
+  run<T>(timers: Timers, send: (attempt: CallAttempt) => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       // Whole milliseconds: Node keeps a list of timers for each distinct delay.
       const delayMs = Math.ceil(this.deadline.leftMs);

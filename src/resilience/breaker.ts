@@ -20,7 +20,7 @@ export type BreakerState =
 export type Admission = 'refused' | 'call' | 'probe';
 
 /** `neutral`: the call ended without evidence of the peer's health. */
-export type Outcome = 'success' | 'failure' | 'neutral';
+export type CallOutcome = 'success' | 'failure' | 'neutral';
 
 export const closedBreaker: BreakerState = { kind: 'closed', failuresMs: [] };
 
@@ -49,7 +49,7 @@ export function admit(state: BreakerState, nowMs: number, isLastResort: boolean)
 export function settle(
   state: BreakerState,
   admission: Admission,
-  outcome: Outcome,
+  outcome: CallOutcome,
   nowMs: number,
 ): BreakerState {
   if (state.kind === 'closed') return settleClosed(state.failuresMs, outcome, nowMs);
@@ -60,7 +60,11 @@ export function settle(
   return { kind: 'half-open', successes, isProbing: false };
 }
 
-function settleClosed(before: readonly number[], outcome: Outcome, nowMs: number): BreakerState {
+function settleClosed(
+  before: readonly number[],
+  outcome: CallOutcome,
+  nowMs: number,
+): BreakerState {
   if (before.length === 0 && outcome !== 'failure') return closedBreaker;
   const failuresMs = before.filter((atMs) => atMs > nowMs - limits.breakerWindowMs);
   if (outcome === 'success') failuresMs.shift();

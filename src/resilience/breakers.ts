@@ -5,8 +5,8 @@ import {
   type Admission,
   admit,
   type BreakerState,
+  type CallOutcome,
   closedBreaker,
-  type Outcome,
   settle,
 } from './breaker.js';
 import type { CallMetrics } from './call-metrics.js';
@@ -34,7 +34,7 @@ export class Breakers {
     return admission;
   }
 
-  settle(peer: string, methods: MethodClass, admission: Admission, outcome: Outcome): void {
+  settle(peer: string, methods: MethodClass, admission: Admission, outcome: CallOutcome): void {
     if (this.#states.size === 0 && outcome !== 'failure') return;
     const key = keyOf(peer, methods);
     const before = this.#states.get(key) ?? closedBreaker;

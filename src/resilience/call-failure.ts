@@ -1,13 +1,13 @@
 /** Classifies a failed call: is the peer at fault, and may the call be retried? */
 import { type ErrorCode, errorCodes, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Outcome } from './breaker.js';
+import type { CallOutcome } from './breaker.js';
 import type { MethodClass } from './method-class.js';
 
 /** Redirects come from a healthy peer. Only a router can find the right one. */
 const redirects: ReadonlySet<ErrorCode> = new Set(['THEMIS_NOT_LEADER', 'THEMIS_SLOT_MOVED']);
 
-export function outcomeOf(error: unknown, isAborted: boolean, tookMs: number): Outcome {
+export function outcomeOf(error: unknown, isAborted: boolean, tookMs: number): CallOutcome {
   if (isThemisError(error) && redirects.has(error.code)) return 'success';
   const status = isThemisError(error) ? errorCodes[error.code].status : 'UNKNOWN';
   // A short deadline that expires is no evidence against the peer.

@@ -15,7 +15,7 @@ import { LeaseQueue } from './lease-queue.js';
 import type { PoolMetrics } from './pool-metrics.js';
 
 /** Connects on demand, and reconnects after a loss. */
-export interface Connection {
+export interface PoolableConnection {
   /** Resolves when the peer answered an empty message; rejects after `timeoutMs` at the latest. */
   check(timeoutMs: number): Promise<void>;
   close(): void;
@@ -43,7 +43,7 @@ interface Pooled<C> {
   isBeingChecked: boolean;
 }
 
-export class ConnectionPool<C extends Connection> {
+export class ConnectionPool<C extends PoolableConnection> {
   readonly #options: ConnectionPoolOptions<C>;
   readonly #connections = new Set<Pooled<C>>();
   readonly #queue: LeaseQueue<Pooled<C>>;

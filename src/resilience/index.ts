@@ -10,10 +10,10 @@
  *
  * May import: base, config, io, telemetry.
  */
-export type { Attempt } from './attempt.js';
-export type { Outcome } from './breaker.js';
+export type { CallAttempt } from './attempt.js';
+export type { CallOutcome } from './breaker.js';
 export { defineCallMetrics } from './call-metrics.js';
-export { type Connection, ConnectionPool, type Lease } from './connection-pool.js';
+export { ConnectionPool, type Lease, type PoolableConnection } from './connection-pool.js';
 export { Deadline } from './deadline.js';
 export { LatencyWindow } from './latency-window.js';
 export type { MethodClass } from './method-class.js';

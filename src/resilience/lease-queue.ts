@@ -4,7 +4,7 @@ import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import type { Deadline } from './deadline.js';
 
-interface Waiting<P> {
+interface LeaseWaiter<P> {
   readonly peer: string;
   readonly admit: (place: P) => void;
   readonly refuse: (error: ThemisError) => void;
@@ -12,7 +12,7 @@ interface Waiting<P> {
 
 export class LeaseQueue<P> {
   readonly #timers: Timers;
-  readonly #waiting = new Set<Waiting<P>>();
+  readonly #waiting = new Set<LeaseWaiter<P>>();
 
   constructor(timers: Timers) {
     this.#timers = timers;
@@ -32,7 +32,7 @@ export class LeaseQueue<P> {
           pass(value);
         };
       };
-      const waiting: Waiting<P> = { peer, admit: end(resolve), refuse: end(reject) };
+      const waiting: LeaseWaiter<P> = { peer, admit: end(resolve), refuse: end(reject) };
       const timer = this.#timers.after(Math.ceil(deadline.leftMs), () => {
         const message = `All connections to ${peer} stayed in use; send fewer calls at once.`;
         waiting.refuse(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));

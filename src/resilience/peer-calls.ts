@@ -13,9 +13,9 @@
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type Clock, pause, type Random, type RandomStream, type Timers } from '../io/index.js';
-import { Attempt } from './attempt.js';
+import { CallAttempt } from './attempt.js';
 import { retryDelayMs } from './backoff.js';
-import type { Outcome } from './breaker.js';
+import type { CallOutcome } from './breaker.js';
 import { Breakers } from './breakers.js';
 import { finalFailure, isRepeatable, outcomeOf, retryAfterMs } from './call-failure.js';
 import type { CallMetrics } from './call-metrics.js';
@@ -34,14 +34,14 @@ export interface PeerChoice {
   choose(avoided: ReadonlySet<string>): string | null;
   began(peer: string): void;
   /** Follows each `began`. */
-  ended(peer: string, tookMs: number, outcome: Outcome): void;
+  ended(peer: string, tookMs: number, outcome: CallOutcome): void;
 }
 
 export interface PeerCall<T> {
   readonly methods: MethodClass;
   readonly deadline: Deadline;
   readonly peers: PeerChoice;
-  readonly send: (attempt: Attempt) => Promise<T>;
+  readonly send: (attempt: CallAttempt) => Promise<T>;
 }
 
 export interface PeerCallsDeps {
@@ -149,12 +149,12 @@ export class PeerCalls {
     return sendBy(new Set(), false) ?? sendBy(new Set(), true);
   }
 
-  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: Outcome) => void): Sent<T> {
+  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): Sent<T> {
     const { deadline, methods, peers, send } = call;
     const beganMs = this.#clock.monotonicMs();
-    const attempt = new Attempt(peer, deadline);
+    const attempt = new CallAttempt(peer, deadline);
     peers.began(peer);
-    const end = (outcome: Outcome): void => {
+    const end = (outcome: CallOutcome): void => {
       const tookMs = this.#clock.monotonicMs() - beganMs;
       // The time of a read that lost to its hedge is a lower bound of its latency.
       const isMeasured = outcome === 'success' || attempt.isAborted;

@@ -17,7 +17,7 @@ import {
 import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
 import type { ShardLeader } from './shard-leader.js';
 
-interface OpenWrite {
+interface UnansweredWrite {
   readonly command: KeptCommand;
   /** Memory that it takes. */
   readonly bytes: number;
@@ -26,24 +26,24 @@ interface OpenWrite {
   /** In the session; 0 before it is sent. */
   sequence: number;
   /** The attachment whose leader may have logged it. */
-  sentTo: Attachment | null;
+  sentTo: SessionAttachment | null;
   isAnswered: boolean;
   /** It names large values. */
   readonly hasValues: boolean;
 }
 
 /** The session at the leader that takes its writes. */
-interface Attachment {
+interface SessionAttachment {
   readonly service: ShardService;
   readonly client: number;
 }
 
 /** A write that is not in the log of its shard, and never will be. */
-export interface LeftWrite extends Pick<OpenWrite, 'resolve' | 'reject'> {
+export interface LeftWrite extends Pick<UnansweredWrite, 'resolve' | 'reject'> {
   readonly operations: readonly WriteOperation[];
 }
 
-export interface SessionWriterOptions {
+export interface SessionWriterDeps {
   /** Called when the shard has given slots away; the owner must then call `leave`. */
   readonly moved: () => void;
   /** Memory of writes without an answer. */
@@ -57,12 +57,12 @@ const forgottenMin = 256;
 
 export class SessionWriter {
   readonly #leader: ShardLeader;
-  readonly #moved: SessionWriterOptions['moved'];
+  readonly #moved: SessionWriterDeps['moved'];
   readonly #bytesMax: number;
   readonly #sequenceMax: number;
   readonly #kept = new KeptOperations();
   /** In the order of their calls, answered ones included; all before `#from` are answered. */
-  readonly #writes: OpenWrite[] = [];
+  readonly #writes: UnansweredWrite[] = [];
   #from = 0;
   /** Writes without an answer, and their memory. */
   #open = 0;
@@ -70,7 +70,7 @@ export class SessionWriter {
   /** Unanswered writes that have a sequence number. */
   #sent = 0;
   #client: number | null = null;
-  #attached: Attachment | null = null;
+  #attached: SessionAttachment | null = null;
   #isAttaching = false;
   /** Of the newest write that has a number. */
   #sequence = 0;
@@ -83,7 +83,7 @@ export class SessionWriter {
   /** Woken when it is known which writes are in the shard's log. */
   readonly #onSettled = new Waiters();
 
-  constructor(leader: ShardLeader, options: SessionWriterOptions) {
+  constructor(leader: ShardLeader, options: SessionWriterDeps) {
     this.#leader = leader;
     this.#moved = options.moved;
     this.#bytesMax = options.bytesMax ?? limits.writersWaitingBytesMax;
@@ -100,7 +100,7 @@ export class SessionWriter {
     const hasValues = operations.some(({ type }) => type === 'blob');
     return new Promise((resolve, reject) => {
       const open = { sequence: 0, sentTo: null, isAnswered: false };
-      const write: OpenWrite = { command, bytes, hasValues, resolve, reject, ...open };
+      const write: UnansweredWrite = { command, bytes, hasValues, resolve, reject, ...open };
       this.#writes.push(write);
       this.#open++;
       this.#bytes += bytes;
@@ -156,11 +156,15 @@ export class SessionWriter {
     this.#giveUp(this.#unanswered(), this.#closed);
   }
 
-  #unanswered(): OpenWrite[] {
+  #unanswered(): UnansweredWrite[] {
     return this.#writes.filter(({ isAnswered }) => !isAnswered);
   }
 
-  #send(attached: Attachment, write: OpenWrite, operations: readonly WriteOperation[]): void {
+  #send(
+    attached: SessionAttachment,
+    write: UnansweredWrite,
+    operations: readonly WriteOperation[],
+  ): void {
     if (write.sequence === 0) {
       // The session has no number left: another one is opened when all of this one are answered.
       if (this.#sequence === this.#sequenceMax) return;
@@ -177,11 +181,11 @@ export class SessionWriter {
     );
   }
 
-  #written(write: OpenWrite): void {
+  #written(write: UnansweredWrite): void {
     if (this.#end(write)) write.resolve();
   }
 
-  #failed(attached: Attachment, write: OpenWrite, error: unknown): void {
+  #failed(attached: SessionAttachment, write: UnansweredWrite, error: unknown): void {
     const isRefused = !isThemisError(error) || errorCodes[error.code].outcome !== 'unknown';
     if (isRefused && write.sentTo === attached) write.sentTo = null;
     // The session was attached again meanwhile, and that attachment settles the write.
@@ -200,7 +204,7 @@ export class SessionWriter {
   }
 
   /** False for one that was answered before. */
-  #end(write: OpenWrite): boolean {
+  #end(write: UnansweredWrite): boolean {
     if (write.isAnswered) return false;
     write.isAnswered = true;
     this.#open--;
@@ -305,7 +309,7 @@ export class SessionWriter {
     }
   }
 
-  #giveUp(writes: readonly OpenWrite[], error: unknown): void {
+  #giveUp(writes: readonly UnansweredWrite[], error: unknown): void {
     for (const write of writes) {
       if (!this.#end(write)) continue;
       write.reject(write.sentTo === null ? error : outcomeUnknown(error));

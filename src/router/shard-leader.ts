@@ -19,7 +19,7 @@ export interface ShardLeaderDeps {
   readonly leaderMissing?: (() => void) | undefined;
 }
 
-interface Waiter {
+interface LeaderWaiter {
   readonly resolve: (service: ShardService) => void;
   readonly reject: (error: ThemisError) => void;
   readonly deadline: RunDeadline;
@@ -31,7 +31,7 @@ const pauseMsMax = 32;
 export class ShardLeader {
   readonly #deps: ShardLeaderDeps;
   readonly #hold: EventLoopHold;
-  readonly #waiters = new Set<Waiter>();
+  readonly #waiters = new Set<LeaderWaiter>();
   /** The node that answered last, or that an error named. */
   #leader: ShardService | null = null;
   #isNamed = false;

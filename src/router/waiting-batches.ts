@@ -5,7 +5,7 @@
  */
 import { isThemisError, type ThemisError } from '../base/index.js';
 
-interface Batch {
+interface CrossShardBatch {
   /** From `called`. */
   readonly number: number;
   readonly shards: ReadonlySet<number>;
@@ -28,7 +28,7 @@ export class WaitingBatches {
   }
 
   /** Calls `write` when it is the turn of the batch. */
-  async run({ number, shards }: Batch, write: () => Promise<void>): Promise<void> {
+  async run({ number, shards }: CrossShardBatch, write: () => Promise<void>): Promise<void> {
     const refusal = this.#refusal;
     const isRefused = refusal !== null && number <= refusal.upTo;
     if (isRefused && [...shards].some((shard) => refusal.shards.has(shard))) throw refusal.error;

@@ -50,7 +50,7 @@ export function serverTls(certificates: Certificates): TlsOptions {
   };
 }
 
-interface Connected {
+interface SocketOwner {
   readonly socket: ByteSocket;
 }
 
@@ -58,7 +58,7 @@ interface Connected {
  * Calls back for each connection whose peer's certificate is revoked. Returns a function that
  * unsubscribes.
  */
-export function followRevocations<C extends Connected>(
+export function followRevocations<C extends SocketOwner>(
   certificates: Certificates,
   connections: Iterable<C>,
   revoked: (connection: C) => void,

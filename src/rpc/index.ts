@@ -25,7 +25,7 @@ export { callMetrics } from './server/call-metrics.js';
 export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
 export { peerText } from './server/server-stream.js';
-export { Health, healthService } from './services/health-service.js';
+export { healthService, ServingStatus } from './services/health-service.js';
 export {
   type ClusterChange,
   type JoinRequest,

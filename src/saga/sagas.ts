@@ -39,7 +39,7 @@ interface RunningSaga<Tx> {
 }
 
 /** The last observed progress of another process's saga, and when it was first seen. */
-interface Seen {
+interface SeenSaga {
   readonly mark: string;
   readonly sinceMs: number;
 }
@@ -51,7 +51,7 @@ export class Sagas<Tx> {
   readonly #running = new Map<string, RunningSaga<Tx>>();
   /** Sagas whose first record is being written, or read. */
   readonly #beginning = new Map<string, Promise<SagaRecord>>();
-  #seen: ReadonlyMap<string, Seen> = new Map();
+  #seen: ReadonlyMap<string, SeenSaga> = new Map();
   #lastLook = Promise.resolve();
   /** A scan that is queued and has not begun. */
   #nextLook: Promise<void> | null = null;
@@ -218,7 +218,7 @@ export class Sagas<Tx> {
   }
 
   async #lookOnce(): Promise<void> {
-    const seen = new Map<string, Seen>();
+    const seen = new Map<string, SeenSaga>();
     for await (const bytes of this.#deps.database.list(openPrefix)) {
       if (this.#closing.isClosed) return;
       const record = decodeRecord(bytes);
@@ -234,7 +234,7 @@ export class Sagas<Tx> {
     this.#seen = seen;
   }
 
-  #isAbandoned({ id, runner, turn, beats }: SagaRecord, seen: Map<string, Seen>): boolean {
+  #isAbandoned({ id, runner, turn, beats }: SagaRecord, seen: Map<string, SeenSaga>): boolean {
     const { isAlone, runner: own, clock } = this.#deps;
     if (isAlone || runner === own || runner === nobody) return true;
     const mark = `${runner} ${turn} ${beats}`;

@@ -13,14 +13,14 @@ import { join } from 'node:path';
 import { decodeFileText, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { BackgroundFiles, Clock, TimerHandle, Timers } from '../io/index.js';
-import { type Identity, identityOf, identityText } from './identity.js';
+import { type CertificateIdentity, identityOf, identityText } from './identity.js';
 import { type Material, type PemFile, readMaterial } from './material.js';
 import { RevokedList } from './revoked-list.js';
 
 export interface CertificateFolderOptions {
   readonly path: string;
   /** Whose certificate this process presents: `node.crt` or `client.crt`. */
-  readonly kind: Identity['kind'];
+  readonly kind: CertificateIdentity['kind'];
   readonly files: BackgroundFiles;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -81,7 +81,7 @@ export class CertificateFolder {
    * Identifies a peer by a certificate that TLS has verified. Throws THEMIS_UNAUTHENTICATED if it
    * is revoked, has no identity, or belongs to another cluster.
    */
-  identify(certificate: X509Certificate): Identity {
+  identify(certificate: X509Certificate): CertificateIdentity {
     const serial = certificate.serialNumber;
     if (this.isRevoked(serial)) throw unauthenticated(`Certificate ${serial} is revoked`);
     const identity = identityOf(certificate);

@@ -12,7 +12,7 @@ import type { X509Certificate } from 'node:crypto';
 export const roles = ['read', 'write', 'admin'] as const;
 export type Role = (typeof roles)[number];
 
-export type Identity =
+export type CertificateIdentity =
   | {
       readonly kind: 'node';
       readonly cluster: string;
@@ -36,7 +36,7 @@ const rolePrefix = 'urn:themis:role:';
 const nodeNumber = /^[1-9][0-9]{0,8}$/;
 
 /** Null for a certificate that names no node and no client, or more than one party. */
-export function identityOf(certificate: X509Certificate): Identity | null {
+export function identityOf(certificate: X509Certificate): CertificateIdentity | null {
   const uris = subjectUris(certificate.subjectAltName ?? '');
   if (uris === null) return null;
   const parties = uris.flatMap((uri) => {
@@ -56,14 +56,14 @@ export function identityOf(certificate: X509Certificate): Identity | null {
 }
 
 /** The URIs that a certificate needs for this identity. */
-export function urisOf(identity: Identity): string[] {
+export function urisOf(identity: CertificateIdentity): string[] {
   const prefix = `urn:themis:${identity.kind}:${identity.cluster}`;
   if (identity.kind === 'node') return [...identity.numbers].map((one) => `${prefix}:${one}`);
   return [`${prefix}:${identity.name}`, ...[...identity.roles].map((role) => rolePrefix + role)];
 }
 
 /** `node 1-3 of shop`, `client billing of shop`: for messages and the audit log. */
-export function identityText(identity: Identity): string {
+export function identityText(identity: CertificateIdentity): string {
   if (identity.kind === 'client') return `client ${identity.name} of ${identity.cluster}`;
   return `node ${rangesText([...identity.numbers])} of ${identity.cluster}`;
 }

@@ -11,7 +11,7 @@
 export { type AuditEntry, AuditLog } from './audit-log.js';
 export { CertificateFolder } from './certificate-folder.js';
 export {
-  type Identity,
+  type CertificateIdentity,
   identityOf,
   identityText,
   type Role,

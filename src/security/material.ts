@@ -6,7 +6,7 @@ import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Identity, identityOf } from './identity.js';
+import { type CertificateIdentity, identityOf } from './identity.js';
 
 export interface PemFile {
   readonly path: string;
@@ -24,7 +24,7 @@ export interface Material {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
-  readonly identity: Identity;
+  readonly identity: CertificateIdentity;
   readonly serial: string;
   /** Milliseconds since 1970: the earliest expiry in the chain. */
   readonly expiresMs: number;
@@ -33,7 +33,11 @@ export interface Material {
 const pemCertificate = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
 
 /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
-export function readMaterial(files: MaterialFiles, kind: Identity['kind'], nowMs: number) {
+export function readMaterial(
+  files: MaterialFiles,
+  kind: CertificateIdentity['kind'],
+  nowMs: number,
+) {
   const { ca, certificate, key } = files;
   const authorities = certificatesIn(ca);
   for (const authority of authorities) {

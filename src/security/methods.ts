@@ -4,7 +4,7 @@
  *
  * Names are those of gRPC, `/package.Service/Method`. Roles do not include each other.
  */
-import type { Identity, Role } from './identity.js';
+import type { CertificateIdentity, Role } from './identity.js';
 
 /** `peer`: every node and client of the cluster. `node`: nodes alone. Or all of these roles. */
 type Right = 'peer' | 'node' | readonly Role[];
@@ -118,7 +118,7 @@ const rights: ReadonlyMap<string, Right> = new Map([
 ]);
 
 /** Nodes may call everything that the table names: they work for clients that were checked. */
-export function mayCall(identity: Identity, method: string): boolean {
+export function mayCall(identity: CertificateIdentity, method: string): boolean {
   const right = rights.get(method);
   if (right === undefined) return false;
   if (identity.kind === 'node' || right === 'peer') return true;

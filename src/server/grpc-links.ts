@@ -16,7 +16,6 @@ import {
   type Dial,
   failureLog,
   GrpcNetwork,
-  Health,
   healthService,
   MetadataClient,
   metadataService,
@@ -24,6 +23,7 @@ import {
   RpcClient,
   RpcServer,
   reflectionService,
+  ServingStatus,
   sessionGuard,
   shardingService,
   transactionService,
@@ -54,7 +54,7 @@ export class GrpcLinks implements NodeLinks {
   readonly #client: RpcClient;
   readonly #audit: AuditLog;
   readonly #network: GrpcNetwork;
-  readonly #health = new Health();
+  readonly #health = new ServingStatus();
   readonly #arena = new MetricsArena();
   readonly #expiry: Gauge | null;
   readonly #refused: Counter;

@@ -9,7 +9,7 @@ import { methods } from './calls.js';
 import { type FragmentCalls, fragmentCalls, fragmentName } from './fragment-calls.js';
 import type { RemoteNode } from './remote-node.js';
 
-export interface RemoteFragmentsOptions {
+export interface RemoteFragmentsDeps {
   readonly remote: RemoteNode;
   /** See FragmentNode. */
   readonly isLeaving: boolean;
@@ -20,7 +20,7 @@ export interface RemoteFragmentsOptions {
 }
 
 export class RemoteFragments implements FragmentNode {
-  readonly #options: RemoteFragmentsOptions;
+  readonly #options: RemoteFragmentsDeps;
   readonly #calls: FragmentCalls = remoteCalls(fragmentCalls, (work) => this.#call(work));
   readonly find = this.#calls.find;
   readonly verify = this.#calls.verify;
@@ -29,7 +29,7 @@ export class RemoteFragments implements FragmentNode {
   readonly remove = this.#calls.remove;
   #heardMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: RemoteFragmentsOptions) {
+  constructor(options: RemoteFragmentsDeps) {
     this.#options = options;
   }
 

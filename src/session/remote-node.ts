@@ -9,7 +9,7 @@ import type { NodeReport } from '../shard/index.js';
 import { callerOver } from './caller-over.js';
 import { methods } from './calls.js';
 
-export interface RemoteNodeOptions {
+export interface RemoteNodeDeps {
   readonly number: number;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
@@ -20,12 +20,12 @@ export interface RemoteNodeOptions {
 }
 
 export class RemoteNode {
-  readonly #options: RemoteNodeOptions;
+  readonly #options: RemoteNodeDeps;
   #caller: Caller | null = null;
   #looks: TimerHandle | null = null;
   #wasIdle = false;
 
-  constructor(options: RemoteNodeOptions) {
+  constructor(options: RemoteNodeDeps) {
     this.#options = options;
   }
 

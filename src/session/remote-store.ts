@@ -34,7 +34,7 @@ const wholeBytesMax = 1 << 20;
 const newest: ReadPoint = { kind: 'newest' };
 
 /** A snapshot whose version is known when its call was answered. */
-interface Held {
+interface RemoteSnapshot {
   readonly version: Promise<number>;
   at: ReadPoint | null;
 }
@@ -42,7 +42,7 @@ interface Held {
 export class RemoteStore implements PublicStore {
   readonly #caller: Caller;
   readonly #reads: RemoteReads;
-  readonly #snapshots = new Map<number, Held>();
+  readonly #snapshots = new Map<number, RemoteSnapshot>();
   readonly transactions: Transactions;
   readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter = silentSagaMeter;
@@ -174,7 +174,7 @@ export class RemoteStore implements PublicStore {
   #hold(isBackup: boolean): number {
     const snapshot = this.#nextSnapshot++;
     const version = this.#reads.hold(isBackup);
-    const held: Held = { version, at: null };
+    const held: RemoteSnapshot = { version, at: null };
     this.#snapshots.set(snapshot, held);
     version.then(
       (number) => {

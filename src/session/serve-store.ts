@@ -59,11 +59,11 @@ function storeHandlers(store: PublicStore, calls: ServedCalls, port: FramePort):
     [methods.repair]: async (body) => {
       const number = body.varint();
       const request = readRepair(body);
-      const progress = resources.add(number, new Progress());
+      const progress = resources.add(number, new RepairProgressFeed());
       return jsonBody(await store.blobs.repair(request, (job) => progress.set(job)));
     },
     [methods.nextProgress]: async (body) => {
-      const job = await resources.get(body.varint(), Progress).next();
+      const job = await resources.get(body.varint(), RepairProgressFeed).next();
       return job === null ? undefined : jsonBody(job);
     },
     [methods.ask]: async (body) => {
@@ -104,7 +104,7 @@ const questions: {
 };
 
 /** Progress of a repair. The repair continues when its caller is gone. */
-class Progress implements Resource {
+class RepairProgressFeed implements Resource {
   #latest: RepairJob | null = null;
   #isClosed = false;
   readonly #changes = new Waiters();

@@ -24,7 +24,7 @@ import { CallCheck, type SessionGuard } from './session-guard.js';
 import { shardHandlers } from './shard-calls.js';
 import { answerSpace } from './space-calls.js';
 
-export interface ServedNodeOptions {
+export interface ServedNodeDeps {
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
@@ -52,11 +52,11 @@ interface Served {
 }
 
 export class ServedNode {
-  readonly #options: ServedNodeOptions;
+  readonly #options: ServedNodeDeps;
   readonly #shards = new Map<number, Served>();
   readonly #open = new Set<Answerer>();
 
-  constructor(options: ServedNodeOptions) {
+  constructor(options: ServedNodeDeps) {
     this.#options = options;
   }
 

@@ -25,7 +25,7 @@ import {
 /** A callback's writes; null when it threw. */
 export type AttemptEnd = readonly TransactionOperation[] | null;
 
-interface Running {
+interface ServedAttempt {
   readonly number: number;
   readonly attempt: Attempt;
   readonly end: (end: AttemptEnd) => void;
@@ -34,7 +34,7 @@ interface Running {
 export class ServedTransaction implements Resource {
   /** Settles when the transaction is over. */
   readonly outcome: Promise<void>;
-  #running: Running | null = null;
+  #running: ServedAttempt | null = null;
   #begun = 0;
   #operations: readonly TransactionOperation[] = [];
   #isOver = false;

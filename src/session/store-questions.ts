@@ -18,23 +18,23 @@ export interface BlobsAnswer {
   readonly devices: readonly DeviceStatus[];
 }
 
-type Call<Argument, Answer> = { readonly argument: Argument; readonly answer: Answer };
+type Question<Argument, Answer> = { readonly argument: Argument; readonly answer: Answer };
 type Nothing = Readonly<Record<string, never>>;
 
 export interface StoreQuestions {
-  greet: Call<Nothing, Greeting>;
+  greet: Question<Nothing, Greeting>;
   /** Answers after this delay, unless the process is ending. */
-  rest: Call<{ readonly ms: number }, null>;
-  status: Call<Nothing, StoreStatus>;
-  health: Call<Nothing, Health>;
-  metrics: Call<Nothing, string>;
-  takeSnapshot: Call<Nothing, null>;
-  blobs: Call<Nothing, BlobsAnswer>;
-  addDevice: Call<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
-  replaceDevice: Call<{ readonly device: number; readonly path: string }, DeviceStatus>;
-  removeDevice: Call<{ readonly device: number }, null>;
-  unfinished: Call<Nothing, TransactionStatus[]>;
-  resolveTransaction: Call<{ readonly id: string }, TransactionOutcome>;
+  rest: Question<{ readonly ms: number }, null>;
+  status: Question<Nothing, StoreStatus>;
+  health: Question<Nothing, Health>;
+  metrics: Question<Nothing, string>;
+  takeSnapshot: Question<Nothing, null>;
+  blobs: Question<Nothing, BlobsAnswer>;
+  addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
+  replaceDevice: Question<{ readonly device: number; readonly path: string }, DeviceStatus>;
+  removeDevice: Question<{ readonly device: number }, null>;
+  unfinished: Question<Nothing, TransactionStatus[]>;
+  resolveTransaction: Question<{ readonly id: string }, TransactionOutcome>;
 }
 
 export type QuestionName = keyof StoreQuestions;

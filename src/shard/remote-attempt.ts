@@ -13,7 +13,7 @@ import type { OpenTransaction } from './open-transaction.js';
 import type { LeaderTransaction } from './shard-transactions.js';
 
 /** The callback may use the attempt only while it is open. */
-type AttemptState =
+type RemoteAttemptState =
   | { readonly kind: 'open' | 'committing' }
   | { readonly kind: 'ended'; readonly error: ThemisError };
 
@@ -22,7 +22,7 @@ export class RemoteAttempt implements Attempt {
   readonly #number: number;
   readonly #writes = new WriteSet();
   readonly #expiries = new Map<string, number>();
-  #state: AttemptState = { kind: 'open' };
+  #state: RemoteAttemptState = { kind: 'open' };
   #conflict: ThemisError | null = null;
   /** The end of the attempt was sent to the leader. */
   isSettled = false;

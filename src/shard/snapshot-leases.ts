@@ -27,7 +27,7 @@ export interface OldestSnapshot {
   readonly ageMs: number;
 }
 
-export interface SnapshotLeasesOptions {
+export interface SnapshotLeasesDeps {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly timers: Pick<Timers, 'every'>;
   /** Age at which a lease expires; 0 for never. */
@@ -37,11 +37,11 @@ export interface SnapshotLeasesOptions {
 }
 
 export class SnapshotLeases {
-  readonly #options: SnapshotLeasesOptions;
+  readonly #options: SnapshotLeasesDeps;
   readonly #held = new Set<SnapshotLease>();
   #looks: TimerHandle | null = null;
 
-  constructor(options: SnapshotLeasesOptions) {
+  constructor(options: SnapshotLeasesDeps) {
     this.#options = options;
   }
 
@@ -96,7 +96,7 @@ export class SnapshotLeases {
 
 /** For the callers of a store, or of a node. */
 export function createLeases(
-  { clock, timers }: Pick<SnapshotLeasesOptions, 'clock' | 'timers'>,
+  { clock, timers }: Pick<SnapshotLeasesDeps, 'clock' | 'timers'>,
   { snapshotSecondsMax: secondsMax }: Pick<ValidatedOptions, 'snapshotSecondsMax'>,
   { countFailure: expired }: { readonly countFailure: (error: unknown) => void },
 ): SnapshotLeases {

@@ -55,7 +55,7 @@ interface Replaced extends VersionSpan {
 }
 
 /** One of the successive values of a key in a batch; `isStored` when it is in the store. */
-interface Passing {
+interface KeyValueStep {
   readonly version: number;
   readonly value: StoredValue | null;
   /** When it expires; 0 for never. */
@@ -68,7 +68,7 @@ interface KeyHistory {
   readonly replaced: readonly Replaced[];
 }
 
-export interface HistoryWriterOptions {
+export interface HistoryWriterDeps {
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
   readonly liveSnapshots: LiveSnapshots;
@@ -88,7 +88,7 @@ export class HistoryWriter {
   #blobs: number;
   #dropped: { readonly key: Uint8Array; readonly version: number }[] = [];
 
-  constructor(options: HistoryWriterOptions) {
+  constructor(options: HistoryWriterDeps) {
     this.#store = options.store;
     this.#kernel = options.kernel;
     this.#live = options.liveSnapshots;
@@ -249,8 +249,8 @@ export class HistoryWriter {
     group: OperationGroup,
     from: number,
     to: number,
-  ): Passing[] {
-    const passing: Passing[] = [];
+  ): KeyValueStep[] {
+    const passing: KeyValueStep[] = [];
     if (record !== undefined) {
       checkCurrent(this.#kernel, key, record);
       const version = recordVersion(record);
@@ -271,7 +271,7 @@ export class HistoryWriter {
    */
   #replacedOf(
     key: Uint8Array,
-    passing: readonly Passing[],
+    passing: readonly KeyValueStep[],
     batch: KeyValueBatch,
     live: Float64Array,
   ): Replaced[] {

@@ -51,7 +51,7 @@ import {
 } from './state-record.js';
 import { BlobReference, blobOf } from './stored-value.js';
 
-export interface ApplierOptions {
+export interface ApplierDeps {
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
   readonly liveSnapshots: LiveSnapshots;
@@ -68,7 +68,7 @@ export interface ApplierOptions {
 }
 
 /** The operations gathered for one batch. */
-interface Gathering {
+interface ApplyBuffer {
   readonly group: OperationGroup;
   readonly batch: KeyValueBatch;
   /** Index and ballot of the last record in it; index 0 when there is none. */
@@ -97,8 +97,8 @@ export class Applier {
   readonly #unreferenced: (blobs: readonly BlobReference[]) => void;
   readonly #keyScratch = new ScratchBytes();
   readonly #recordScratch = new ScratchBytes();
-  #gathering: Gathering;
-  #other: Gathering;
+  #gathering: ApplyBuffer;
+  #other: ApplyBuffer;
   /** The last record that was appended; everything up to it is skipped. */
   #appendedIndex: number;
   #appendedBallot: number;
@@ -108,7 +108,7 @@ export class Applier {
   #written: Promise<void> = Promise.resolve();
   #failed = false;
 
-  constructor(options: ApplierOptions) {
+  constructor(options: ApplierDeps) {
     this.#store = options.store;
     this.#kernel = options.kernel;
     this.#live = options.liveSnapshots;
@@ -236,7 +236,7 @@ export class Applier {
     return more;
   }
 
-  async #write(gathering: Gathering, before: Promise<void>, sync: boolean): Promise<void> {
+  async #write(gathering: ApplyBuffer, before: Promise<void>, sync: boolean): Promise<void> {
     try {
       const live = this.#live.versions();
       const meta = this.#encodeMeta();
@@ -314,7 +314,7 @@ export class Applier {
   }
 
   /** The newest operation on each key. Nothing is allocated per operation, unless it is large. */
-  #encode({ group, batch }: Gathering): void {
+  #encode({ group, batch }: ApplyBuffer): void {
     const { memory, offsets, versions, order, size } = group;
     for (let at = 0; at < size; ) {
       const end = group.endOfKey(at);
@@ -366,7 +366,7 @@ export function applyBatchBytesOf(ring: Uint8Array): number {
   return Math.min(limits.applyBytesMax, ring.length >>> 4);
 }
 
-function emptyGathering(store: KeyValueStore): Gathering {
+function emptyGathering(store: KeyValueStore): ApplyBuffer {
   const group = new OperationGroup();
   const batch = store.batch();
   return { group, batch, index: 0, ballot: 0, blobs: 0, isExpiry: false, writing: false };

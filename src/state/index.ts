@@ -69,7 +69,7 @@ export {
   openState,
   type RebuildSource,
   readStateMeta,
-  type StateFolderOptions,
+  type StateFolderDeps,
 } from './state-folder.js';
 export { type Expiry, toStoredKey } from './state-key.js';
 export type { BlobEntry, StateMeta } from './state-record.js';

@@ -52,7 +52,7 @@ export interface AuditOptions {
   readonly budget?: (bytes: number) => void;
 }
 
-type Damaged = Extract<AuditResult, { kind: 'damaged' }>;
+type AuditDamage = Extract<AuditResult, { kind: 'damaged' }>;
 
 /** The live files according to the MANIFEST. */
 interface Live {
@@ -111,7 +111,7 @@ export function repairLevelDb(fs: FileSystem, directory: string, kernel: Kernel)
 }
 
 /** Cuts the logs at the damage. False when the damage is not in a log, or the log is missing. */
-function cutLogs(fs: FileSystem, directory: string, { file, offset }: Damaged): boolean {
+function cutLogs(fs: FileSystem, directory: string, { file, offset }: AuditDamage): boolean {
   const names = fs.list(directory).filter((name) => isLog(name));
   if (!names.includes(file)) return false;
   // Newest first: a crash in between leaves a gap at the same place.
@@ -182,7 +182,10 @@ class Audit {
    * Repeats a check that found damage until the MANIFEST did not change meanwhile. The folder may
    * be in use: LevelDB removes a file only after an edit in the MANIFEST says so.
    */
-  *settled(start: Live, check: (live: Live) => Steps<Damaged | null>): Steps<Damaged | null> {
+  *settled(
+    start: Live,
+    check: (live: Live) => Steps<AuditDamage | null>,
+  ): Steps<AuditDamage | null> {
     let live = start;
     for (;;) {
       const found = yield* check(live);
@@ -194,7 +197,7 @@ class Audit {
   }
 
   /** The files that are live now. */
-  *live(): Steps<Live | Damaged> {
+  *live(): Steps<Live | AuditDamage> {
     for (;;) {
       const stamp = this.#stamp();
       const live = yield* this.#live(stamp);
@@ -211,7 +214,7 @@ class Audit {
   }
 
   /** Reads CURRENT and the MANIFEST that it names. */
-  *#live(stamp: string): Steps<Live | Damaged> {
+  *#live(stamp: string): Steps<Live | AuditDamage> {
     const current = this.#current();
     if (current.kind === 'damaged') return current;
     const { manifest } = current;
@@ -230,12 +233,12 @@ class Audit {
   }
 
   /** Checks the logs as LevelDB replays them, one after the other. */
-  *logs({ logs, lastSequence }: Live): Steps<Damaged | null> {
+  *logs({ logs, lastSequence }: Live): Steps<AuditDamage | null> {
     const sequence = new WriteSequence(lastSequence);
     /** A log without records or with a torn one: no newer log may have any. */
-    let end: Damaged | null = null;
+    let end: AuditDamage | null = null;
     for (const file of logs) {
-      let found: Damaged | null = null;
+      let found: AuditDamage | null = null;
       let records = 0;
       const verdict = yield* this.#check(file, (handle) =>
         checkLog(handle, this.#kernel, (record, offset) => {
@@ -259,7 +262,7 @@ class Audit {
   }
 
   /** Checks one table; null when it is sound, or not live. */
-  *table(name: string, live: Live): Steps<Damaged | null> {
+  *table(name: string, live: Live): Steps<AuditDamage | null> {
     const bytes = live.tables.get(name);
     if (bytes === undefined) return null;
     const size = this.#fs.stat(`${this.#directory}/${name}`)?.bytes;
@@ -271,7 +274,7 @@ class Audit {
     return verdict.kind === 'damaged' ? { ...verdict, file: name } : null;
   }
 
-  #current(): { readonly kind: 'current'; readonly manifest: string } | Damaged {
+  #current(): { readonly kind: 'current'; readonly manifest: string } | AuditDamage {
     const bytes = new Uint8Array(64);
     let length = 0;
     try {
@@ -291,7 +294,7 @@ class Audit {
     return { kind: 'damaged', file: 'CURRENT', offset: 0, why: 'it names no MANIFEST' };
   }
 
-  #alive(stamp: string, version: LevelDbVersion): Live | Damaged {
+  #alive(stamp: string, version: LevelDbVersion): Live | AuditDamage {
     const names = this.#fs.list(this.#directory);
     const least = version.logNumber ?? 0;
     const logs = names

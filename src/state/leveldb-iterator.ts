@@ -10,10 +10,10 @@ import { limits } from '../config/index.js';
 import type { KeyRange, KeyValueEntry, KeyValueIterator } from './key-value-store.js';
 
 type Key = Buffer | string;
-type Entry = [key: Key, value: Buffer];
+type RawEntry = [key: Key, value: Buffer];
 
-interface Entries {
-  nextv(count: number): Promise<Entry[]>;
+interface RawIterator {
+  nextv(count: number): Promise<RawEntry[]>;
   close(): Promise<void>;
 }
 
@@ -43,7 +43,7 @@ export class LevelIterators {
 
   /** Over the store as it is at the call, or as it was at the snapshot. */
   create(range: KeyRange, snapshot?: AbstractSnapshot): KeyValueIterator {
-    const asBytes = (rest: KeyRange): Entries => {
+    const asBytes = (rest: KeyRange): RawIterator => {
       this.#bytesFor = bytesAfterMiss;
       return this.#entries(rest, { snapshot });
     };
@@ -58,7 +58,7 @@ export class LevelIterators {
     return false;
   }
 
-  #entries(range: KeyRange, options: object): Entries {
+  #entries(range: KeyRange, options: object): RawIterator {
     const { stateFetchBytes: highWaterMarkBytes } = limits;
     return this.#level.iterator<Key, Buffer>({
       ...levelRange(range),
@@ -70,12 +70,12 @@ export class LevelIterators {
 
 class LevelIterator implements KeyValueIterator {
   readonly #range: KeyRange;
-  readonly #asBytes: (rest: KeyRange) => Entries;
-  #entries: Entries;
+  readonly #asBytes: (rest: KeyRange) => RawIterator;
+  #entries: RawIterator;
   /** The last key that was returned, while keys are text. */
   #last: string | null = null;
 
-  constructor(entries: Entries, range: KeyRange, asBytes: (rest: KeyRange) => Entries) {
+  constructor(entries: RawIterator, range: KeyRange, asBytes: (rest: KeyRange) => RawIterator) {
     this.#entries = entries;
     this.#range = range;
     this.#asBytes = asBytes;
@@ -109,7 +109,7 @@ class LevelIterator implements KeyValueIterator {
 }
 
 /** Converts string keys to bytes; false when one of them lost bytes that are not UTF-8. */
-function haveBytes(entries: Entry[]): entries is KeyValueEntry[] {
+function haveBytes(entries: RawEntry[]): entries is KeyValueEntry[] {
   for (const entry of entries) {
     const key = entry[0];
     if (typeof key !== 'string') continue;

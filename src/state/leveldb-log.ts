@@ -27,7 +27,7 @@ const headerBytes = 7;
 const blocksPerRead = 32;
 const types = { full: 1, first: 2, middle: 3, last: 4 } as const;
 
-export type LogVerdict =
+export type LogFileVerdict =
   | { readonly kind: 'sound' }
   /** Whole up to `offset`; the rest is the start of a record, or zeros. */
   | { readonly kind: 'torn'; readonly offset: number }
@@ -50,7 +50,7 @@ export function* checkLog(
   file: FileHandle,
   kernel: Kernel,
   onRecord: OnRecord,
-): Generator<number, LogVerdict, undefined> {
+): Generator<number, LogFileVerdict, undefined> {
   const walk = new LogWalk(kernel, onRecord);
   const fileBytes = file.size();
   const chunk = new Uint8Array(Math.min(fileBytes, blocksPerRead * blockBytes));
@@ -83,11 +83,11 @@ function restIsZero(
   return true;
 }
 
-type TornBlock = Extract<LogVerdict, { kind: 'torn' }> & {
+type TornBlock = Extract<LogFileVerdict, { kind: 'torn' }> & {
   readonly zeros: boolean;
   readonly zerosFrom: number;
 };
-type BlockVerdict = TornBlock | Extract<LogVerdict, { kind: 'damaged' }> | null;
+type BlockVerdict = TornBlock | Extract<LogFileVerdict, { kind: 'damaged' }> | null;
 
 /** Goes through blocks in order; tracks whether a record is incomplete. */
 class LogWalk {
@@ -134,7 +134,7 @@ class LogWalk {
     return this.#torn(start + at, false, 0);
   }
 
-  end(): LogVerdict {
+  end(): LogFileVerdict {
     return this.#openAt === null ? { kind: 'sound' } : { kind: 'torn', offset: this.#openAt };
   }
 
@@ -168,6 +168,6 @@ class LogWalk {
   }
 }
 
-function damaged(offset: number, why: string): Extract<LogVerdict, { kind: 'damaged' }> {
+function damaged(offset: number, why: string): Extract<LogFileVerdict, { kind: 'damaged' }> {
   return { kind: 'damaged', offset, why };
 }

@@ -36,7 +36,7 @@ interface BlockHandle {
   readonly size: number;
 }
 
-class Damage {
+class TableDamage {
   readonly offset: number;
   readonly why: string;
 
@@ -53,7 +53,7 @@ export function* checkTable(
 ): Generator<number, TableVerdict, undefined> {
   const fileBytes = file.size();
   const handles = findBlocks(file, kernel, fileBytes);
-  if (handles instanceof Damage) return damaged(handles);
+  if (handles instanceof TableDamage) return damaged(handles);
   const gap = findGap(handles, fileBytes);
   if (gap !== null) return damaged(gap);
   let buffer = new Uint8Array(Math.min(chunkBytes, fileBytes));
@@ -64,7 +64,7 @@ export function* checkTable(
     const length = last.offset + last.size + trailerBytes - start.offset;
     if (length > buffer.length) buffer = new Uint8Array(length);
     if (readWhole(file, buffer, length, start.offset) < length) {
-      return damaged(new Damage(start.offset, 'the file became shorter'));
+      return damaged(new TableDamage(start.offset, 'the file became shorter'));
     }
     const bad = checkRun(kernel, buffer, handles.slice(first, end));
     if (bad !== null) return damaged(bad);
@@ -75,7 +75,7 @@ export function* checkTable(
   return { kind: 'sound' };
 }
 
-function damaged({ offset, why }: Damage): TableVerdict {
+function damaged({ offset, why }: TableDamage): TableVerdict {
   return { kind: 'damaged', offset, why };
 }
 
@@ -84,9 +84,9 @@ function findBlocks(
   file: FileHandle,
   kernel: Kernel,
   fileBytes: number,
-): readonly BlockHandle[] | Damage {
+): readonly BlockHandle[] | TableDamage {
   const footerAt = fileBytes - footerBytes;
-  if (footerAt < 0) return new Damage(0, 'the file is shorter than a footer');
+  if (footerAt < 0) return new TableDamage(0, 'the file is shorter than a footer');
   const footer = new Uint8Array(footerBytes);
   readWhole(file, footer, footerBytes, footerAt);
   const view = viewOf(footer);
@@ -95,7 +95,7 @@ function findBlocks(
   const metaindex = readHandle(cursor);
   const index = readHandle(cursor);
   if (!magic || cursor.bad || !isZero(footer.subarray(cursor.at, 40))) {
-    return new Damage(footerAt, 'the footer');
+    return new TableDamage(footerAt, 'the footer');
   }
   const handles: BlockHandle[] = [];
   for (const [handle, what] of [
@@ -103,26 +103,32 @@ function findBlocks(
     [metaindex, 'metaindex'],
   ] as const) {
     if (handle.offset + handle.size + trailerBytes > footerAt) {
-      return new Damage(footerAt, `the footer names no ${what} block`);
+      return new TableDamage(footerAt, `the footer names no ${what} block`);
     }
     const contents = readBlock(file, kernel, handle);
-    if (contents instanceof Damage) return contents;
+    if (contents instanceof TableDamage) return contents;
     const named = handlesIn(contents);
-    if (named === null) return new Damage(handle.offset, `the entries of the ${what} block`);
+    if (named === null) return new TableDamage(handle.offset, `the entries of the ${what} block`);
     for (const found of named) handles.push(found);
   }
   return [...handles, metaindex, index].sort((a, b) => a.offset - b.offset);
 }
 
 /** Contents of one block, verified and decompressed. */
-function readBlock(file: FileHandle, kernel: Kernel, handle: BlockHandle): Uint8Array | Damage {
+function readBlock(
+  file: FileHandle,
+  kernel: Kernel,
+  handle: BlockHandle,
+): Uint8Array | TableDamage {
   const bytes = new Uint8Array(handle.size + trailerBytes);
   readWhole(file, bytes, bytes.length, handle.offset);
   const bad = checkRun(kernel, bytes, [handle]);
   if (bad !== null) return bad;
   const contents = bytes.subarray(0, handle.size);
   if (bytes[handle.size] === 0) return contents;
-  return snappyDecompress(contents, indexBytesMax) ?? new Damage(handle.offset, 'its compression');
+  return (
+    snappyDecompress(contents, indexBytesMax) ?? new TableDamage(handle.offset, 'its compression')
+  );
 }
 
 /** The handles that are the values of an index block, or null when it is malformed. */
@@ -151,13 +157,15 @@ function readHandle(cursor: ByteCursor): BlockHandle {
 }
 
 /** The first place where the blocks do not join, or null. */
-function findGap(handles: readonly BlockHandle[], fileBytes: number): Damage | null {
+function findGap(handles: readonly BlockHandle[], fileBytes: number): TableDamage | null {
   let end = 0;
   for (const { offset, size } of handles) {
-    if (offset !== end) return new Damage(end, 'blocks do not join');
+    if (offset !== end) return new TableDamage(end, 'blocks do not join');
     end = offset + size + trailerBytes;
   }
-  return end === fileBytes - footerBytes ? null : new Damage(end, 'blocks do not fill the file');
+  return end === fileBytes - footerBytes
+    ? null
+    : new TableDamage(end, 'blocks do not fill the file');
 }
 
 /** End (exclusive) of the blocks from `first` that are read at once. */
@@ -176,7 +184,7 @@ function checkRun(
   kernel: Kernel,
   bytes: Uint8Array,
   handles: readonly BlockHandle[],
-): Damage | null {
+): TableDamage | null {
   const view = viewOf(bytes);
   const start = (handles[0] as BlockHandle).offset;
   const ranges = new Uint32Array(handles.length * 2);
@@ -189,9 +197,9 @@ function checkRun(
   for (const [i, { offset, size }] of handles.entries()) {
     const end = offset - start + size;
     if (crcs[i] !== unmaskCrc(view.getUint32(end + 1, true))) {
-      return new Damage(offset, `the checksum of the block at ${offset}`);
+      return new TableDamage(offset, `the checksum of the block at ${offset}`);
     }
-    if ((bytes[end] as number) > 1) return new Damage(offset, 'an unknown compression');
+    if ((bytes[end] as number) > 1) return new TableDamage(offset, 'an unknown compression');
   }
   return null;
 }

@@ -23,7 +23,7 @@ const releasedWord = 2;
 const historyWord = 3;
 const firstSlotLong = 2;
 
-interface Held {
+interface HeldSlot {
   readonly slot: number;
   holders: number;
 }
@@ -35,7 +35,7 @@ export class LiveSnapshots {
   readonly #capacity: number;
   /** Private to the acquiring thread: free slots below `used`, and holders. */
   readonly #free: number[] = [];
-  readonly #held = new Map<number, Held>();
+  readonly #held = new Map<number, HeldSlot>();
   #open = 0;
   #firstVersion = 0;
 

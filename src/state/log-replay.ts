@@ -7,7 +7,7 @@ import { limits } from '../config/index.js';
 import type { LogReader, LogRecord } from '../wal/index.js';
 import type { Applier } from './applier.js';
 
-export interface LogReplayOptions {
+export interface LogReplayDeps {
   readonly reader: LogReader;
   readonly applier: Applier;
   readonly stream: number;
@@ -18,10 +18,10 @@ export interface LogReplayOptions {
 }
 
 export class LogReplay {
-  readonly #options: LogReplayOptions;
+  readonly #options: LogReplayDeps;
   readonly #staged: StagedRecords;
 
-  constructor(options: LogReplayOptions) {
+  constructor(options: LogReplayDeps) {
     this.#options = options;
     this.#staged = new StagedRecords(options);
   }
@@ -56,7 +56,7 @@ class StagedRecords {
   #memory = new Uint8Array(64 * KiB);
   #used = 0;
 
-  constructor({ applier, stream, upTo = Number.POSITIVE_INFINITY }: LogReplayOptions) {
+  constructor({ applier, stream, upTo = Number.POSITIVE_INFINITY }: LogReplayDeps) {
     this.#applier = applier;
     this.#stream = stream;
     this.#upTo = upTo;

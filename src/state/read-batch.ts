@@ -14,12 +14,12 @@ import { limits } from '../config/index.js';
 import { atEndOfTurn, type Clock, nodeClock } from '../io/index.js';
 import type { KeyValueStore } from './key-value-store.js';
 
-interface Waiting {
+interface PendingGet {
   readonly resolve: (record: Buffer | undefined) => void;
   readonly reject: (error: unknown) => void;
 }
 
-export interface ReadBatchOptions {
+export interface ReadBatchDeps {
   readonly store: KeyValueStore;
   /** Runs a task at the end of this tick. Default: that of the event loop. */
   readonly endOfTurn?: ((task: () => void) => void) | undefined;
@@ -38,10 +38,10 @@ export class ReadBatch {
   readonly #endOfTurn: (task: () => void) => void;
   readonly #clock: Clock;
   #keys: Uint8Array[] = [];
-  #waiting: Waiting[] = [];
+  #waiting: PendingGet[] = [];
   #keysMax: number = limits.readBatchKeysMax;
 
-  constructor({ store, endOfTurn = atEndOfTurn, clock = nodeClock() }: ReadBatchOptions) {
+  constructor({ store, endOfTurn = atEndOfTurn, clock = nodeClock() }: ReadBatchDeps) {
     this.#store = store;
     this.#endOfTurn = endOfTurn;
     this.#clock = clock;
@@ -77,7 +77,7 @@ export class ReadBatch {
     }
   }
 
-  #answer(keys: Uint8Array[], waiting: readonly Waiting[]): void {
+  #answer(keys: Uint8Array[], waiting: readonly PendingGet[]): void {
     this.#read(keys).then(
       (records) => {
         for (let i = 0; i < waiting.length; i++) waiting[i]?.resolve(records[i]);

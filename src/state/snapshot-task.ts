@@ -21,7 +21,7 @@ import {
 /** Records read in one call. */
 const readAhead = 1000;
 
-export interface SnapshotTaskOptions {
+export interface SnapshotTaskDeps {
   readonly store: KeyValueStore;
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
@@ -49,7 +49,7 @@ export interface WrittenSnapshot {
  * state fails its checks, THEMIS_DISK_FULL, the system's errors; nothing remains but a `.partial`,
  * which the next open removes.
  */
-export async function writeStateSnapshot(options: SnapshotTaskOptions): Promise<WrittenSnapshot> {
+export async function writeStateSnapshot(options: SnapshotTaskDeps): Promise<WrittenSnapshot> {
   const { store, fileSystem, kernel, directory } = options;
   const state = store.snapshot();
   options.begun?.();

@@ -40,7 +40,7 @@ const looksMax = 5;
 const smallBatchBytes = 64 * KiB;
 const probeBytes = 4 * smallBatchBytes;
 
-export interface SpaceGateOptions {
+export interface SpaceGateDeps {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -49,16 +49,16 @@ export interface SpaceGateOptions {
 }
 
 /** Stores whose writes wait; one that is stopped meanwhile throws the shortage. */
-export function gatedStores(stores: KeyValueStores, options: SpaceGateOptions): KeyValueStores {
+export function gatedStores(stores: KeyValueStores, options: SpaceGateDeps): KeyValueStores {
   return {
-    open: async (path) => gated(await stores.open(path), new Gate(path, options)),
+    open: async (path) => gated(await stores.open(path), new SpaceGate(path, options)),
     exists: (path) => stores.exists(path),
     rename: (from, to) => stores.rename(from, to),
     remove: (path) => stores.remove(path),
   };
 }
 
-function gated(store: KeyValueStore, gate: Gate): KeyValueStore {
+function gated(store: KeyValueStore, gate: SpaceGate): KeyValueStore {
   return {
     batch: () => new SizedBatch(store.batch()),
     write: async (batch, { sync }) => {
@@ -105,12 +105,12 @@ class SizedBatch implements KeyValueBatch {
   }
 }
 
-class Gate {
+class SpaceGate {
   readonly #path: string;
-  readonly #options: SpaceGateOptions;
+  readonly #options: SpaceGateDeps;
   #lookedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(path: string, options: SpaceGateOptions) {
+  constructor(path: string, options: SpaceGateDeps) {
     this.#path = path;
     this.#options = options;
   }

@@ -51,7 +51,7 @@ export interface RebuildSource {
   entries(): Iterable<SnapshotEntry> | AsyncIterable<SnapshotEntry>;
 }
 
-export interface StateFolderOptions {
+export interface StateFolderDeps {
   readonly stores: KeyValueStores;
   readonly path: string;
   readonly kernel: Kernel;
@@ -77,7 +77,7 @@ export interface OpenedState {
   readonly rebuilt: string | null;
 }
 
-type Found =
+type FolderVerdict =
   | { readonly kind: 'usable'; readonly store: KeyValueStore; readonly meta: StateMeta }
   | { readonly kind: 'absent' }
   | { readonly kind: 'unusable'; readonly why: string };
@@ -86,7 +86,7 @@ type Found =
  * Opens or builds the state. The log's records after `meta.appliedIndex` are then to be applied.
  * Throws LEVEL_LOCKED, THEMIS_FORMAT_NEWER, and the source's errors.
  */
-export async function openState(options: StateFolderOptions): Promise<OpenedState> {
+export async function openState(options: StateFolderDeps): Promise<OpenedState> {
   const found = await examine(options);
   switch (found.kind) {
     case 'usable':
@@ -105,7 +105,7 @@ export function asidePath(path: string): string {
   return `${path}.broken`;
 }
 
-async function examine(options: StateFolderOptions): Promise<Found> {
+async function examine(options: StateFolderDeps): Promise<FolderVerdict> {
   if (options.isNew === true || !options.stores.exists(options.path)) return { kind: 'absent' };
   if (options.damage !== null) return { kind: 'unusable', why: options.damage };
   let store: KeyValueStore;
@@ -145,7 +145,7 @@ export async function readStateMeta(
   }
 }
 
-function objectionTo(meta: StateMeta, options: StateFolderOptions): string | null {
+function objectionTo(meta: StateMeta, options: StateFolderDeps): string | null {
   if (meta.format > expiringStateFormat) {
     throw new ThemisError(
       'THEMIS_FORMAT_NEWER',
@@ -164,12 +164,12 @@ function objectionTo(meta: StateMeta, options: StateFolderOptions): string | nul
   return null;
 }
 
-function setAside({ stores, path }: StateFolderOptions): void {
+function setAside({ stores, path }: StateFolderDeps): void {
   stores.remove(asidePath(path));
   stores.rename(path, asidePath(path));
 }
 
-async function build(options: StateFolderOptions, rebuilt: string | null): Promise<OpenedState> {
+async function build(options: StateFolderDeps, rebuilt: string | null): Promise<OpenedState> {
   const { source, clusterId } = options;
   const store = await options.stores.open(options.path);
   try {
@@ -190,7 +190,7 @@ async function build(options: StateFolderOptions, rebuilt: string | null): Promi
  * Writes the source's entries; while one batch is written the next one fills. Returns the format
  * that these entries require.
  */
-async function fill(store: KeyValueStore, options: StateFolderOptions): Promise<number> {
+async function fill(store: KeyValueStore, options: StateFolderDeps): Promise<number> {
   const { kernel, source, onProgress } = options;
   let [filling, other] = [store.batch(), store.batch()];
   let written: Promise<void> = Promise.resolve();

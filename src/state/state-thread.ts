@@ -15,7 +15,7 @@ import type { LiveSnapshots } from './live-snapshots.js';
 import type { LogReplay } from './log-replay.js';
 import type { StateControl } from './state-control.js';
 
-export interface StateLoopOptions {
+export interface StateLoopDeps {
   readonly control: StateControl;
   readonly ring: RingReader;
   readonly applier: Applier;
@@ -32,7 +32,7 @@ interface Flight {
 }
 
 export class StateLoop {
-  readonly #options: StateLoopOptions;
+  readonly #options: StateLoopDeps;
   /** Everything before it was appended to the applier. */
   #position: number;
   #flight: Flight | null = null;
@@ -40,7 +40,7 @@ export class StateLoop {
   #prunedAt: number;
   #pruning = false;
 
-  constructor(options: StateLoopOptions) {
+  constructor(options: StateLoopDeps) {
     this.#options = options;
     this.#position = options.control.appliedPosition;
     this.#prunedAt = options.liveSnapshots.released;

@@ -17,18 +17,18 @@ import type {
 } from './key-value-store.js';
 
 /** A store, the count of its iterators and snapshots, and a callback for when that reaches 0. */
-interface Shown {
+interface CountedStore {
   readonly store: KeyValueStore;
   users: number;
   unused: () => void;
 }
 
-function shown(store: KeyValueStore): Shown {
+function counted(store: KeyValueStore): CountedStore {
   return { store, users: 0, unused: () => undefined };
 }
 
 /** Counts an iterator or snapshot as a user of the store, and returns its `close`. */
-function closing(at: Shown, inner: { close(): Promise<void> }): () => Promise<void> {
+function closing(at: CountedStore, inner: { close(): Promise<void> }): () => Promise<void> {
   let isOpen = true;
   at.users++;
   return async () => {
@@ -39,17 +39,17 @@ function closing(at: Shown, inner: { close(): Promise<void> }): () => Promise<vo
 }
 
 export class SwitchedStore implements KeyValueStore {
-  #shown: Shown;
-  readonly #closing = new Set<Shown>();
+  #shown: CountedStore;
+  readonly #closing = new Set<CountedStore>();
 
   constructor(store: KeyValueStore) {
-    this.#shown = shown(store);
+    this.#shown = counted(store);
   }
 
   /** Reads use this store from now on; resolves when the one before is closed. */
   async switchTo(store: KeyValueStore): Promise<void> {
     const before = this.#shown;
-    this.#shown = shown(store);
+    this.#shown = counted(store);
     this.#closing.add(before);
     if (before.users > 0) {
       await new Promise<void>((resolve) => {
@@ -130,7 +130,7 @@ export class SwitchedStore implements KeyValueStore {
     }
   }
 
-  #reading(at: Shown, iterator: KeyValueIterator): Pick<KeyValueIterator, 'nextv'> {
+  #reading(at: CountedStore, iterator: KeyValueIterator): Pick<KeyValueIterator, 'nextv'> {
     const nextv = async (count: number) => {
       try {
         return await iterator.nextv(count);

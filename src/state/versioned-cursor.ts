@@ -25,7 +25,7 @@ import { type HasExpired, VersionedRecords } from './versioned-records.js';
 /** Entries of a cursor that come from the cache or go there; the rest of a long scan does not. */
 const cachedEntriesMax = 1_000;
 
-export interface VersionedCursorOptions {
+export interface VersionedCursorDeps {
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
   readonly live: LiveSnapshots;
@@ -41,7 +41,7 @@ export interface VersionedCursorOptions {
 }
 
 export class VersionedCursor {
-  readonly #options: VersionedCursorOptions;
+  readonly #options: VersionedCursorDeps;
   readonly #isReverse: boolean;
   readonly #range: KeyInterval | null;
   readonly #snapshot: KeyValueSnapshot;
@@ -57,7 +57,7 @@ export class VersionedCursor {
   #cacheable: number = cachedEntriesMax;
   #closed = false;
 
-  constructor(options: VersionedCursorOptions) {
+  constructor(options: VersionedCursorDeps) {
     const { store, live, range, cache } = options;
     this.#options = options;
     this.#isReverse = range.reverse === true;

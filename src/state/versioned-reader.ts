@@ -36,7 +36,7 @@ import { BlobReference, type StoredValue } from './stored-value.js';
 import { VersionedCursor } from './versioned-cursor.js';
 import type { HasExpired } from './versioned-records.js';
 
-export interface VersionedReaderOptions {
+export interface VersionedReaderDeps {
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
   readonly pending: PendingIndex;
@@ -77,7 +77,7 @@ export class VersionedReader {
   /** Forces the next asynchronous read to use the store. */
   #isTurnOwed = false;
 
-  constructor(options: VersionedReaderOptions) {
+  constructor(options: VersionedReaderDeps) {
     this.#store = options.store;
     this.#kernel = options.kernel;
     this.#pending = options.pending;

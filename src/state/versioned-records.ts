@@ -32,7 +32,7 @@ const historyChunk = 256;
 /** Whether a value with this expiry is read as none; it is 0 for one that does not expire. */
 export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
 
-export interface VersionedRecordsOptions {
+export interface VersionedRecordsDeps {
   readonly snapshot: KeyValueSnapshot;
   readonly kernel: Kernel;
   readonly interval: KeyInterval;
@@ -46,7 +46,7 @@ export interface VersionedRecordsOptions {
 }
 
 export class VersionedRecords {
-  readonly #options: VersionedRecordsOptions;
+  readonly #options: VersionedRecordsDeps;
   readonly #current: KeyValueIterator;
   readonly #history: KeyValueIterator | null;
   /** Entries that were read from each side and not yet returned, and whether more may come. */
@@ -55,7 +55,7 @@ export class VersionedRecords {
   #historyAhead: VersionedEntry[] = [];
   #historyDone = false;
 
-  constructor(options: VersionedRecordsOptions) {
+  constructor(options: VersionedRecordsDeps) {
     const { snapshot, interval, isReverse: reverse, hasHistory } = options;
     const { from, to } = interval;
     this.#options = options;

@@ -10,7 +10,7 @@
 import { isThemisError, MiB, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 
-export interface WrittenSnapshot {
+export interface CheckpointResult {
   readonly index: number;
   readonly bytes: number;
 }
@@ -18,9 +18,9 @@ export interface WrittenSnapshot {
 export interface CheckpointOptions {
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
-  readonly snapshots: readonly WrittenSnapshot[];
+  readonly snapshots: readonly CheckpointResult[];
   /** Writes a snapshot of what is applied now; `waitFor` is applied before. */
-  readonly write: () => Promise<WrittenSnapshot>;
+  readonly write: () => Promise<CheckpointResult>;
   /** Removes all snapshots but so many of the newest. */
   readonly prune: (kept: number) => Promise<void>;
   /** Resolves when everything committed now is applied. */
@@ -32,7 +32,7 @@ export interface CheckpointOptions {
   readonly logBytes: () => number;
   /** Bytes of log that were there at open. */
   readonly loggedBytes: number;
-  readonly taken: (snapshot: WrittenSnapshot) => void;
+  readonly taken: (snapshot: CheckpointResult) => void;
   /** Bytes that may be written before only deletes are accepted; without it any number. */
   readonly spaceLeft?: () => number;
   /** Decides when to call `begin` once a snapshot is due; by default that is at once. */
@@ -44,7 +44,7 @@ const spaceIntervalMin = 4 * MiB;
 
 export class Checkpoint {
   readonly #options: CheckpointOptions;
-  #snapshots: readonly WrittenSnapshot[];
+  #snapshots: readonly CheckpointResult[];
   #running: Promise<void> | null = null;
   #failure: ThemisError | null = null;
   #closed = false;

@@ -6,7 +6,7 @@
 
 export type { Backend } from './backend/backend.js';
 export { type ClusterBackends, createClusterBackends } from './backend/backend-node.js';
-export type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+export type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
@@ -34,7 +34,7 @@ export { StateReader } from './backend/state-reader.js';
 export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';
 export { blobFindings } from './blob-findings.js';
-export { Checkpoint, type WrittenSnapshot } from './checkpoint.js';
+export { Checkpoint, type CheckpointResult } from './checkpoint.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
 export { absolute, databaseOptions } from './database-options.js';

@@ -6,11 +6,11 @@ import type { LogWriterStatus } from '../wal/index.js';
 import { LogSearch } from './backend/log-search.js';
 import { commandStream, stagingBytes } from './backend/log-service.js';
 import { findInLog, StateReader } from './backend/state-reader.js';
-import type { Opening, Recovered } from './opening.js';
+import type { Recovered, StoreOpening } from './opening.js';
 import type { ReadChanges } from './store-changes.js';
 
 /** Reads of what is pending, in the backlog, or applied; a damaged record of the state is noted. */
-export function createReader(opening: Opening, recovered: Recovered, pending: PendingIndex) {
+export function createReader(opening: StoreOpening, recovered: Recovered, pending: PendingIndex) {
   const { backend, shared, metrics } = opening;
   const { readHandle: store, marker } = recovered;
   const versioned = new VersionedReader({
@@ -32,7 +32,7 @@ export function createReader(opening: Opening, recovered: Recovered, pending: Pe
 }
 
 function createStateReader(
-  { backend, metrics }: Opening,
+  { backend, metrics }: StoreOpening,
   { report, setting, state }: Recovered,
   reader: VersionedReader,
   pending: PendingIndex,
@@ -65,7 +65,7 @@ function createStateReader(
 }
 
 export function createChangeReader(
-  { backend }: Opening,
+  { backend }: StoreOpening,
   { log, report, setting }: Recovered,
 ): ReadChanges {
   const { directory } = setting;

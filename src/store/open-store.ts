@@ -31,7 +31,7 @@ import { MetricsArena } from '../telemetry/index.js';
 import { type LogWriterStatus, releaseWholeReserve, setSnapshotAside } from '../wal/index.js';
 import type { Backend, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
-import type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 import { CorruptionMarker } from './backend/corruption-marker.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
 import { commandStream } from './backend/log-service.js';
@@ -50,7 +50,7 @@ import { judgeLog } from './damage-verdict.js';
 import { createExpiringCommitter } from './expiring-committer.js';
 import { Observation } from './observation.js';
 import { createChangeReader, createReader } from './open-readers.js';
-import type { Opening, Recovered } from './opening.js';
+import type { Recovered, StoreOpening } from './opening.js';
 import { ShardSpace } from './shard-space.js';
 import { SpaceRelief } from './space-relief.js';
 import { Store } from './store.js';
@@ -73,7 +73,7 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
   const undo = new Undo();
   undo.add(() => backend.close());
   const arena = new MetricsArena();
-  const opening: Opening = {
+  const opening: StoreOpening = {
     backend,
     options,
     undo,
@@ -96,14 +96,14 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
 }
 
 /** Steps 1 to 6. */
-async function recover(opening: Opening): Promise<Recovered> {
+async function recover(opening: StoreOpening): Promise<Recovered> {
   const { backend, options, shared, undo } = opening;
   const directory = options.location;
   prepareFolder(backend, options);
   undo.add(await backend.lock(directory));
   const { clusterId, nodeId, isNew } = openFolder(backend, options);
   const identity = { clusterId, nodeId };
-  const setting: TaskSetting = { directory, kernel: options.kernel, identity };
+  const setting: ComputeTarget = { directory, kernel: options.kernel, identity };
   const survey = await backend.compute('survey-snapshots', setting);
   const opener = new StateOpener(backend, setting, survey);
   undo.add(() => opener.close());
@@ -155,7 +155,7 @@ async function recover(opening: Opening): Promise<Recovered> {
 }
 
 function createRenewal(
-  { backend, shared, metrics }: Opening,
+  { backend, shared, metrics }: StoreOpening,
   found: Pick<Recovered, 'setting' | 'log' | 'report' | 'readHandle' | 'marker'>,
 ): StateRenewal {
   const { setting, log, report, readHandle: handle, marker } = found;
@@ -202,8 +202,8 @@ function withoutNewer(
  * write, and a quota may refuse that although the system reports free space.
  */
 async function startBoth(
-  opening: Opening,
-  setting: TaskSetting,
+  opening: StoreOpening,
+  setting: ComputeTarget,
   opener: StateOpener,
   isNew: boolean,
 ) {
@@ -227,8 +227,8 @@ async function startBoth(
 }
 
 async function startLog(
-  opening: Opening,
-  setting: TaskSetting,
+  opening: StoreOpening,
+  setting: ComputeTarget,
   appliedIndex: number,
 ): Promise<StartedLogClient> {
   const { backend, options, shared, undo } = opening;
@@ -254,7 +254,7 @@ function syncModeOf(options: ValidatedOptions) {
 }
 
 /** Puts the store together from what was recovered. */
-async function assemble(opening: Opening, recovered: Recovered): Promise<Store> {
+async function assemble(opening: StoreOpening, recovered: Recovered): Promise<Store> {
   const { backend, shared, undo, metrics, options } = opening;
   const { log, report, state, replicated } = recovered;
   const { liveSnapshots } = shared;
@@ -323,7 +323,7 @@ async function assemble(opening: Opening, recovered: Recovered): Promise<Store> 
 }
 
 function createObservation(
-  opening: Opening,
+  opening: StoreOpening,
   recovered: Recovered,
   parts: {
     readonly leases: SnapshotLeases;
@@ -368,7 +368,11 @@ function inlineBytesMaxOf(options: ValidatedOptions, commandBytesMax: number): n
   return Math.min(options.inlineBytesMax, carried);
 }
 
-function createBlobLayer(opening: Opening, recovered: Recovered, reader: StateReader): BlobLayer {
+function createBlobLayer(
+  opening: StoreOpening,
+  recovered: Recovered,
+  reader: StateReader,
+): BlobLayer {
   const { backend, options, metrics, undo } = opening;
   const { log, state, replicated, readHandle, lastIndex, setting } = recovered;
   const blobs = new BlobLayer({
@@ -389,7 +393,7 @@ function createBlobLayer(opening: Opening, recovered: Recovered, reader: StateRe
   return blobs;
 }
 
-function createCheckpoint(opening: Opening, recovered: Recovered): Checkpoint {
+function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoint {
   const { backend, options, metrics } = opening;
   const { state, log, replicated, survey, report, setting, renewal, marker } = recovered;
   return new Checkpoint({
@@ -424,7 +428,7 @@ function createCheckpoint(opening: Opening, recovered: Recovered): Checkpoint {
 
 /** Frees space when the disk is full. */
 function relieveDisk(
-  { backend, metrics, undo }: Opening,
+  { backend, metrics, undo }: StoreOpening,
   { log, replicated, state, readHandle }: Recovered,
   checkpoint: Checkpoint,
 ): void {
@@ -445,7 +449,7 @@ function relieveDisk(
   undo.add(() => relief.close());
 }
 
-function recoveryReport(opening: Opening, recovered: Recovered): RecoveryReport {
+function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryReport {
   const { report, prepared, survey, verdict, replicated } = recovered;
   const { torn } = report;
   return {

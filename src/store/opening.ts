@@ -5,7 +5,7 @@ import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
 import type { SwitchedStore } from '../state/index.js';
 import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
-import type { SnapshotSurvey, TaskSetting } from './backend/compute-tasks.js';
+import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 import type { CorruptionMarker } from './backend/corruption-marker.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateClient } from './backend/state-client.js';
@@ -14,7 +14,7 @@ import type { PreparedState } from './backend/state-service.js';
 import type { LogVerdict } from './damage-verdict.js';
 
 /** Dependencies of every step. */
-export interface Opening {
+export interface StoreOpening {
   readonly backend: Backend;
   readonly options: ValidatedOptions;
   readonly shared: SharedDeps;
@@ -26,7 +26,7 @@ export interface Opening {
 /** Results of steps 3 to 6. */
 export interface Recovered extends StartedLogClient {
   readonly state: StateClient;
-  readonly setting: TaskSetting;
+  readonly setting: ComputeTarget;
   readonly survey: SnapshotSurvey;
   readonly prepared: PreparedState;
   readonly verdict: LogVerdict;

@@ -4,7 +4,7 @@
  */
 import { commitInOneRound } from './percolator/coordinator.js';
 import { commitByMajority } from './three-phase/coordinator.js';
-import { type Commit, commitOverShards } from './two-phase/coordinator.js';
+import { type CrossShardCommit, commitOverShards } from './two-phase/coordinator.js';
 
 /**
  * `serializable`: all reads are unchanged at the commit. `snapshot`: all reads are of one moment,
@@ -14,7 +14,7 @@ export type Isolation = 'serializable' | 'snapshot';
 
 export interface CommitProtocol {
   readonly isolation: Isolation;
-  readonly commit: (commit: Commit) => Promise<void>;
+  readonly commit: (commit: CrossShardCommit) => Promise<void>;
 }
 
 export type ProtocolName = 'two-phase' | 'three-phase' | 'percolator';

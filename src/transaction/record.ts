@@ -39,7 +39,7 @@ import {
 } from './command-operations.js';
 import { keyName, keySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
-import type { Seat, Vote } from './three-phase/messages.js';
+import type { ParticipantPosition, Vote } from './three-phase/messages.js';
 import { seat, vote } from './three-phase/voting-wire.js';
 
 type Operations = readonly CommandOperation[];
@@ -71,11 +71,11 @@ export type DecidedRecord =
 export type VotingRecord =
   | {
       readonly kind: 'seated';
-      readonly seat: Seat;
+      readonly seat: ParticipantPosition;
       readonly reads: Reads;
       readonly operations: Operations;
     }
-  | { readonly kind: 'finished'; readonly seat: Seat }
+  | { readonly kind: 'finished'; readonly seat: ParticipantPosition }
   | { readonly kind: 'vote'; readonly vote: Vote };
 
 export type TransactionRecord = DecidedRecord | VotingRecord;

@@ -35,7 +35,7 @@ type AttemptState =
   | { readonly kind: 'committing' }
   | { readonly kind: 'ended'; readonly error: () => ThemisError };
 
-export interface AttemptOptions {
+export interface AttemptDeps {
   readonly protocol: CommitProtocol;
   /** Reserved places in the shards' write queues; without one the commit queues last. */
   readonly places: ReadonlyMap<number, WritePlace>;
@@ -47,7 +47,7 @@ export interface AttemptOptions {
 
 export class TransactionAttempt implements Attempt {
   readonly #shards: TransactionShards;
-  readonly #options: AttemptOptions;
+  readonly #options: AttemptDeps;
   #readBytes = 0;
   /** When values that were read expire, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
@@ -63,7 +63,7 @@ export class TransactionAttempt implements Attempt {
   /** Shards that were touched, each as it was then. */
   readonly #begun: ShardReads[] = [];
 
-  constructor(shards: TransactionShards, options: AttemptOptions) {
+  constructor(shards: TransactionShards, options: AttemptDeps) {
     this.#shards = shards;
     this.#options = options;
   }

@@ -7,7 +7,7 @@ import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
 import { isInRange, type KeySpan, keyOf, nameOf, spanOf } from './key-span.js';
 import type { OwnEntry } from './write-set.js';
 
-export interface CursorOptions {
+export interface TransactionCursorDeps {
   /** Throws when the transaction has ended. */
   readonly checkOpen: () => void;
   /** Opens the cursor of the store; called by the first read. */
@@ -25,7 +25,7 @@ export interface CursorOptions {
 export class TransactionCursor implements StoreCursor {
   /** The end of the transaction closes the cursor, too. */
   onClose: () => void = () => undefined;
-  readonly #options: CursorOptions;
+  readonly #options: TransactionCursorDeps;
   readonly #isReverse: boolean;
   /** Where the next read begins; null stands for the end of all keys. */
   #from: string | null;
@@ -38,7 +38,7 @@ export class TransactionCursor implements StoreCursor {
   #isDone = false;
   #ownAt = 0;
 
-  constructor(options: CursorOptions) {
+  constructor(options: TransactionCursorDeps) {
     this.#options = options;
     this.#isReverse = options.range.reverse === true;
     const { low, high } = spanOf(options.range);

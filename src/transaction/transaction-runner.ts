@@ -19,7 +19,7 @@ import { TransactionTurns } from './transaction-turns.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
 import type { WritePlace } from './write-check.js';
 
-export interface TransactionRunnerOptions {
+export interface TransactionRunnerDeps {
   readonly shards: TransactionShards;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
@@ -37,7 +37,7 @@ interface Turn {
 }
 
 /** State of one transaction across its attempts. */
-interface Pace {
+interface RetryState {
   /** False once it held a place for too long: it may be waiting for a writer that it blocks. */
   mayHoldOthers: boolean;
 }
@@ -46,7 +46,7 @@ const noPlaces: Turn['places'] = new Map();
 const noTurn: Turn = { places: noPlaces, leave: () => undefined };
 
 export class TransactionRunner implements Transactions {
-  readonly #options: TransactionRunnerOptions;
+  readonly #options: TransactionRunnerDeps;
   readonly #turns: TransactionTurns;
   /** Transactions that wait for a free slot, in order. */
   readonly #waiting = new Set<() => void>();
@@ -55,7 +55,7 @@ export class TransactionRunner implements Transactions {
   #release: () => void = () => undefined;
   #closed: ThemisError | null = null;
 
-  constructor(options: TransactionRunnerOptions) {
+  constructor(options: TransactionRunnerDeps) {
     this.#options = options;
     this.#turns = new TransactionTurns(options.timers);
     this.#callbacks = new RunningCallbacks(options.timers);
@@ -132,7 +132,7 @@ export class TransactionRunner implements Transactions {
   }
 
   /** Waits for the turn of a transaction that met a conflict. */
-  async #takeTurn(before: TransactionAttempt, number: number, pace: Pace): Promise<Turn> {
+  async #takeTurn(before: TransactionAttempt, number: number, pace: RetryState): Promise<Turn> {
     await before.unlocked;
     const end = await this.#turns.take(before.keys);
     const isBeside = number <= limits.transactionAttemptsBeside || !pace.mayHoldOthers;

@@ -9,13 +9,13 @@ import { queueMicrotask } from '../io/index.js';
 import { type CommandOperation, commandOperationBytes } from './command-operations.js';
 import type { WriteCheck } from './write-check.js';
 
-export interface TurnWritesDeps {
+export interface TickWritesDeps {
   readonly write: (operations: readonly CommandOperation[], check: WriteCheck) => Promise<void>;
   /** Whether `write` proposes these operations before it returns. Throws what `write` throws. */
   readonly hasRoom: (operations: readonly CommandOperation[]) => boolean;
 }
 
-export interface TurnWrite extends Pick<WriteCheck, 'check' | 'number' | 'session'> {
+export interface TickWrite extends Pick<WriteCheck, 'check' | 'number' | 'session'> {
   readonly operations: readonly CommandOperation[];
   /** Called once it is proposed; waiters that it releases may then propose. */
   readonly proposed?: () => void;
@@ -23,8 +23,8 @@ export interface TurnWrite extends Pick<WriteCheck, 'check' | 'number' | 'sessio
   readonly delayed?: () => void;
 }
 
-interface OpenWrite {
-  readonly write: TurnWrite;
+interface QueuedWrite {
+  readonly write: TickWrite;
   readonly resolve: () => void;
   readonly reject: (error: unknown) => void;
 }
@@ -32,16 +32,16 @@ interface OpenWrite {
 /** Bytes of the operations that are written together, unless one write has more. */
 const commandBytesMax = 64 * 1024;
 
-export class TurnWrites {
-  readonly #deps: TurnWritesDeps;
-  #open: OpenWrite[] = [];
+export class TickWrites {
+  readonly #deps: TickWritesDeps;
+  #open: QueuedWrite[] = [];
 
-  constructor(deps: TurnWritesDeps) {
+  constructor(deps: TickWritesDeps) {
     this.#deps = deps;
   }
 
   /** Resolves when the write is committed. */
-  add(write: TurnWrite): Promise<void> {
+  add(write: TickWrite): Promise<void> {
     if (this.#open.length === 0) queueMicrotask(() => this.flush());
     return new Promise((resolve, reject) => {
       this.#open.push({ write, resolve, reject });
@@ -59,7 +59,7 @@ export class TurnWrites {
     }
   }
 
-  #hasRoom(command: readonly OpenWrite[]): boolean {
+  #hasRoom(command: readonly QueuedWrite[]): boolean {
     try {
       return this.#deps.hasRoom(command.flatMap(({ write }) => write.operations));
     } catch {
@@ -68,10 +68,10 @@ export class TurnWrites {
     }
   }
 
-  #propose(command: readonly OpenWrite[]): void {
+  #propose(command: readonly QueuedWrite[]): void {
     const operations: CommandOperation[] = [];
-    const proposed: OpenWrite[] = [];
-    const waiting: OpenWrite[] = [];
+    const proposed: QueuedWrite[] = [];
+    const waiting: QueuedWrite[] = [];
     let hasEnded = false;
     let number: ReturnType<NonNullable<WriteCheck['number']>> | undefined;
     for (const one of command) {
@@ -108,7 +108,7 @@ export class TurnWrites {
     );
   }
 
-  #proposeAlone({ write, resolve, reject }: OpenWrite): void {
+  #proposeAlone({ write, resolve, reject }: QueuedWrite): void {
     let isChecked = false;
     const check = (): void => {
       isChecked = true;
@@ -129,8 +129,8 @@ export class TurnWrites {
 }
 
 /** Writes with numbers of two sessions cannot share a command, which has one number. */
-function inCommands(open: readonly OpenWrite[]): OpenWrite[][] {
-  const commands: OpenWrite[][] = [];
+function inCommands(open: readonly QueuedWrite[]): QueuedWrite[][] {
+  const commands: QueuedWrite[][] = [];
   let bytes = Number.POSITIVE_INFINITY;
   let session: number | undefined;
   for (const one of open) {

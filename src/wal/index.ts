@@ -9,16 +9,16 @@ export { type Identity, identityBytes } from './identity.js';
 export { Log, type LogListener } from './log.js';
 export type { LogDriver } from './log-driver.js';
 export { LogInlineDriver } from './log-inline-driver.js';
-export { LogLoop, type LogLoopOptions, type LogMeter, type StepResult } from './log-loop.js';
-export { LogReader, type LogReaderOptions, positionOf } from './log-reader.js';
+export { LogLoop, type LogLoopDeps, type LogMeter, type StepResult } from './log-loop.js';
+export { LogReader, type LogReaderDeps, positionOf } from './log-reader.js';
 export type { LogRecord } from './log-record.js';
 export type { LogTail, SegmentExtent } from './log-tail.js';
-export { LogThread, type LogThreadOptions } from './log-thread.js';
+export { LogThread, type LogThreadDeps } from './log-thread.js';
 export { LogThreadDriver, type LogThreadEvent } from './log-thread-driver.js';
-export { takeTurns } from './log-thread-turns.js';
+export { serveLogs } from './log-thread-turns.js';
 export {
   LogWriter,
-  type LogWriterOptions,
+  type LogWriterDeps,
   type LogWriterStatus,
 } from './log-writer.js';
 export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
@@ -32,7 +32,7 @@ export {
 } from './record.js';
 export {
   type RecoveredLog,
-  type RecoverLogOptions,
+  type RecoverLogDeps,
   type RemovedTail,
   recoverLog,
 } from './recovery.js';

@@ -26,7 +26,7 @@ export interface LogMeter {
   batch(records: number, bytes: number, writeMs: number): void;
 }
 
-export interface LogLoopOptions {
+export interface LogLoopDeps {
   readonly memory: Uint8Array;
   readonly control: Int32Array;
   readonly writer: LogWriter;
@@ -74,7 +74,7 @@ export class LogLoop {
   /** When free space is measured again. */
   #spaceDueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: LogLoopOptions) {
+  constructor(options: LogLoopDeps) {
     this.#ring = new RingReader(options.memory);
     this.#control = options.control;
     this.#writer = options.writer;

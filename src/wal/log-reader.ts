@@ -24,7 +24,7 @@ import { decodeSegmentHeader, segmentDataOffset, segmentName, segmentTag } from 
 import { logDirectory } from './segment-store.js';
 import { SegmentWindow } from './segment-window.js';
 
-export interface LogReaderOptions {
+export interface LogReaderDeps {
   readonly fileSystem: FileSystem;
   /** The folder that holds `log/`. */
   readonly directory: string;
@@ -62,7 +62,7 @@ export function positionOf(
 }
 
 export class LogReader {
-  readonly #options: LogReaderOptions;
+  readonly #options: LogReaderDeps;
   readonly #segmentBytes: number;
   readonly #window: SegmentWindow;
   readonly #checker: BatchChecker;
@@ -73,7 +73,7 @@ export class LogReader {
   #expected: { readonly number: number; readonly chain: number } | null = null;
 
   /** `position`: a batch's (LogRecord.batchPosition), or one that positionOf gave. */
-  constructor(options: LogReaderOptions, position: number) {
+  constructor(options: LogReaderDeps, position: number) {
     this.#options = options;
     this.#segmentBytes = options.segmentBytes ?? limits.segmentBytes;
     this.#window = new SegmentWindow(options.staging);

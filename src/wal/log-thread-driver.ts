@@ -3,7 +3,7 @@ import { ThemisError } from '../base/index.js';
 import { setImmediate } from '../io/index.js';
 import { type Outcome, outcomeOf, outcomeValue, type ThreadPart } from '../pool/index.js';
 import type { LogDriver } from './log-driver.js';
-import type { Preparation, Prepare } from './preparation.js';
+import type { Preparation, PrepareFile } from './preparation.js';
 import { logPhases, logWords } from './ring.js';
 
 /** Events from the log thread: why it ended, or a file that it needs prepared. */
@@ -15,7 +15,7 @@ export class LogThreadDriver implements LogDriver {
   readonly #thread: ThreadPart;
   readonly #control: Int32Array;
   readonly #words: Int32Array;
-  readonly #prepare: Prepare;
+  readonly #prepare: PrepareFile;
   readonly #failure: Promise<unknown>;
   #preparing: Promise<void> = Promise.resolve();
 
@@ -23,7 +23,7 @@ export class LogThreadDriver implements LogDriver {
   constructor(
     thread: ThreadPart,
     control: Int32Array,
-    prepare: Prepare,
+    prepare: PrepareFile,
     words: Int32Array = control,
   ) {
     this.#words = words;

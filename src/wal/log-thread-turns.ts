@@ -33,7 +33,7 @@ export interface LogInThread {
   fail(): void;
 }
 
-export interface TurnsOptions<L extends LogInThread> {
+export interface ServeLogsDeps<L extends LogInThread> {
   /** The control block, indexed by logWords, that wakes the thread. */
   readonly words: Int32Array;
   readonly clock: Clock;
@@ -42,7 +42,7 @@ export interface TurnsOptions<L extends LogInThread> {
 }
 
 /** Serves the logs until none is left. A log may add another one during its step. */
-export function takeTurns<L extends LogInThread>(logs: Set<L>, options: TurnsOptions<L>): void {
+export function serveLogs<L extends LogInThread>(logs: Set<L>, options: ServeLogsDeps<L>): void {
   const { words } = options;
   const spin = new AdaptiveSpin();
   while (logs.size > 0) {
@@ -60,7 +60,7 @@ export function takeTurns<L extends LogInThread>(logs: Set<L>, options: TurnsOpt
 /** Whether any of the logs had work to do. */
 function each<L extends LogInThread>(
   logs: Set<L>,
-  { left }: TurnsOptions<L>,
+  { left }: ServeLogsDeps<L>,
   work: (log: L) => boolean,
 ): boolean {
   let isBusy = false;
@@ -78,7 +78,7 @@ function each<L extends LogInThread>(
   return isBusy;
 }
 
-function sleep<L extends LogInThread>(logs: Set<L>, wake: number, options: TurnsOptions<L>): void {
+function sleep<L extends LogInThread>(logs: Set<L>, wake: number, options: ServeLogsDeps<L>): void {
   let sleepMs = Number.POSITIVE_INFINITY;
   for (const log of logs) sleepMs = Math.min(sleepMs, log.sleepMs);
   if (Atomics.wait(options.words, logWords.wake, wake, sleepMs) !== 'timed-out') return;
@@ -91,7 +91,7 @@ function sleep<L extends LogInThread>(logs: Set<L>, wake: number, options: Turns
 function spinForMore<L extends LogInThread>(
   logs: Set<L>,
   spin: AdaptiveSpin,
-  { words, clock }: TurnsOptions<L>,
+  { words, clock }: ServeLogsDeps<L>,
 ): void {
   // An array, because iterating the set would allocate millions of iterators.
   const all = [...logs];

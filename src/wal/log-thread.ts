@@ -16,7 +16,7 @@ import { type Clock, isTransient, type TransientCode } from '../io/index.js';
 import { type Outcome, outcomeValue, type ThreadPort, type ThreadRequest } from '../pool/index.js';
 import type { LogLoop } from './log-loop.js';
 import { afterError, answerRequest } from './log-request.js';
-import { type LogInThread, takeTurns } from './log-thread-turns.js';
+import { type LogInThread, serveLogs } from './log-thread-turns.js';
 import type { LogWriter } from './log-writer.js';
 import { logWords } from './ring.js';
 
@@ -32,7 +32,7 @@ const blockedMs = 1_000;
  */
 const spareStepBytes = 1 * MiB;
 
-export interface LogThreadOptions {
+export interface LogThreadDeps {
   readonly loop: LogLoop;
   readonly writer: LogWriter;
   readonly control: Int32Array;
@@ -53,7 +53,7 @@ interface Shortage {
 }
 
 export class LogThread implements LogInThread {
-  readonly #options: LogThreadOptions;
+  readonly #options: LogThreadDeps;
   readonly #words: Int32Array;
   #shortage: Shortage | null = null;
   /** A batch waits for the shortage to end. */
@@ -75,7 +75,7 @@ export class LogThread implements LogInThread {
   #bytesSinceSpare = 0;
   #requestsSeen = 0;
 
-  constructor(options: LogThreadOptions) {
+  constructor(options: LogThreadDeps) {
     this.#options = options;
     this.#words = options.words ?? options.control;
     this.#preparer = options.prepares ? 'ready' : 'self';
@@ -87,7 +87,7 @@ export class LogThread implements LogInThread {
     const left = (_log: LogThread, failure: { readonly error: unknown } | null) => {
       if (failure !== null) throw failure.error;
     };
-    takeTurns(new Set([this]), { words: this.#words, clock: this.#options.clock, left });
+    serveLogs(new Set([this]), { words: this.#words, clock: this.#options.clock, left });
   }
 
   get isStopped(): boolean {

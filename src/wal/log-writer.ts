@@ -20,12 +20,12 @@ import type { LogTail } from './log-tail.js';
 import type { Preparation } from './preparation.js';
 import { SealedSegments } from './sealed-segments.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
-import { SegmentStore, type SegmentStoreOptions } from './segment-store.js';
+import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 import { StreamIndexes } from './stream-indexes.js';
 import { raiseBallotCeiling } from './superblock.js';
 import { openSynced, type SyncedFile, type SyncMode } from './sync-mode.js';
 
-export interface LogWriterOptions extends SegmentStoreOptions {
+export interface LogWriterDeps extends SegmentStoreDeps {
   readonly identity: LogIdentity;
   readonly syncMode: SyncMode;
   /**
@@ -59,7 +59,7 @@ type WriterState =
   | { readonly kind: 'closed' };
 
 export class LogWriter {
-  readonly #options: LogWriterOptions;
+  readonly #options: LogWriterDeps;
   readonly #store: SegmentStore;
   readonly #sealer: BatchSealer;
   readonly #streams: StreamIndexes;
@@ -82,7 +82,7 @@ export class LogWriter {
   #isRotating = false;
 
   /** `tail` comes from recoverLog. Throws THEMIS_IO when the segment cannot be opened. */
-  constructor(options: LogWriterOptions, tail: LogTail) {
+  constructor(options: LogWriterDeps, tail: LogTail) {
     this.#options = options;
     this.#sealer = new BatchSealer(options.kernel, options.staging);
     this.#streams = new StreamIndexes(tail.lastIndexes, tail.current);

@@ -40,10 +40,10 @@ export interface PreparationTask {
 }
 
 /** Prepares a file in another thread. */
-export type Prepare = (task: Omit<PreparationTask, 'isPaced'>) => Promise<null>;
+export type PrepareFile = (task: Omit<PreparationTask, 'isPaced'>) => Promise<null>;
 
 export interface PreparationPool {
-  readonly prepare: Prepare;
+  readonly prepare: PrepareFile;
   close(): Promise<void>;
 }
 

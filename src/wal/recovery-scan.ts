@@ -33,7 +33,7 @@ import { SegmentSurvey } from './segment-survey.js';
 import { SegmentWindow } from './segment-window.js';
 import { markStream } from './stream-indexes.js';
 
-export interface ScanOptions {
+export interface RecoveryScanDeps {
   readonly kernel: Kernel;
   readonly segmentBytes: number;
   readonly memory: Uint8Array;
@@ -61,7 +61,7 @@ export interface ScanStop {
   readonly end: ScanEnd;
 }
 
-interface Loaded {
+interface LoadedBatch {
   readonly at: number;
   /** Null when the batch header is not valid. */
   readonly header: BatchHeader | null;
@@ -70,7 +70,7 @@ interface Loaded {
   readonly unreadable: boolean;
 }
 
-interface Place {
+interface ScanPlace {
   readonly segment: FoundSegment;
   readonly handle: FileHandle;
   readonly next: FoundSegment | null;
@@ -78,7 +78,7 @@ interface Place {
   readonly limit: number;
 }
 
-type Verdict = { readonly next: number } | { readonly stop: ScanEnd };
+type ScanVerdict = { readonly next: number } | { readonly stop: ScanEnd };
 
 export class RecoveryScan {
   readonly ledger = new DamageLedger();
@@ -91,7 +91,7 @@ export class RecoveryScan {
   /** Chain and number after the last batch. */
   chain = 0;
   number = 0;
-  readonly #options: ScanOptions;
+  readonly #options: RecoveryScanDeps;
   readonly #window: SegmentWindow;
   readonly #checker: BatchChecker;
   readonly #marks: MarkMaker;
@@ -101,7 +101,7 @@ export class RecoveryScan {
   #lastIndexes = new Map<number, number>();
   #survey: SegmentSurvey | null = null;
 
-  constructor(options: ScanOptions) {
+  constructor(options: RecoveryScanDeps) {
     this.#options = options;
     this.#window = new SegmentWindow(options.memory);
     this.#checker = new BatchChecker(options.kernel, this.#window.bytes.length);
@@ -180,7 +180,7 @@ export class RecoveryScan {
     return end >= segmentDataOffset && end <= fileBytes ? end : fileBytes;
   }
 
-  #load(segment: FoundSegment, offset: number, limit: number): Loaded {
+  #load(segment: FoundSegment, offset: number, limit: number): LoadedBatch {
     const window = this.#window;
     const { kernel } = this.#options;
     let at = window.load(offset, limits.blockBytes, limit);
@@ -209,7 +209,7 @@ export class RecoveryScan {
   }
 
   /** Classifies and records the bad batch at `offset`; returns where to continue. */
-  #judge(place: Place, loaded: Loaded): Verdict {
+  #judge(place: ScanPlace, loaded: LoadedBatch): ScanVerdict {
     const { segment, offset, limit, handle } = place;
     const { kernel } = this.#options;
     this.#survey ??= new SegmentSurvey(handle, offset, limit, segment.tag, kernel);
@@ -233,7 +233,7 @@ export class RecoveryScan {
     }
   }
 
-  #inputs(place: Place, loaded: Loaded, survey: SegmentSurvey): RecoveryInputs {
+  #inputs(place: ScanPlace, loaded: LoadedBatch, survey: SegmentSurvey): RecoveryInputs {
     const { segment, offset } = place;
     const position = segment.sequence * this.#options.segmentBytes + offset;
     const number = loaded.header?.number ?? this.number;
@@ -253,7 +253,7 @@ export class RecoveryScan {
   }
 
   /** Is the bad batch an idle mark with a few wrong bytes? Every byte of one is predictable. */
-  #isMark(segment: FoundSegment, loaded: Loaded, position: number): boolean {
+  #isMark(segment: FoundSegment, loaded: LoadedBatch, position: number): boolean {
     if (!this.#linked) return false;
     const mark = this.#marks.make(this.#markPlace(segment, position));
     return isDamagedMark(this.#window.bytes, loaded.at, mark);
@@ -268,7 +268,7 @@ export class RecoveryScan {
     };
   }
 
-  #repairMark(segment: FoundSegment, offset: number): Verdict {
+  #repairMark(segment: FoundSegment, offset: number): ScanVerdict {
     const position = segment.sequence * this.#options.segmentBytes + offset;
     const bytes = this.#marks.make(this.#markPlace(segment, position)).slice();
     this.repairs.push({ path: segment.path, offset, bytes });
@@ -279,11 +279,11 @@ export class RecoveryScan {
   }
 
   #damage(
-    place: Place,
-    loaded: Loaded,
+    place: ScanPlace,
+    loaded: LoadedBatch,
     kind: 'corrupt' | 'unknown',
     survey: SegmentSurvey,
-  ): Verdict {
+  ): ScanVerdict {
     const { segment, offset, limit } = place;
     const { header, bad } = loaded;
     if (this.#options.acceptLoss) return { stop: this.#cut(place, loaded, survey) };
@@ -313,7 +313,7 @@ export class RecoveryScan {
   }
 
   /** Ends the log before the first damaged record; the intact ones of its batch stay. */
-  #cut(place: Place, loaded: Loaded, survey: SegmentSurvey): ScanEnd {
+  #cut(place: ScanPlace, loaded: LoadedBatch, survey: SegmentSurvey): ScanEnd {
     const { header, at } = loaded;
     const dataEnd = survey.dataEnd;
     const what = 'the log ends here, because its loss was accepted';

@@ -26,9 +26,9 @@ import {
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { type FoundSegment, findSegments } from './segment-files.js';
-import { logDirectory, SegmentStore, type SegmentStoreOptions } from './segment-store.js';
+import { logDirectory, SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
-export interface RecoverLogOptions extends SegmentStoreOptions {
+export interface RecoverLogDeps extends SegmentStoreDeps {
   readonly identity: LogIdentity;
   /** Read buffer, at least as large as the writer's staging memory. */
   readonly staging: Uint8Array;
@@ -68,7 +68,7 @@ export interface RecoveredLog {
  * THEMIS_FORMAT_NEWER, THEMIS_INCARNATION_STALE, THEMIS_CONFIG_INVALID (other segment size),
  * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord.
  */
-export function recoverLog(options: RecoverLogOptions): RecoveredLog {
+export function recoverLog(options: RecoverLogDeps): RecoveredLog {
   try {
     return recover(options);
   } catch (error) {
@@ -76,7 +76,7 @@ export function recoverLog(options: RecoverLogOptions): RecoveredLog {
   }
 }
 
-function recover(options: RecoverLogOptions): RecoveredLog {
+function recover(options: RecoverLogDeps): RecoveredLog {
   const store = new SegmentStore(options);
   try {
     return recoverFrom(store, options);
@@ -85,7 +85,7 @@ function recover(options: RecoverLogOptions): RecoveredLog {
   }
 }
 
-function recoverFrom(store: SegmentStore, options: RecoverLogOptions): RecoveredLog {
+function recoverFrom(store: SegmentStore, options: RecoverLogDeps): RecoveredLog {
   // A killed process may have left names unsynced, and later writes depend on them.
   options.fileSystem.syncDirectory(logDirectory(options.directory));
   const segments = findSegments(store, options);
@@ -101,7 +101,7 @@ function recoverFrom(store: SegmentStore, options: RecoverLogOptions): Recovered
   return repairAll(scan, stop, segments, store, options);
 }
 
-function newLog(store: SegmentStore, options: RecoverLogOptions): RecoveredLog {
+function newLog(store: SegmentStore, options: RecoverLogDeps): RecoveredLog {
   const { identity } = options;
   const { segmentBytes } = store;
   const isLost = isShort(0, options);
@@ -129,12 +129,12 @@ function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) 
 }
 
 /** The sequence of the first segment after the position that the log had reached. */
-function sequenceBehind(store: SegmentStore, { reachedPosition = 0 }: RecoverLogOptions): number {
+function sequenceBehind(store: SegmentStore, { reachedPosition = 0 }: RecoverLogDeps): number {
   return Math.floor(reachedPosition / store.segmentBytes) + 1;
 }
 
 /** With acceptLoss the log may end anywhere. */
-function isShort(end: number, { acceptLoss, reachedPosition = 0 }: RecoverLogOptions): boolean {
+function isShort(end: number, { acceptLoss, reachedPosition = 0 }: RecoverLogDeps): boolean {
   return end < reachedPosition && acceptLoss !== true;
 }
 
@@ -146,7 +146,7 @@ function lostEnd(file: string, offset: number): Omit<Damage, 'lost'> {
 function scanAll(
   scan: RecoveryScan,
   segments: readonly FoundSegment[],
-  options: RecoverLogOptions,
+  options: RecoverLogDeps,
 ): ScanStop {
   for (const [i, segment] of segments.entries()) {
     const previous = segments[i - 1];
@@ -161,7 +161,7 @@ function scanAll(
 }
 
 function withReader<T>(
-  options: RecoverLogOptions,
+  options: RecoverLogDeps,
   segment: FoundSegment,
   read: (handle: FileHandle) => T,
 ): T {
@@ -178,7 +178,7 @@ function repairAll(
   stop: ScanStop,
   segments: readonly FoundSegment[],
   store: SegmentStore,
-  options: RecoverLogOptions,
+  options: RecoverLogDeps,
 ): RecoveredLog {
   const { fileSystem } = options;
   const { segment } = stop;
@@ -226,7 +226,7 @@ function repairAll(
  * Continues the log in a segment after any that it ever had, so that every later start also detects
  * the gap.
  */
-function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLogOptions): LogTail {
+function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLogDeps): LogTail {
   const { identity, reachedPosition = 0 } = options;
   const { segmentBytes } = store;
   const sequence = sequenceBehind(store, options);
@@ -239,7 +239,7 @@ function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLog
 function removeTail(
   stop: ScanStop,
   segments: readonly FoundSegment[],
-  options: RecoverLogOptions,
+  options: RecoverLogDeps,
 ): RemovedTail | null {
   const { fileSystem, directory } = options;
   const { segment, offset, end } = stop;

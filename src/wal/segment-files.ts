@@ -31,14 +31,14 @@ export interface FoundSegment {
   readonly headerRepair: Uint8Array | null;
 }
 
-export interface FindOptions {
+export interface FindSegmentsDeps {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   readonly identity: LogIdentity;
 }
 
 /** The segments in `store`, oldest first; there may be holes. */
-export function findSegments(store: SegmentStore, options: FindOptions): FoundSegment[] {
+export function findSegments(store: SegmentStore, options: FindSegmentsDeps): FoundSegment[] {
   const found: FoundSegment[] = [];
   let { incarnation } = options.identity;
   for (const sequence of store.sequences()) {
@@ -73,7 +73,7 @@ export function segmentBytesOf(fileSystem: FileSystem, directory: string, kernel
 function readHeader(
   path: string,
   sequence: number,
-  options: Omit<FindOptions, 'identity'> & { readonly identity: LogIdentity | null },
+  options: Omit<FindSegmentsDeps, 'identity'> & { readonly identity: LogIdentity | null },
 ): {
   readonly header: SegmentHeader | null;
   readonly repair: Uint8Array | null;

@@ -30,7 +30,7 @@ import {
 import { SpareMaker } from './spare-maker.js';
 import { spaceOf, stateSpaceOf } from './state-space.js';
 
-export interface SegmentStoreOptions {
+export interface SegmentStoreDeps {
   readonly fileSystem: FileSystem;
   /** The folder that holds `log/` and `aside/`; it must exist. */
   readonly directory: string;
@@ -111,7 +111,7 @@ export class SegmentStore {
   #looksLeft = 0;
   #looksBetween = 1;
 
-  constructor(options: SegmentStoreOptions) {
+  constructor(options: SegmentStoreDeps) {
     const { fileSystem, directory, kernel } = options;
     this.#fileSystem = fileSystem;
     this.#kernel = kernel;

@@ -15,13 +15,13 @@ import { SegmentWindow } from './segment-window.js';
 
 const windowBytes = 64 * KiB;
 
-interface Candidate {
+interface BatchCandidate {
   readonly offset: number;
   readonly header: BatchHeader;
 }
 
 export class SegmentSurvey {
-  readonly #candidates: Candidate[] = [];
+  readonly #candidates: BatchCandidate[] = [];
   #unreadableEnd = 0;
   /** End of the last nonzero or unreadable byte. */
   dataEnd: number;

@@ -116,7 +116,7 @@ export interface ChunkHeader {
 }
 
 /** The result of decoding a block. */
-export type Decoded<T> =
+export type DecodedBlock<T> =
   | { readonly kind: 'valid'; readonly value: T; readonly crc: number }
   | { readonly kind: 'newer'; readonly version: number }
   | { readonly kind: 'invalid' };
@@ -135,7 +135,7 @@ export function encodeHeader(kernel: Kernel, header: SnapshotHeader): Uint8Array
   return block;
 }
 
-export function decodeHeader(kernel: Kernel, block: Uint8Array): Decoded<SnapshotHeader> {
+export function decodeHeader(kernel: Kernel, block: Uint8Array): DecodedBlock<SnapshotHeader> {
   return decodeBlock(kernel, block, headerMagic, headerFieldsEnd, (view) => ({
     clusterId: block.slice(16, 16 + identityBytes),
     nodeId: block.slice(32, 32 + identityBytes),
@@ -159,7 +159,7 @@ export function encodeFooter(kernel: Kernel, footer: SnapshotFooter): Uint8Array
   return block;
 }
 
-export function decodeFooter(kernel: Kernel, block: Uint8Array): Decoded<SnapshotFooter> {
+export function decodeFooter(kernel: Kernel, block: Uint8Array): DecodedBlock<SnapshotFooter> {
   return decodeBlock(kernel, block, footerMagic, footerFieldsEnd, (view) => ({
     headerCrc: view.getUint32(16, true),
     chain: view.getUint32(20, true),
@@ -227,7 +227,7 @@ function decodeBlock<T>(
   magic: string,
   fieldsEnd: number,
   decode: (view: DataView) => T,
-): Decoded<T> {
+): DecodedBlock<T> {
   const view = viewOf(block);
   const crc = view.getUint32(crcOffset, true);
   if (bufferOf(block).toString('latin1', 0, 8) !== magic) return { kind: 'invalid' };

@@ -18,7 +18,7 @@ import {
   chunkHeaderBytes,
   chunkHolds,
   chunksStart,
-  type Decoded,
+  type DecodedBlock,
   decodeFooter,
   decodeHeader,
   readChunkHeader,
@@ -273,7 +273,7 @@ function readExactly(file: FileHandle, path: string, target: Uint8Array, positio
 
 function refuseNewer<T>(
   path: string,
-  decoded: Decoded<T>,
+  decoded: DecodedBlock<T>,
 ): { readonly value: T; readonly crc: number } | null {
   if (decoded.kind === 'invalid') return null;
   if (decoded.kind === 'valid') return decoded;

@@ -30,7 +30,7 @@ export const stepBytes = 1 * MiB;
 /** Aligned for O_DIRECT; shared by all files that a thread fills. */
 const zeros = alignedBytes(stepBytes);
 
-export interface SpareMakerOptions {
+export interface SpareMakerDeps {
   readonly fileSystem: FileSystem;
   /** The folder of the segments. */
   readonly directory: string;
@@ -48,12 +48,12 @@ interface Filling {
 }
 
 export class SpareMaker {
-  readonly #options: SpareMakerOptions;
+  readonly #options: SpareMakerDeps;
   #segmentBytes: number;
   #filling: Filling | null = null;
   #lent: number | null = null;
 
-  constructor(options: SpareMakerOptions) {
+  constructor(options: SpareMakerDeps) {
     this.#options = options;
     this.#segmentBytes = options.segmentBytes;
   }

@@ -66,7 +66,7 @@ export type SuperblockRead =
   | { readonly kind: 'valid'; readonly superblock: Superblock; readonly repaired: number };
 
 /** The result of decoding one copy. */
-type Copy =
+type SuperblockCopy =
   | { readonly kind: 'valid'; readonly superblock: Superblock }
   | { readonly kind: 'newer'; readonly version: number }
   | { readonly kind: 'invalid' };
@@ -182,7 +182,7 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
   return block;
 }
 
-function decodeCopy(kernel: Kernel, block: Uint8Array): Copy {
+function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
   const view = viewOf(block);
   if (bufferOf(block).toString('latin1', 0, magic.length) !== magic) return { kind: 'invalid' };
   const intact = view.getUint32(crcOffset, true) === kernel.crc32c(block, 0, crcOffset, 0);
@@ -208,10 +208,10 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): Copy {
  * A copy that lies past the end of the file, or cannot be read, is an invalid one. Those that equal
  * the first byte for byte are the same object.
  */
-function readCopies(fs: FileSystem, path: string, kernel: Kernel): Copy[] {
+function readCopies(fs: FileSystem, path: string, kernel: Kernel): SuperblockCopy[] {
   const file = fs.open(path, { access: 'read' });
   try {
-    const copies: Copy[] = [];
+    const copies: SuperblockCopy[] = [];
     const block = new Uint8Array(limits.blockBytes);
     const first = new Uint8Array(limits.blockBytes);
     for (let copy = 0; copy < superblockCopies; copy++) {
@@ -229,7 +229,7 @@ function readCopies(fs: FileSystem, path: string, kernel: Kernel): Copy[] {
   }
 }
 
-function choose(path: string, copies: readonly Copy[]): Superblock {
+function choose(path: string, copies: readonly SuperblockCopy[]): Superblock {
   const newer = copies.find((copy) => copy.kind === 'newer');
   if (newer !== undefined) {
     throw new ThemisError(
@@ -283,7 +283,7 @@ function repair(
   path: string,
   kernel: Kernel,
   chosen: Superblock,
-  copies: readonly Copy[],
+  copies: readonly SuperblockCopy[],
 ): number {
   const invalid: number[] = [];
   const stale: number[] = [];

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { type FragmentDamage, ReadJudge } from '../../src/blob/read-judge.js';
-import type { Finding } from '../../src/blob/read-pieces.js';
+import type { FragmentFinding } from '../../src/blob/read-pieces.js';
 import { randomValue, small } from './blob-fixture.js';
 import { planRange, storedValue } from './piece-fixture.js';
 
@@ -15,7 +15,7 @@ async function judged(avoid?: (device: number) => boolean) {
   return { judge, plan, devices, manifest, damages };
 }
 
-const finding = (number: number, kind: Finding['kind']): Finding => {
+const finding = (number: number, kind: FragmentFinding['kind']): FragmentFinding => {
   const why = 'as the test says';
   return kind === 'failed' ? { number, kind, code: 'EIO', why } : { number, kind, why };
 };

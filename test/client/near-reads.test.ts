@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
-import { ClusterView } from '../../src/client/cluster-view.js';
+import { ClusterTracker } from '../../src/client/cluster-view.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,
@@ -52,7 +52,7 @@ async function onNearNode(
       nodes.find(({ address }) => address === chosen.address),
       'the cluster knows its nodes',
     );
-    const view = await ClusterView.open({
+    const view = await ClusterTracker.open({
       timers,
       changed: () => undefined,
       describe: async () => ({

@@ -2,7 +2,7 @@
 
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
-import { type ClusterDescription, ClusterView } from '../../src/client/cluster-view.js';
+import { type ClusterDescription, ClusterTracker } from '../../src/client/cluster-view.js';
 import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
 import type { ValidatedOptions } from '../../src/config/index.js';
 import {
@@ -80,7 +80,7 @@ export async function serveCluster(
       return near;
     };
     const describe = async () => description;
-    const view = await ClusterView.open({ timers, describe, changed: () => undefined });
+    const view = await ClusterTracker.open({ timers, describe, changed: () => undefined });
     const { kernel } = loadKernel();
     const [close, metrics] = [async () => undefined, async () => ''];
     const conflicted = () => undefined;

@@ -3,7 +3,7 @@
  * entry is named by its ballot, because a leader writes each place once. What was chosen is known
  * exactly, so that it is the oracle for what phase one may conclude from promises.
  */
-import type { LogEnd } from '../../src/consensus/log-choice.js';
+import type { PromisedLog } from '../../src/consensus/log-choice.js';
 
 /** Ballots of entries, in order. */
 export type ModelLog = readonly number[];
@@ -89,7 +89,7 @@ export interface Damage {
 export const intact = (log: ModelLog): Damage => ({ length: log.length, holes: [] });
 
 /** How the log ends, for a candidate; slots are counted from 1. */
-export function endOf(log: ModelLog, { length, holes }: Damage): LogEnd {
+export function endOf(log: ModelLog, { length, holes }: Damage): PromisedLog {
   return {
     firstIndex: 1,
     lastBallot: log[length - 1] ?? 0,

@@ -16,7 +16,7 @@ import {
 } from '../../src/consensus/index.js';
 import {
   JournalReplay,
-  type JournalReplayOptions,
+  type JournalReplayDeps,
   type LostSequences,
 } from '../../src/consensus/journal-replay.js';
 import { type RandomStream, seededRandom } from '../../src/io/index.js';
@@ -39,7 +39,7 @@ const streamOf = (i: number): RandomStream => seededRandom(seed + i).stream('jou
 interface Given {
   readonly records: JournalModel['records'];
   readonly lost?: readonly LostSequences[];
-  readonly options?: Partial<JournalReplayOptions>;
+  readonly options?: Partial<JournalReplayDeps>;
   readonly ballotCeiling?: number;
 }
 

@@ -1,7 +1,7 @@
 /** A leader: its no-op, windows, commits by counting what is durable, reads, and when it ends. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { GroupOptions } from '../../src/consensus/group-state.js';
+import type { GroupDeps } from '../../src/consensus/group-state.js';
 import {
   ballotOf,
   type ClusterView,
@@ -14,7 +14,7 @@ import { calmView, draftOf, stateOf } from './log-fixture.js';
 
 const ballot = ballotOf(2, 0, 1);
 
-function leaderOf(change: Partial<GroupOptions> = {}, recovered: Partial<RecoveredGroup> = {}) {
+function leaderOf(change: Partial<GroupDeps> = {}, recovered: Partial<RecoveredGroup> = {}) {
   const { state, effects } = stateOf(recovered, change);
   state.promise(ballot);
   const leader = new Leadership(state, ballot, new Map());

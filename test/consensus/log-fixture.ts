@@ -1,6 +1,6 @@
 /** Logs for tests of a replica's parts: entries by ballot, and the state of one replica. */
 
-import { type GroupOptions, GroupState } from '../../src/consensus/group-state.js';
+import { type GroupDeps, GroupState } from '../../src/consensus/group-state.js';
 import {
   blockOf,
   type ClusterView,
@@ -74,7 +74,7 @@ export function recoveredOf(change: Partial<RecoveredGroup> = {}): RecoveredGrou
 /** The state of node 1, and what it wants done. */
 export function stateOf(
   recovered: Partial<RecoveredGroup> = {},
-  change: Partial<GroupOptions> = {},
+  change: Partial<GroupDeps> = {},
 ): { readonly state: GroupState; readonly effects: GroupEffect[] } {
   const state = new GroupState({
     group: 1,

@@ -3,18 +3,18 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GroupLog } from '../../src/consensus/group-log.js';
 import { type EntryBlock, logStart, type Membership } from '../../src/consensus/index.js';
-import type { LogEnd } from '../../src/consensus/log-choice.js';
+import type { PromisedLog } from '../../src/consensus/log-choice.js';
 import { PhaseOne } from '../../src/consensus/phase-one.js';
 import { blocksBehind, membership } from './log-fixture.js';
 
 const blocks = blocksBehind(logStart, 1, [2, 2, 2]);
 
-function endOf(lastIndex: number, change: Partial<LogEnd> = {}): LogEnd {
+function endOf(lastIndex: number, change: Partial<PromisedLog> = {}): PromisedLog {
   const known = { firstIndex: 1, lastBallot: 1, commitIndex: 0, tailKnown: true, holes: [] };
   return { ...known, lastIndex, ...change };
 }
 
-function phaseWith(promises: Readonly<Record<number, LogEnd>>, of = membership): PhaseOne {
+function phaseWith(promises: Readonly<Record<number, PromisedLog>>, of = membership): PhaseOne {
   const phase = new PhaseOne(1, of);
   for (const [node, end] of Object.entries(promises)) phase.promise(Number(node), end);
   return phase;

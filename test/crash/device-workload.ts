@@ -3,7 +3,7 @@
  * that follow from them, a device that is emptied and replaced. It notes what was promised.
  */
 import { must } from '../../src/base/index.js';
-import type { FragmentName, Session } from '../../src/device/index.js';
+import type { DeviceSession, FragmentName } from '../../src/device/index.js';
 import { type FileSystem, type RandomStream, seededRandom } from '../../src/io/index.js';
 import { append, type Opened, openSet } from '../device/device-fixture.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
@@ -69,7 +69,7 @@ export class DeviceWorkload {
     await this.#options.between();
   }
 
-  async #append({ set }: Opened, { session }: Session): Promise<void> {
+  async #append({ set }: Opened, { session }: DeviceSession): Promise<void> {
     const count = 1 + this.#random.below(4);
     await Promise.all(
       Array.from({ length: count }, async () => {

@@ -4,7 +4,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
-import { type Append, AppendQueue } from '../../src/device/append-queue.js';
+import { type AppendJob, AppendQueue } from '../../src/device/append-queue.js';
 import { DeviceCall } from '../../src/device/device-call.js';
 import { faultError } from '../../src/device/device-fault.js';
 import type { DeviceTasks } from '../../src/device/device-tasks.js';
@@ -85,7 +85,7 @@ function appendOf(
   bytes: number,
   memory: Uint8Array,
   told: Map<number, string | null>,
-): Append {
+): AppendJob {
   const done = (error: ThemisError | null): unknown => told.set(blob, error?.code ?? null);
   const name = { blob, stripe: 0, number: 0 };
   return { kind: 'append', name, memory, offset: 0, bytes, done: (error) => void done(error) };

@@ -5,10 +5,10 @@ import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
 import { parityRows } from '../../src/kernel/coding-matrix.js';
 import { product } from '../../src/kernel/galois-field.js';
-import { type Code, reconstruction } from '../../src/kernel/reconstruction.js';
+import { type CodeMatrix, reconstruction } from '../../src/kernel/reconstruction.js';
 import { lossesUpTo, maskOf } from '../contract/coding-sample.js';
 
-const code: Code = { data: 5, parity: 4, rows: parityRows('vandermonde', 5, 4) };
+const code: CodeMatrix = { data: 5, parity: 4, rows: parityRows('vandermonde', 5, 4) };
 
 /** One byte of each of the nine shards. */
 function stripeOf(data: readonly number[]): number[] {

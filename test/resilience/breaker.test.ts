@@ -6,8 +6,8 @@ import { limits } from '../../src/config/index.js';
 import {
   admit,
   type BreakerState,
+  type CallOutcome,
   closedBreaker,
-  type Outcome,
   settle,
 } from '../../src/resilience/breaker.js';
 
@@ -27,7 +27,7 @@ function after(script: string, isLastResort = false): { state: BreakerState; adm
       admitted += call.admission[0];
       if (call.admission === 'refused') continue;
       const outcome = { '+': 'success', '-': 'failure' }[sign] ?? 'neutral';
-      state = settle(state, call.admission, outcome as Outcome, nowMs);
+      state = settle(state, call.admission, outcome as CallOutcome, nowMs);
     }
   }
   return { state, admitted };

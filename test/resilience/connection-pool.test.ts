@@ -6,16 +6,16 @@ import { codeOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import type { TimerHandle, Timers } from '../../src/io/index.js';
 import {
-  type Connection,
   ConnectionPool,
   Deadline,
   definePoolMetrics,
   type Lease,
+  type PoolableConnection,
 } from '../../src/resilience/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { VirtualTime } from './virtual-time.js';
 
-class FakeConnection implements Connection {
+class FakeConnection implements PoolableConnection {
   readonly #timers: Timers;
   #late: TimerHandle | null = null;
   isHanging = false;

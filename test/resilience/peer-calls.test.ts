@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { type ErrorCode, isThemisError, ThemisError } from '../../src/base/index.js';
 import { seededRandom } from '../../src/io/index.js';
 import {
-  type Attempt,
+  type CallAttempt,
   Deadline,
   defineCallMetrics,
   type MethodClass,
@@ -55,7 +55,7 @@ class World {
 
   call(methods: MethodClass, timeoutMs = 5_000): Promise<string> {
     const deadline = Deadline.after(this.time.clock, timeoutMs);
-    const send = (attempt: Attempt): Promise<string> => this.#answer(attempt);
+    const send = (attempt: CallAttempt): Promise<string> => this.#answer(attempt);
     return this.calls.run({ methods, deadline, peers: this.peers, send });
   }
 
@@ -72,7 +72,7 @@ class World {
     return this.arena.read(name).series.reduce((sum, { value }) => sum + value, 0);
   }
 
-  async #answer({ peer, signal }: Attempt): Promise<string> {
+  async #answer({ peer, signal }: CallAttempt): Promise<string> {
     this.sent.push(peer);
     signal.addEventListener('abort', () => this.aborted.push(peer));
     const behaviour = this.behaviours.get(peer) ?? 'hang';

@@ -4,11 +4,11 @@ import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
 import { lookMs } from '../../src/io/event-loop-hold.js';
 import { seededRandom } from '../../src/io/index.js';
-import { SessionWriter, type SessionWriterOptions } from '../../src/router/session-writer.js';
+import { SessionWriter, type SessionWriterDeps } from '../../src/router/session-writer.js';
 import { hasCode } from '../fixtures/failures.js';
 import { leaderWaitMs, PlayedNodes } from './played-nodes.js';
 
-function world(options: Partial<SessionWriterOptions> = {}) {
+function world(options: Partial<SessionWriterDeps> = {}) {
   const nodes = new PlayedNodes();
   const moved = () => undefined;
   const writer = new SessionWriter(nodes.route, { moved, ...options });

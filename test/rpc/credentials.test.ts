@@ -8,7 +8,7 @@ import { nodeClock, nodeTimers } from '../../src/io/index.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
 import type { ServerCall } from '../../src/rpc/server/server-call.js';
-import type { CertificateFolder, Identity } from '../../src/security/index.js';
+import type { CertificateFolder, CertificateIdentity } from '../../src/security/index.js';
 import {
   authority,
   client,
@@ -71,7 +71,7 @@ async function failure(promise: Promise<unknown>): Promise<string> {
 }
 
 /** Of a client that trusts every server, so that the server has to refuse it. */
-function trusting(identity: Identity, changes = {}, issuer = authority): Certificates {
+function trusting(identity: CertificateIdentity, changes = {}, issuer = authority): Certificates {
   const issued = issueFor(identity, changes, issuer);
   const material = { ...issued, ca: bothCas, identity, serial: '', expiresMs: 0 };
   return {
@@ -117,7 +117,7 @@ test('clients that a server refuses, and what they get', async () => {
 
 test('servers that a client refuses', async () => {
   const own = await new TestFolder('client', issueFor(web)).open();
-  const bank: Identity = { kind: 'node', cluster: 'bank', numbers: new Set([1]) };
+  const bank: CertificateIdentity = { kind: 'node', cluster: 'bank', numbers: new Set([1]) };
   const refused: readonly [why: string, folder: TestFolder, expected: RegExp][] = [
     [
       'another CA',

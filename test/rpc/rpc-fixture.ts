@@ -8,11 +8,11 @@ import {
   type ServeBytes,
 } from '../../src/io/index.js';
 import {
-  Health,
   healthService,
   type RpcChannel,
   RpcClient,
   RpcServer,
+  ServingStatus,
   type ShardingHandlers,
   shardingService,
 } from '../../src/rpc/index.js';
@@ -22,7 +22,7 @@ import type { CertificateFolder } from '../../src/security/index.js';
 
 export interface Fixture {
   readonly server: RpcServer;
-  readonly health: Health;
+  readonly health: ServingStatus;
   channel(): Promise<RpcChannel>;
   close(): Promise<void>;
 }
@@ -79,7 +79,7 @@ export async function startFixture({
   serve,
   refused,
 }: FixtureOptions = {}): Promise<Fixture> {
-  const health = new Health();
+  const health = new ServingStatus();
   health.isServing = true;
   const server = await RpcServer.listen({
     host: '127.0.0.1',

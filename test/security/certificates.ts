@@ -7,7 +7,12 @@ import {
 } from '../../src/admin/cli/cert/issue-certificate.js';
 import { writeText } from '../../src/admin/cli/object/target-file.js';
 import { backgroundFilesOver, nodeClock } from '../../src/io/index.js';
-import { CertificateFolder, type Identity, type Role, urisOf } from '../../src/security/index.js';
+import {
+  CertificateFolder,
+  type CertificateIdentity,
+  type Role,
+  urisOf,
+} from '../../src/security/index.js';
 import { ManualClock, MemoryFileSystem, memoryTimers } from '../doubles/index.js';
 
 export const dayMs = 24 * 60 * 60 * 1000;
@@ -25,7 +30,11 @@ export function issueAuthority(changes: Changes = {}, issuer: Issued | null = nu
 
 export const authority = issueAuthority();
 
-export function issueFor(identity: Identity, changes: Changes = {}, issuer = authority): Issued {
+export function issueFor(
+  identity: CertificateIdentity,
+  changes: Changes = {},
+  issuer = authority,
+): Issued {
   const request = { ...valid, name: 'test', use: identity.kind, uris: urisOf(identity) };
   return issueCertificate({ ...request, ...changes }, issuer);
 }
@@ -36,11 +45,11 @@ export function certificateWith(uris: readonly string[], hosts: readonly string[
   return new X509Certificate(issueCertificate(request, authority).certificate);
 }
 
-export function node(...numbers: number[]): Identity {
+export function node(...numbers: number[]): CertificateIdentity {
   return { kind: 'node', cluster: 'shop', numbers: new Set(numbers) };
 }
 
-export function client(name: string, ...roles: Role[]): Identity {
+export function client(name: string, ...roles: Role[]): CertificateIdentity {
   return { kind: 'client', cluster: 'shop', name, roles: new Set(roles) };
 }
 
@@ -48,9 +57,9 @@ export function client(name: string, ...roles: Role[]): Identity {
 export class TestFolder {
   readonly files = new MemoryFileSystem();
   readonly clock = new ManualClock(0, nowMs);
-  readonly #kind: Identity['kind'];
+  readonly #kind: CertificateIdentity['kind'];
 
-  constructor(kind: Identity['kind'] = 'node', issued = issueFor(node(1))) {
+  constructor(kind: CertificateIdentity['kind'] = 'node', issued = issueFor(node(1))) {
     this.#kind = kind;
     this.files.makeDirectory('/certs');
     this.write({ 'ca.crt': authority.certificate });

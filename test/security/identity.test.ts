@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
-  type Identity,
+  type CertificateIdentity,
   identityOf,
   identityText,
   mayCall,
@@ -21,7 +21,7 @@ const number = fc.integer({ min: 1, max: 999_999_999 });
 
 const plain = { noNullPrototype: true };
 
-const identities: fc.Arbitrary<Identity> = fc.oneof(
+const identities: fc.Arbitrary<CertificateIdentity> = fc.oneof(
   fc.record(
     {
       kind: fc.constant('node' as const),
@@ -42,7 +42,7 @@ const identities: fc.Arbitrary<Identity> = fc.oneof(
 );
 
 test('an identity comes back from its certificate', () => {
-  const check = (identity: Identity): void => {
+  const check = (identity: CertificateIdentity): void => {
     const { certificate } = issueFor(identity);
     assert.equal(identityOf(new X509Certificate(certificate)), identity);
   };
@@ -119,7 +119,7 @@ test('clients need the role of a method, and never those between nodes', () => {
   for (const [method, right] of Object.entries(needed)) {
     assert.ok(mayCall(node(1), method), method);
     for (const role of roles) {
-      const client: Identity = {
+      const client: CertificateIdentity = {
         kind: 'client',
         cluster: 'shop',
         name: 'a',
@@ -151,7 +151,12 @@ test('every call of a session is in the table', () => {
 });
 
 test('a method that is not in the table is refused to everybody', () => {
-  const admin: Identity = { kind: 'client', cluster: 'shop', name: 'a', roles: new Set(roles) };
+  const admin: CertificateIdentity = {
+    kind: 'client',
+    cluster: 'shop',
+    name: 'a',
+    roles: new Set(roles),
+  };
   const methods = ['', '/', 'toString', '/themis.v1.ShardingService/', '/themis.v1.Secret/Get'];
   for (const method of methods) {
     for (const identity of [admin, node(1)]) assert.not(mayCall(identity, method), method);

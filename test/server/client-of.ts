@@ -1,7 +1,7 @@
 /** A client of the nodes of a world, with a router of its own. */
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
-import { ClusterView } from '../../src/client/cluster-view.js';
+import { ClusterTracker } from '../../src/client/cluster-view.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { silentSagaMeter } from '../../src/saga/index.js';
@@ -10,7 +10,7 @@ import type { NodeWorld } from '../cluster/node-world.js';
 export async function clientOf(world: NodeWorld): Promise<ClientStore> {
   const links = world.land.links();
   const timers = nodeTimers();
-  const view = await ClusterView.open({
+  const view = await ClusterTracker.open({
     timers,
     changed: () => undefined,
     describe: async () => {

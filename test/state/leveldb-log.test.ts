@@ -2,12 +2,15 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { checkLog, type LogVerdict, unmaskCrc } from '../../src/state/leveldb-log.js';
+import { checkLog, type LogFileVerdict, unmaskCrc } from '../../src/state/leveldb-log.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 import { tableKernel } from '../wal/table-kernel.js';
 import { blockBytes, fragment, logOf, mask } from './leveldb-log-bytes.js';
 
-function check(bytes: Uint8Array): { readonly verdict: LogVerdict; readonly records: Buffer[] } {
+function check(bytes: Uint8Array): {
+  readonly verdict: LogFileVerdict;
+  readonly records: Buffer[];
+} {
   const fs = new MemoryFileSystem();
   const file = fs.open('/log', { access: 'read-write', create: true });
   file.write(bytes, 0, bytes.length, 0);

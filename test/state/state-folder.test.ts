@@ -9,7 +9,7 @@ import {
   type KeyValueStore,
   type OpenedState,
   openState,
-  type StateFolderOptions,
+  type StateFolderDeps,
 } from '../../src/state/index.js';
 import { historyKey, metaKey } from '../../src/state/state-key.js';
 import {
@@ -31,10 +31,7 @@ function* entriesUpTo(count: number): Generator<SnapshotEntry> {
   for (let n = 0; n < count; n++) yield { key: key(n), value, version: n + 1, kind: 0 };
 }
 
-function optionsOf(
-  stores: MemoryStores,
-  changes: Partial<StateFolderOptions> = {},
-): StateFolderOptions {
+function optionsOf(stores: MemoryStores, changes: Partial<StateFolderDeps> = {}): StateFolderDeps {
   return {
     stores,
     path,
@@ -88,42 +85,36 @@ test('the first open of an empty engine is no rebuild', async () => {
 const meta = { format: stateFormat, clusterId, appliedIndex: 7, appliedBallot: 2 };
 
 test('whatever is unusable is built anew, which says why and keeps the old one', async () => {
-  const cases: [string, RegExp, (stores: MemoryStores) => Promise<Partial<StateFolderOptions>>][] =
+  const cases: [string, RegExp, (stores: MemoryStores) => Promise<Partial<StateFolderDeps>>][] = [
+    ['damage', /block 7/, async () => ({ damage: 'block 7 is damaged' })],
     [
-      ['damage', /block 7/, async () => ({ damage: 'block 7 is damaged' })],
-      [
-        'open error',
-        /CURRENT/,
-        async (stores) => {
-          stores.refuse(path, new ThemisError('THEMIS_STATE_CORRUPT', 'CURRENT is broken'));
-          return {};
-        },
-      ],
-      ['no meta record', /unfinished/, (stores) => withMeta(stores, null)],
-      ['damaged meta', /meta record/, (stores) => withMeta(stores, new Uint8Array(40))],
-      ['short meta', /meta record/, (stores) => withMeta(stores, new Uint8Array(3))],
-      [
-        'older',
-        /format 0/,
-        (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, format: 0 })),
-      ],
-      [
-        'foreign',
-        /another cluster/,
-        (stores) =>
-          withMeta(stores, encodeMeta(kernel, { ...meta, clusterId: new Uint8Array(16) })),
-      ],
-      [
-        'behind the log',
-        /ends at 2/,
-        (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 2 })),
-      ],
-      [
-        'ahead of the log',
-        /ends at 21/,
-        (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 21 })),
-      ],
-    ];
+      'open error',
+      /CURRENT/,
+      async (stores) => {
+        stores.refuse(path, new ThemisError('THEMIS_STATE_CORRUPT', 'CURRENT is broken'));
+        return {};
+      },
+    ],
+    ['no meta record', /unfinished/, (stores) => withMeta(stores, null)],
+    ['damaged meta', /meta record/, (stores) => withMeta(stores, new Uint8Array(40))],
+    ['short meta', /meta record/, (stores) => withMeta(stores, new Uint8Array(3))],
+    ['older', /format 0/, (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, format: 0 }))],
+    [
+      'foreign',
+      /another cluster/,
+      (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, clusterId: new Uint8Array(16) })),
+    ],
+    [
+      'behind the log',
+      /ends at 2/,
+      (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 2 })),
+    ],
+    [
+      'ahead of the log',
+      /ends at 21/,
+      (stores) => withMeta(stores, encodeMeta(kernel, { ...meta, appliedIndex: 21 })),
+    ],
+  ];
   for (const [name, why, prepare] of cases) {
     const stores = new MemoryStores();
     const first = await openState(optionsOf(stores));

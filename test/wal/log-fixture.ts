@@ -5,7 +5,7 @@ import { portableKernel } from '../../src/kernel/index.js';
 import type { BatchPlace, BatchSealer } from '../../src/wal/batch.js';
 import {
   LogWriter,
-  type LogWriterOptions,
+  type LogWriterDeps,
   type RecoveredLog,
   recordBytes,
   recordHeaderBytes,
@@ -64,8 +64,8 @@ export function layOut(records: readonly NamedRecord[]): Uint8Array {
 
 export function optionsOf(
   fileSystem: FileSystem,
-  overrides: Partial<LogWriterOptions> = {},
-): LogWriterOptions {
+  overrides: Partial<LogWriterDeps> = {},
+): LogWriterDeps {
   return {
     fileSystem,
     directory: dir,
@@ -88,7 +88,7 @@ export interface OpenedLog {
 /** Recovers; the records found are copies. */
 export function recover(
   fileSystem: FileSystem,
-  overrides: Partial<LogWriterOptions> & {
+  overrides: Partial<LogWriterDeps> & {
     readonly acceptLoss?: boolean;
     readonly reachedPosition?: number;
   } = {},
@@ -107,7 +107,7 @@ export function recover(
 
 export function openLog(
   fileSystem: FileSystem,
-  overrides: Partial<LogWriterOptions> = {},
+  overrides: Partial<LogWriterDeps> = {},
 ): OpenedLog & { readonly writer: LogWriter } {
   const opened = recover(fileSystem, overrides);
   const writer = new LogWriter(optionsOf(fileSystem, overrides), opened.recovered.tail);

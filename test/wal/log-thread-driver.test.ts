@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { isThemisError, ThemisError } from '../../src/base/index.js';
 import { failure, type Outcome, type ResidentThread } from '../../src/pool/index.js';
 import { LogThreadDriver } from '../../src/wal/log-thread-driver.js';
-import type { Preparation, Prepare } from '../../src/wal/preparation.js';
+import type { Preparation, PrepareFile } from '../../src/wal/preparation.js';
 import { logControlWords, logPhases, logWords } from '../../src/wal/ring.js';
 
 /** What the driver uses of a thread. */
@@ -35,7 +35,7 @@ class ThreadPlayed {
   }
 }
 
-function played(prepare: Prepare = () => Promise.resolve(null)) {
+function played(prepare: PrepareFile = () => Promise.resolve(null)) {
   const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
   const thread = new ThreadPlayed();
   const driver = new LogThreadDriver(
@@ -104,7 +104,7 @@ const preparation: Preparation = { kind: 'ballast', path: '/log/ballast', bytes:
 
 test('a file is prepared elsewhere, and the thread is told how that ended', async () => {
   for (const error of [null, new ThemisError('THEMIS_DISK_FULL', 'no space')]) {
-    const tasks: Parameters<Prepare>[0][] = [];
+    const tasks: Parameters<PrepareFile>[0][] = [];
     const { control, thread } = played(async (task) => {
       tasks.push(task);
       if (error !== null) throw error;

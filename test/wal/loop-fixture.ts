@@ -2,7 +2,7 @@
 import { assert } from '../../src/base/index.js';
 import type { FileSystem } from '../../src/io/index.js';
 import { LogLoop } from '../../src/wal/log-loop.js';
-import type { LogWriter, LogWriterOptions } from '../../src/wal/log-writer.js';
+import type { LogWriter, LogWriterDeps } from '../../src/wal/log-writer.js';
 import { recordHeaderBytes, recordKinds, writeRecordHeader } from '../../src/wal/record.js';
 import { logControlWords, logWords, RingWriter } from '../../src/wal/ring.js';
 import { openLog, payloadOf } from './log-fixture.js';
@@ -20,7 +20,7 @@ export class LoopUnderTest {
 
   constructor(
     fileSystem: FileSystem,
-    overrides: Partial<LogWriterOptions> & { readonly ringBytes?: number } = {},
+    overrides: Partial<LogWriterDeps> & { readonly ringBytes?: number } = {},
   ) {
     const { ringBytes = 1 << 16, ...options } = overrides;
     this.memory = new Uint8Array(new SharedArrayBuffer(ringBytes));

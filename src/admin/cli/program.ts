@@ -36,7 +36,7 @@ export interface ProgramInput {
 }
 
 /** The parsed command line: the command, its arguments, and the flags that were given. */
-interface Call {
+interface Invocation {
   readonly command: Command;
   readonly words: readonly string[];
   readonly flags: Readonly<Record<string, unknown>>;
@@ -48,7 +48,7 @@ export async function runProgram(input: ProgramInput): Promise<ExitCode> {
     input.streams.stderr.write(programHelp(input.commands));
     return exitCodes.usage;
   }
-  let call: Call | null = null;
+  let call: Invocation | null = null;
   let settings: Settings | null = null;
   try {
     checkWords(input.words, input.environment.fileSystem);
@@ -73,7 +73,11 @@ function isJsonIn(settings: Settings): boolean {
   return isLog || settings.isOn('json') || settings.text('output') === 'json';
 }
 
-async function runCall(input: ProgramInput, call: Call, settings: Settings): Promise<ExitCode> {
+async function runCall(
+  input: ProgramInput,
+  call: Invocation,
+  settings: Settings,
+): Promise<ExitCode> {
   const { environment, streams } = input;
   const run = await call.command.load();
   const isJson = isJsonIn(settings);
@@ -88,7 +92,7 @@ async function runCall(input: ProgramInput, call: Call, settings: Settings): Pro
   return exitCode;
 }
 
-function settingsOf(input: ProgramInput, { command, flags: given }: Call): Settings {
+function settingsOf(input: ProgramInput, { command, flags: given }: Invocation): Settings {
   const { env, fileSystem, workingFolder } = input.environment;
   const configFlag = must(
     globalFlags.find((flag) => flag.key === 'config'),
@@ -115,7 +119,7 @@ function allFlags(commands: readonly Command[]): Flag[] {
 }
 
 /** Errors before the settings are known follow the command line and the environment alone. */
-function wantsJson(input: ProgramInput, call: Call | null): boolean {
+function wantsJson(input: ProgramInput, call: Invocation | null): boolean {
   const words = input.words.slice(0, indexOrEnd(input.words, '--'));
   const alias = input.environment.env['THEMIS_JSON'] ?? '';
   if (words.includes('--json') || alias === '1' || alias === 'true') return true;
@@ -131,15 +135,15 @@ function indexOrEnd(words: readonly string[], word: string): number {
   return index === -1 ? words.length : index;
 }
 
-function wantsDebug(input: ProgramInput, call: Call | null): boolean {
+function wantsDebug(input: ProgramInput, call: Invocation | null): boolean {
   const variable = input.environment.env['THEMIS_DEBUG'];
   if (call?.flags['debug'] === true || variable === '1' || variable === 'true') return true;
   return call === null && input.words.includes('--debug');
 }
 
 /** Null when help or the version was printed instead. Throws THEMIS_USAGE. */
-function parse(input: ProgramInput): Call | null {
-  let call: Call | null = null;
+function parse(input: ProgramInput): Invocation | null {
+  let call: Invocation | null = null;
   const program = buildParser(input, (found) => {
     call = found;
   });
@@ -161,7 +165,7 @@ function wordsOf({ words, commands }: ProgramInput): string[] {
   return [...topic, '--help'];
 }
 
-function buildParser(input: ProgramInput, onCall: (call: Call) => void): Parser {
+function buildParser(input: ProgramInput, onCall: (call: Invocation) => void): Parser {
   const program = prepared(new Parser('themis'), input, () => programHelp(input.commands))
     .version(input.version, '-V, --version')
     .helpCommand('help [command]');
@@ -226,7 +230,7 @@ function addFlags(parser: Parser, flags: readonly Flag[]): void {
   }
 }
 
-function callOf(command: Command, parser: Parser, program: Parser): Call {
+function callOf(command: Command, parser: Parser, program: Parser): Invocation {
   const flags: Record<string, unknown> = {};
   for (const flag of [...globalFlags, ...command.flags]) {
     const own = readParsed(flag, parser.opts());

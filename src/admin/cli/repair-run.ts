@@ -18,7 +18,7 @@ type RepairWork =
   | { readonly kind: 'scrub' | 'survey' }
   | { readonly kind: 'key'; readonly key: Uint8Array };
 
-interface RepairOutcome {
+interface RepairResult {
   readonly job: RepairJob;
   readonly durationMs: number;
 }
@@ -28,7 +28,7 @@ export async function runRepair(
   context: CommandContext,
   store: Themis,
   work: RepairWork,
-): Promise<RepairOutcome> {
+): Promise<RepairResult> {
   const { clock } = context.environment;
   const label = work.kind === 'scrub' ? 'Verifying' : 'Repairing';
   const progress = startProgress(context.terminal, clock, label);
@@ -90,7 +90,7 @@ export function progressText(job: RepairJob, elapsedMs: number): string {
 /** The command's answer for a finished job. */
 export function repairAnswer(
   { terminal }: CommandContext,
-  { job, durationMs }: RepairOutcome,
+  { job, durationMs }: RepairResult,
 ): Answer {
   const { good, bad } = terminal.style;
   const text = (job.success ? good : bad)(outcomeText(job, durationMs));

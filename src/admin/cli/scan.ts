@@ -10,7 +10,7 @@ import { bytesText } from './units-text.js';
 import { asBytes, throwIfAborted, withStore } from './with-store.js';
 
 /** The printed form of an entry's value. */
-type Shown =
+type ShownValue =
   | { readonly kind: 'key' }
   | { readonly kind: 'value'; readonly bytes: Uint8Array }
   /** The value lies on devices and was not asked for. */
@@ -33,7 +33,7 @@ async function shownOf(
   { settings }: CommandContext,
   store: Themis,
   [key, value]: ListedEntry,
-): Promise<Shown | null> {
+): Promise<ShownValue | null> {
   if (settings.isOn('keysOnly')) return { kind: 'key' };
   if (value !== null) return { kind: 'value', bytes: value };
   if (settings.isOn('large')) {
@@ -44,7 +44,7 @@ async function shownOf(
   return stat === undefined ? null : { kind: 'large', length: stat.bytes };
 }
 
-function lineWriter(context: CommandContext): (key: Uint8Array, shown: Shown) => string {
+function lineWriter(context: CommandContext): (key: Uint8Array, shown: ShownValue) => string {
   const { settings, terminal } = context;
   const name = settings.text('encoding') ?? 'utf8';
   const encoding = must(isTextEncoding(name) ? name : null, 'the flag allows text encodings alone');
@@ -69,7 +69,7 @@ function lineWriter(context: CommandContext): (key: Uint8Array, shown: Shown) =>
   };
 }
 
-function valueFields(shown: Shown, encoding: TextEncoding): object {
+function valueFields(shown: ShownValue, encoding: TextEncoding): object {
   switch (shown.kind) {
     case 'key':
       return {};

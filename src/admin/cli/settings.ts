@@ -26,7 +26,7 @@ export interface SettingsFile {
   readonly values: Readonly<Record<string, unknown>>;
 }
 
-interface Setting {
+interface SettingValue {
   readonly value: FlagValue;
   readonly source: SettingSource;
   /** The flag, the variable or the file. */
@@ -34,9 +34,9 @@ interface Setting {
 }
 
 export class Settings {
-  readonly #values: ReadonlyMap<string, Setting>;
+  readonly #values: ReadonlyMap<string, SettingValue>;
 
-  constructor(values: ReadonlyMap<string, Setting>) {
+  constructor(values: ReadonlyMap<string, SettingValue>) {
     this.#values = values;
   }
 
@@ -102,7 +102,7 @@ export function resolveSettings(
   sources: SettingSources,
 ): Settings {
   for (const file of sources.files) checkFile(known, file);
-  const values = new Map<string, Setting>();
+  const values = new Map<string, SettingValue>();
   for (const flag of flags) {
     const setting = settingOf(flag, sources);
     if (setting !== null) values.set(flag.key, setting);
@@ -110,7 +110,7 @@ export function resolveSettings(
   return new Settings(values);
 }
 
-function settingOf(flag: Flag, { flags, env, files }: SettingSources): Setting | null {
+function settingOf(flag: Flag, { flags, env, files }: SettingSources): SettingValue | null {
   const given = flags[flag.key];
   if (given !== undefined) return checked(flag, given, 'flag', flagName(flag));
   const variable = environmentName(flag);
@@ -121,7 +121,7 @@ function settingOf(flag: Flag, { flags, env, files }: SettingSources): Setting |
   return { value: flag.default, source: 'default', place: '' };
 }
 
-function checked(flag: Flag, raw: unknown, source: SettingSource, place: string): Setting {
+function checked(flag: Flag, raw: unknown, source: SettingSource, place: string): SettingValue {
   const parsed = parseFlag(flag, raw);
   if ('value' in parsed) return { value: parsed.value, source, place };
   const code = source === 'flag' ? 'THEMIS_USAGE' : 'THEMIS_CONFIG_INVALID';

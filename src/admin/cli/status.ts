@@ -15,7 +15,7 @@ import { type Pair, renderPairs, renderTable } from './table.js';
 import { bytesText, countText, durationText, plural } from './units-text.js';
 import { withStore } from './with-store.js';
 
-interface Found {
+interface StatusReport {
   readonly status: StoreStatus;
   readonly health: Health;
   readonly contents: StoreContents | null;
@@ -54,7 +54,7 @@ function headlineOf({ verdict, findings }: Health): string {
   }
 }
 
-function statusText(context: CommandContext, { status, health, contents }: Found): string {
+function statusText(context: CommandContext, { status, health, contents }: StatusReport): string {
   const { style, columns } = context.terminal;
   const { location, committedIndex, snapshotIndex, groups } = status;
   const behind = committedIndex - status.appliedIndex;

@@ -5,9 +5,9 @@ import { exitCodes } from './exit-codes.js';
 import { connectionFlags } from './shared-flags.js';
 
 type Needed = Pick<Command, 'summary' | 'about' | 'examples'>;
-type Optional = Partial<Pick<Command, 'arguments' | 'flags' | 'exits'>>;
+type OptionalFields = Partial<Pick<Command, 'arguments' | 'flags' | 'exits'>>;
 
-interface StoreCommand extends Needed, Optional {
+interface StoreCommand extends Needed, OptionalFields {
   /** It works on a folder of this machine only. */
   readonly isLocal?: boolean;
 }

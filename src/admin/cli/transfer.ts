@@ -29,7 +29,7 @@ export function countedChunks(
   return { chunks: count(), bytes: () => bytes };
 }
 
-export interface Transfer {
+export interface MeteredTransfer {
   readonly chunks: AsyncGenerator<Uint8Array>;
   /** Removes the line; returns the bytes transferred and the duration. */
   end(): { readonly bytes: number; readonly durationMs: number };
@@ -41,7 +41,7 @@ export function startTransfer(
   label: string,
   source: AsyncIterable<Uint8Array>,
   total: number | null,
-): Transfer {
+): MeteredTransfer {
   const { clock } = context.environment;
   const progress: Progress = startProgress(context.terminal, clock, label);
   const startedAt = clock.monotonicMs();

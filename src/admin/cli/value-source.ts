@@ -6,7 +6,7 @@ import { throwIfAborted, untilAborted } from './with-store.js';
 
 const chunkBytes = 1 * MiB;
 
-export interface ValueSource {
+export interface ValueInput {
   /** Length in bytes, if known in advance. */
   readonly bytes: number | null;
   /** Can be iterated once. A chunk is valid until the next one is requested. */
@@ -14,7 +14,7 @@ export interface ValueSource {
 }
 
 /** A file, checked before anything is opened. `what` names it in messages. */
-export function fileSource(context: CommandContext, file: string, what: string): ValueSource {
+export function fileSource(context: CommandContext, file: string, what: string): ValueInput {
   const { fileSystem } = context.environment;
   const path = absolute(context, file);
   const found = fileSystem.stat(path);
@@ -28,7 +28,7 @@ export function fileSource(context: CommandContext, file: string, what: string):
 }
 
 /** Reads stdin. Throws THEMIS_USAGE with the message `needed` where it cannot have input. */
-export function stdinSource(context: CommandContext, needed: string): ValueSource {
+export function stdinSource(context: CommandContext, needed: string): ValueInput {
   const { hasInput, stdin } = context.environment;
   if (!hasInput()) throw new ThemisError('THEMIS_USAGE', needed);
   return { bytes: null, chunks: untilSignal(context.signal, stdin) };

@@ -6,7 +6,7 @@ import { decodeText, encodeBytes, isTextEncoding } from './encoding.js';
 import { namedKey, statOf } from './key-argument.js';
 import { countedChunks } from './transfer.js';
 import { bytesText } from './units-text.js';
-import { fileSource, stdinSource, type ValueSource } from './value-source.js';
+import { fileSource, stdinSource, type ValueInput } from './value-source.js';
 import { asBytes, throwIfAborted, withStore } from './with-store.js';
 
 export async function put(context: CommandContext): Promise<Answer> {
@@ -28,7 +28,7 @@ export async function put(context: CommandContext): Promise<Answer> {
   return { value: { key: word, bytes }, isLine: true, text: terminal.isTty ? text : null };
 }
 
-function givenValue(context: CommandContext): Uint8Array | ValueSource {
+function givenValue(context: CommandContext): Uint8Array | ValueInput {
   const word = context.words[1];
   const file = context.settings.text('file');
   if (word !== undefined && file !== null) {

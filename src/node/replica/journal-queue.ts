@@ -28,7 +28,7 @@ export interface JournalQueueOptions {
   readonly failed: (error: unknown) => void;
 }
 
-interface Waiting {
+interface QueuedRecord {
   readonly stream: number;
   readonly sequence: number;
   readonly record: JournalRecord;
@@ -38,7 +38,7 @@ interface Waiting {
 export class JournalQueue {
   readonly #options: JournalQueueOptions;
   readonly #waitingBytesMax: number;
-  #waiting: Waiting[] = [];
+  #waiting: QueuedRecord[] = [];
   #waitingBytes = 0;
   #ballotCeiling: Ballot;
   #raising = false;
@@ -85,7 +85,7 @@ export class JournalQueue {
     this.#waitingBytes = 0;
   }
 
-  #write({ stream, sequence, record, bytes }: Waiting): boolean {
+  #write({ stream, sequence, record, bytes }: QueuedRecord): boolean {
     if (this.#isEnded) return true;
     if (this.#raising || this.#mustRaise(record)) return false;
     const { log, kernel } = this.#options;

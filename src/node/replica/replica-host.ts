@@ -20,9 +20,9 @@ import type { TimerHandle } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import {
   type Backend,
+  type ComputeTarget,
   type EngineMetrics,
   firstRecord,
-  type TaskSetting,
 } from '../../store/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
@@ -38,7 +38,7 @@ import { StateTrouble } from './state-trouble.js';
 export interface ReplicaHostOptions {
   readonly backend: Backend;
   readonly group: number;
-  readonly setting: TaskSetting;
+  readonly setting: ComputeTarget;
   /** Reads the group's entries from the log on disk, those that memory has dropped among them. */
   readonly readJournal: () => Promise<RecoveredGroup>;
   readonly metrics: EngineMetrics;

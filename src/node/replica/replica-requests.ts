@@ -3,16 +3,16 @@
 import { ThemisError } from '../../base/index.js';
 import { notLeader } from '../../shard/index.js';
 
-interface Waiter<T> {
+interface RequestWaiter<T> {
   readonly resolve: (value: T) => void;
   readonly reject: (error: ThemisError) => void;
 }
 
 export class Requests {
-  readonly reads = new Map<number, Waiter<number>>();
+  readonly reads = new Map<number, RequestWaiter<number>>();
   readonly transfers: ((done: boolean) => void)[] = [];
-  readonly changes: Waiter<void>[] = [];
-  readonly #begins: Waiter<void>[] = [];
+  readonly changes: RequestWaiter<void>[] = [];
+  readonly #begins: RequestWaiter<void>[] = [];
   #isJournalled: boolean;
 
   /** `isJournalled`: the replica had a journal before this start. */

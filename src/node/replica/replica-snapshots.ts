@@ -15,11 +15,11 @@ import type { TimerHandle, Timers } from '../../io/index.js';
 import {
   type Backend,
   Checkpoint,
+  type CheckpointResult,
+  type ComputeTarget,
   type EngineMetrics,
   type SnapshotSurvey,
   type StateClient,
-  type TaskSetting,
-  type WrittenSnapshot,
 } from '../../store/index.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
@@ -30,7 +30,7 @@ export interface ReplicaSnapshotsDeps {
   readonly node: ReplicaNode;
   readonly log: ShardLog;
   readonly state: StateClient;
-  readonly setting: TaskSetting;
+  readonly setting: ComputeTarget;
   /** Those on disk when the state was opened. */
   readonly found: SnapshotSurvey['snapshots'];
   readonly snapshotLogBytes: number;
@@ -135,7 +135,7 @@ export class ReplicaSnapshots {
     this.checkpoint.begin();
   }
 
-  async #write(): Promise<WrittenSnapshot> {
+  async #write(): Promise<CheckpointResult> {
     const { backend, setting, node, group } = this.#deps;
     const held = this.#held?.isHeld === true ? this.#held : null;
     if (held === null) this.#since = [];

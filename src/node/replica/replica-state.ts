@@ -5,15 +5,15 @@
 import { type KeyValueStore, LiveSnapshots, StateControl } from '../../state/index.js';
 import {
   type Backend,
+  type ComputeTarget,
   type PreparedState,
   type SnapshotSurvey,
   type StateClient,
   stateDirectory,
-  type TaskSetting,
 } from '../../store/index.js';
 
 export interface PreparedReplica {
-  readonly setting: TaskSetting;
+  readonly setting: ComputeTarget;
   readonly survey: SnapshotSurvey;
   readonly prepared: PreparedState;
 }
@@ -21,7 +21,7 @@ export interface PreparedReplica {
 /** Audits and opens or rebuilds the state in a shard's folder, and closes it again. */
 export async function prepareReplicaState(
   backend: Backend,
-  setting: TaskSetting,
+  setting: ComputeTarget,
   logStart: number,
 ): Promise<PreparedReplica> {
   const survey = await backend.compute('survey-snapshots', setting);

@@ -14,7 +14,7 @@ import {
 } from '../../discovery/index.js';
 import type { Clock, Random } from '../../io/index.js';
 import {
-  type Attempt,
+  type CallAttempt,
   ConnectionPool,
   Deadline,
   defineCallMetrics,
@@ -42,7 +42,7 @@ export interface NodeCallsOptions extends ResolverDeps, RpcClientOptions {
 export interface NodeCall<T> {
   readonly methods: MethodClass;
   readonly timeoutMs: number;
-  readonly send: (channel: RpcChannel, attempt: Attempt) => Promise<T>;
+  readonly send: (channel: RpcChannel, attempt: CallAttempt) => Promise<T>;
 }
 
 export class NodeCalls {
@@ -131,7 +131,7 @@ export class NodeCalls {
     this.#balancer.update([...new Map(all.map((node) => [node.address, node])).values()]);
   }
 
-  async #sendTo<T>(attempt: Attempt, send: NodeCall<T>['send']): Promise<T> {
+  async #sendTo<T>(attempt: CallAttempt, send: NodeCall<T>['send']): Promise<T> {
     if (!this.#isEncrypted) checkLoopback(attempt.peer);
     const lease = await this.#pool.lease(attempt.peer, attempt.deadline);
     let isLate = false;

@@ -10,16 +10,16 @@ const slabBytes = 64 * 1024;
 /** Longer payloads are written from where they are. */
 const copiedBytesMax = 4096;
 
-interface Slab {
+interface OutputSlab {
   readonly bytes: Buffer;
   /** Bytes before this were used. */
   at: number;
 }
 
 /** Slabs with room that no connection uses now: thousands of idle ones must not have one each. */
-const spares: Slab[] = [];
+const spares: OutputSlab[] = [];
 const sparesMax = 64;
-const full: Slab = { bytes: Buffer.alloc(0), at: slabBytes };
+const full: OutputSlab = { bytes: Buffer.alloc(0), at: slabBytes };
 
 export class FrameOutput {
   readonly #socket: ByteSocket;

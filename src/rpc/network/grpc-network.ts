@@ -53,7 +53,7 @@ export class GrpcNetwork implements Network {
   }
 }
 
-interface Peer {
+interface PeerStreams {
   readonly address: string;
   readonly urgent: PeerStream;
   readonly others: PeerStream;
@@ -63,7 +63,7 @@ class GrpcTransport implements Transport {
   readonly #options: GrpcNetworkOptions;
   readonly #places: NodePlaces;
   readonly #onClose: () => void;
-  readonly #peers = new Map<number, Peer>();
+  readonly #peers = new Map<number, PeerStreams>();
   #isClosed = false;
   receiver: Transport['receiver'] = () => undefined;
 
@@ -97,7 +97,7 @@ class GrpcTransport implements Transport {
     this.#onClose();
   }
 
-  #connect(node: number, address: string): Peer {
+  #connect(node: number, address: string): PeerStreams {
     const { client, timers } = this.#options;
     const start = startText(this.#places.start());
     const open = (): PeerStream => new PeerStream(client.channel(address), timers, start);
@@ -106,7 +106,7 @@ class GrpcTransport implements Transport {
     return peer;
   }
 
-  #disconnect(node: number, { urgent, others }: Peer): void {
+  #disconnect(node: number, { urgent, others }: PeerStreams): void {
     this.#peers.delete(node);
     urgent.close();
     others.close();

@@ -8,7 +8,7 @@ import { encodeBytesMessage } from '../bytes-message.js';
 import type { RpcChannel } from '../client/rpc-channel.js';
 import { ConsensusServiceDefinition } from '../generated/themis/v1/consensus.js';
 
-type State =
+type PeerStreamState =
   | { readonly kind: 'connecting' }
   | { readonly kind: 'connected'; readonly port: FramePort; isFull: boolean }
   | { readonly kind: 'waiting'; readonly timer: TimerHandle }
@@ -18,7 +18,7 @@ export class PeerStream {
   readonly #channel: RpcChannel;
   readonly #timers: Timers;
   readonly #start: string;
-  #state: State = { kind: 'closed' };
+  #state: PeerStreamState = { kind: 'closed' };
   #packets: Uint8Array[] = [];
   #packetBytes = 0;
 

@@ -19,16 +19,16 @@ export type Method = { readonly path: string } & (
 
 export type MethodOf<Kind extends Method['kind']> = Extract<Method, { kind: Kind }>;
 
-interface Codec<T> {
+interface MessageCodec<T> {
   encode(message: T): { finish(): Uint8Array };
   decode(bytes: Uint8Array): T;
 }
 
 /** The part of ts-proto's definition of a method that matters here. */
-interface MethodDefinition<Request, Response> {
+interface ServedMethodDefinition<Request, Response> {
   readonly name: string;
-  readonly requestType: Codec<Request>;
-  readonly responseType: Codec<Response>;
+  readonly requestType: MessageCodec<Request>;
+  readonly responseType: MessageCodec<Response>;
 }
 
 export interface ServiceDefinition {
@@ -38,7 +38,7 @@ export interface ServiceDefinition {
 /** One request, one answer. */
 export function unary<Request, Response>(
   service: ServiceDefinition,
-  { name, requestType, responseType }: MethodDefinition<Request, Response>,
+  { name, requestType, responseType }: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => Response | Promise<Response>,
 ): Method {
   const encode = (response: Response): Uint8Array => responseType.encode(response).finish();
@@ -55,7 +55,7 @@ export function unary<Request, Response>(
 /** One request, any number of answers. */
 export function list<Request, Response>(
   service: ServiceDefinition,
-  { name, requestType, responseType }: MethodDefinition<Request, Response>,
+  { name, requestType, responseType }: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,
 ): Method {
   return {
@@ -79,7 +79,7 @@ export function port(
   return { kind: 'port', path: `/${service.fullName}/${name}`, messageBytesMax, run: handle };
 }
 
-export function decoded<T>(codec: Codec<T>, bytes: Uint8Array): T {
+export function decoded<T>(codec: MessageCodec<T>, bytes: Uint8Array): T {
   try {
     return codec.decode(bytes);
   } catch (error) {

@@ -9,7 +9,7 @@ import { list, type Method, unary } from '../server/method.js';
 
 const { SERVING, NOT_SERVING } = HealthCheckResponse_ServingStatus;
 
-export class Health {
+export class ServingStatus {
   #isServing = false;
   readonly #changes = new Waiters();
 
@@ -38,7 +38,7 @@ export class Health {
 }
 
 /** `services` are those that a client may ask for by name; an empty name means the node. */
-export function healthService(health: Health, services: ReadonlySet<string>): Method[] {
+export function healthService(health: ServingStatus, services: ReadonlySet<string>): Method[] {
   const check = ({ service }: { readonly service: string }): HealthCheckResponse => {
     if (service !== '' && !services.has(service)) {
       throw new ThemisError('THEMIS_KEY_NOT_FOUND', `This node has no service ${service}.`);

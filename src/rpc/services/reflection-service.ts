@@ -8,9 +8,9 @@ import {
 import { decoded, type Method, port } from '../server/method.js';
 import { statusCodes } from '../status-codes.js';
 
-type Answer = NonNullable<ServerReflectionResponse['messageResponse']>;
+type ReflectionAnswer = NonNullable<ServerReflectionResponse['messageResponse']>;
 
-const notFound: Answer = {
+const notFound: ReflectionAnswer = {
   $case: 'errorResponse',
   value: { errorCode: statusCodes.NOT_FOUND, errorMessage: 'This node does not define that.' },
 };
@@ -20,7 +20,7 @@ export function reflectionService(methods: readonly Method[]): Method[] {
   const own = ServerReflectionDefinition;
   const names = [own.fullName, ...methods.map(({ path }) => path.split('/')[1] as string)];
   const service = [...new Set(names)].sort().map((name) => ({ name }));
-  const answer = ({ messageRequest: request }: ServerReflectionRequest): Answer => {
+  const answer = ({ messageRequest: request }: ServerReflectionRequest): ReflectionAnswer => {
     switch (request?.$case) {
       case 'listServices':
         return { $case: 'listServicesResponse', value: { service } };
@@ -48,7 +48,7 @@ export function reflectionService(methods: readonly Method[]): Method[] {
   ];
 }
 
-function fileWith(isWanted: (file: (typeof descriptors)[number]) => boolean): Answer {
+function fileWith(isWanted: (file: (typeof descriptors)[number]) => boolean): ReflectionAnswer {
   const file = descriptors.find(isWanted);
   if (file === undefined) return notFound;
   const bytes = Buffer.from(file.bytes, 'base64');

@@ -40,7 +40,7 @@ import {
   stateDirectory,
 } from './state-service.js';
 
-export interface TaskSetting {
+export interface ComputeTarget {
   /** The data folder. */
   readonly directory: string;
   readonly kernel: string | undefined;
@@ -53,7 +53,7 @@ export interface SnapshotSurvey {
   readonly setAside: readonly SnapshotSetAside[];
 }
 
-export interface SnapshotArgument extends TaskSetting {
+export interface SnapshotArgument extends ComputeTarget {
   readonly membershipEpoch: number;
   readonly wallMs: number;
   /** Folder of the state, where it has left the usual one. */
@@ -62,48 +62,48 @@ export interface SnapshotArgument extends TaskSetting {
   readonly begun?: Int32Array;
 }
 
-export interface AdoptArgument extends TaskSetting {
+export interface AdoptArgument extends ComputeTarget {
   /** Of the snapshot that lies there under its partial name. */
   readonly index: number;
 }
 
-export interface PrepareArgument extends StatePrepare, TaskSetting {}
+export interface PrepareArgument extends StatePrepare, ComputeTarget {}
 
-export interface CopyArgument extends StateCopy, TaskSetting {}
+export interface CopyArgument extends StateCopy, ComputeTarget {}
 
-export interface RebuildArgument extends StateRebuild, TaskSetting {}
+export interface StateRebuildArgument extends StateRebuild, ComputeTarget {}
 
-export interface RemoveArgument extends TaskSetting {
+export interface RemoveArgument extends ComputeTarget {
   /** A folder that no handle has open. */
   readonly statePath: string;
 }
 
-export interface PruneArgument extends TaskSetting {
+export interface PruneArgument extends ComputeTarget {
   /** Snapshots that stay, the newest. */
   readonly kept: number;
 }
 
-export interface DoubtArgument extends TaskSetting {
+export interface DoubtArgument extends ComputeTarget {
   readonly why: string;
   /** Snapshots were taken of a wrong state: they are removed. */
   readonly areSnapshotsWrong?: boolean;
 }
 
-export interface FindArgument extends TaskSetting, LogQuery {}
+export interface FindArgument extends ComputeTarget, LogQuery {}
 
-export interface ChangesArgument extends TaskSetting, ChangeQuery {}
+export interface ChangesArgument extends ComputeTarget, ChangeQuery {}
 
-export interface JournalArgument extends LogStart, Pick<TaskSetting, 'kernel'> {}
+export interface JournalArgument extends LogStart, Pick<ComputeTarget, 'kernel'> {}
 
 /** Argument and result of every task. */
 export interface ComputeTasks {
-  'audit-state': { argument: TaskSetting; result: AuditResult };
-  'survey-snapshots': { argument: TaskSetting; result: SnapshotSurvey };
+  'audit-state': { argument: ComputeTarget; result: AuditResult };
+  'survey-snapshots': { argument: ComputeTarget; result: SnapshotSurvey };
   'write-snapshot': { argument: SnapshotArgument; result: WrittenSnapshot };
   'adopt-snapshot': { argument: AdoptArgument; result: null };
   'prune-snapshots': { argument: PruneArgument; result: null };
   'copy-state': { argument: CopyArgument; result: boolean };
-  'rebuild-state': { argument: RebuildArgument; result: RebuiltState | null };
+  'rebuild-state': { argument: StateRebuildArgument; result: RebuiltState | null };
   'remove-state': { argument: RemoveArgument; result: null };
   'prepare-state': { argument: PrepareArgument; result: PreparedState };
   'doubt-state': { argument: DoubtArgument; result: null };
@@ -127,14 +127,14 @@ export interface ComputeTaskDeps {
   readonly repair: (statePath: string) => AuditResult;
 }
 
-type Implementations = {
+type ComputeTaskTable = {
   readonly [T in keyof ComputeTasks]: (
     argument: ComputeTasks[T]['argument'],
     around: ComputeTaskDeps,
   ) => ComputeTasks[T]['result'] | Promise<ComputeTasks[T]['result']>;
 };
 
-const tasks: Implementations = {
+const tasks: ComputeTaskTable = {
   'audit-state': auditState,
   'doubt-state': ({ directory, identity, why, areSnapshotsWrong }, { fileSystem, kernel }) => {
     noteDoubt(fileSystem, directory, why);
@@ -215,7 +215,7 @@ function nodeAround(force: string | undefined): ComputeTaskDeps {
 
 /** Damage that a read met counts like damage that the audit finds. */
 function auditState(
-  { directory }: TaskSetting,
+  { directory }: ComputeTarget,
   { repair, fileSystem }: ComputeTaskDeps,
 ): AuditResult {
   adoptMovedState(fileSystem, directory);
@@ -225,7 +225,7 @@ function auditState(
 }
 
 function survey(
-  { directory, identity }: TaskSetting,
+  { directory, identity }: ComputeTarget,
   { fileSystem, kernel }: ComputeTaskDeps,
 ): SnapshotSurvey {
   prepareSnapshots(fileSystem, directory);

@@ -46,7 +46,7 @@ export interface LogStart {
   readonly journals?: JournalOptions;
 }
 
-export interface BatchPlace {
+export interface BatchLocation {
   /** Of the segment, and where in it the batch begins. */
   readonly sequence: number;
   readonly offset: number;
@@ -82,7 +82,7 @@ export interface LogReport {
   /** What the state does not have yet, or null. */
   readonly backlog: BacklogData | null;
   /** The first batch with a record that the state does not have, or null. */
-  readonly replayFrom: BatchPlace | null;
+  readonly replayFrom: BatchLocation | null;
   /** What the replicas of this node know; none where streams are no journals. */
   readonly journals: readonly JournalFound[];
 }
@@ -224,7 +224,7 @@ function readingOf({ journals, appliedIndex }: LogStart, kernel: Kernel): Readin
   return { kind: 'commands', builder: new BacklogBuilder(commandStream, appliedIndex) };
 }
 
-function placeOf(position: number, segmentBytes: number): BatchPlace {
+function placeOf(position: number, segmentBytes: number): BatchLocation {
   const sequence = Math.floor(position / segmentBytes);
   return { sequence, offset: position - sequence * segmentBytes };
 }

@@ -16,7 +16,7 @@ import {
   type ThreadRequest,
 } from '../../pool/index.js';
 import { type ArenaLayout, attachLane } from '../../telemetry/index.js';
-import { LogThread, type LogWriter, takeTurns } from '../../wal/index.js';
+import { LogThread, type LogWriter, serveLogs } from '../../wal/index.js';
 import { logMeter } from './log-meter.js';
 import { type LogReport, type LogStart, stagingBytes, startLog } from './log-service.js';
 
@@ -76,7 +76,7 @@ class ServedLogs {
     const left = (log: LogThread, failure: { readonly error: unknown } | null) => {
       for (const [part, served] of this.#served) if (served.log === log) this.#end(part, failure);
     };
-    takeTurns(this.#logs, { words: this.#words, clock: this.#clock, left });
+    serveLogs(this.#logs, { words: this.#words, clock: this.#clock, left });
   }
 
   /** Opens a log at once; any other request waits until its log takes it. */

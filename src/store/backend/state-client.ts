@@ -44,7 +44,7 @@ export type RestartState = (
   canStay: boolean,
 ) => Promise<StateDriver>;
 
-interface Waiter {
+interface AppliedWaiter {
   readonly index: number;
   readonly resolve: () => void;
   readonly reject: (error: ThemisError) => void;
@@ -54,8 +54,8 @@ export class StateClient {
   readonly #control: StateControl;
   #driver: StateDriver;
   readonly #restart: RestartState | null;
-  readonly #waiters: Waiter[] = [];
-  readonly #syncs = new Map<number, Waiter>();
+  readonly #waiters: AppliedWaiter[] = [];
+  readonly #syncs = new Map<number, AppliedWaiter>();
   #committedIndex: number;
   #appliedIndex: number;
   #appliedPosition: number;

@@ -8,18 +8,18 @@
 import { isThemisError, ThemisError } from '../../base/index.js';
 import type { KeyValueStore } from '../../state/index.js';
 import type { Backend } from './backend.js';
-import type { SnapshotSurvey, TaskSetting } from './compute-tasks.js';
+import type { ComputeTarget, SnapshotSurvey } from './compute-tasks.js';
 import type { LogReport } from './log-service.js';
 import { type PreparedState, stateDirectory } from './state-service.js';
 
 export class StateOpener {
   readonly #backend: Backend;
-  readonly #setting: TaskSetting;
+  readonly #setting: ComputeTarget;
   readonly #snapshots: SnapshotSurvey['snapshots'];
   readonly #path: string;
   #handle: KeyValueStore | null = null;
 
-  constructor(backend: Backend, setting: TaskSetting, { snapshots }: SnapshotSurvey) {
+  constructor(backend: Backend, setting: ComputeTarget, { snapshots }: SnapshotSurvey) {
     this.#backend = backend;
     this.#setting = setting;
     this.#snapshots = snapshots;

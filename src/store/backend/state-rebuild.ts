@@ -38,7 +38,7 @@ export interface RebuiltState {
 }
 
 /** A place where the log can be read from, and the first command behind it. */
-interface LogStart {
+interface ReplayStart {
   readonly position: number;
   readonly firstIndex: number;
 }
@@ -111,7 +111,7 @@ async function buildIn(
 /** Applies the log up to what the damaged state had. */
 async function replay(
   applier: Applier,
-  { position }: LogStart,
+  { position }: ReplayStart,
   { log, appliedIndex: upTo }: StateRebuild,
   deps: StateDeps & { readonly checkStop: () => void },
 ): Promise<void> {
@@ -132,10 +132,10 @@ async function replay(
 }
 
 /** Newest first, up to the first segment that cannot be read. */
-function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): LogStart[] {
+function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): ReplayStart[] {
   const query = { log, stream: commandStream };
   const deps = { fileSystem, kernel, staging: alignedBytes(stagingBytes) };
-  const starts: LogStart[] = [];
+  const starts: ReplayStart[] = [];
   for (const sequence of sequencesOf(query, deps).reverse()) {
     try {
       const firstIndex = firstIndexIn(sequence, query, deps);

@@ -13,7 +13,7 @@ import { isTransient, pause, systemFailure } from '../../io/index.js';
 import type { StateRebuildReport } from '../../shard/index.js';
 import { type LiveSnapshots, readStateMeta, type SwitchedStore } from '../../state/index.js';
 import type { Backend, RenewedState } from './backend.js';
-import type { TaskSetting } from './compute-tasks.js';
+import type { ComputeTarget } from './compute-tasks.js';
 import type { LogPlace } from './state-reader.js';
 import { stateDirectory } from './state-service.js';
 
@@ -25,7 +25,7 @@ const restFactor = 4;
 
 export interface StateRenewalDeps {
   readonly backend: Pick<Backend, 'clock' | 'compute' | 'kernel' | 'openReadHandle' | 'timers'>;
-  readonly setting: TaskSetting;
+  readonly setting: ComputeTarget;
   readonly handle: SwitchedStore;
   readonly liveSnapshots: LiveSnapshots;
   /** Gives up what the log keeps in reserve. */

@@ -35,7 +35,7 @@ import {
   RingReader,
   setSnapshotAside,
 } from '../../wal/index.js';
-import { type BatchPlace, commandStream } from './log-service.js';
+import { type BatchLocation, commandStream } from './log-service.js';
 import type { StateMeter } from './state-meter.js';
 
 /** The folder of the applied state in a data folder. */
@@ -164,7 +164,7 @@ export interface StateServe {
   readonly segmentBytes: number;
   readonly tail: LogTail;
   /** See LogReport; damage before it is in nobody's way. */
-  readonly replayFrom: BatchPlace | null;
+  readonly replayFrom: BatchLocation | null;
   /** The last record that is committed: of the log, or what the state has. */
   readonly lastIndex: number;
 }

@@ -11,7 +11,7 @@
  * record of a transaction never will log a part, and needs no abort record.
  */
 import {
-  type Commit,
+  type CrossShardCommit,
   finishAll,
   giveUp,
   isRefused,
@@ -19,7 +19,7 @@ import {
   nothingWritten,
 } from '../two-phase/coordinator.js';
 
-export async function commitInOneRound(commit: Commit): Promise<void> {
+export async function commitInOneRound(commit: CrossShardCommit): Promise<void> {
   const { name, home, others, confirmReads } = commit;
   const shards = [home, ...others];
   try {

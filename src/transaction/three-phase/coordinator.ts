@@ -13,8 +13,8 @@
 import { ThemisError } from '../../base/index.js';
 import {
   allEnded,
-  type Commit,
   type CommittingShard,
+  type CrossShardCommit,
   commitOverShards,
   leave,
   nothingWritten,
@@ -27,7 +27,7 @@ const shardsMin = 3;
 /** Maximum elections that the coordinator holds to learn an unknown outcome. */
 const electionsMax = 5;
 
-export async function commitByMajority(commit: Commit): Promise<void> {
+export async function commitByMajority(commit: CrossShardCommit): Promise<void> {
   const { name, home, others } = commit;
   const shards = [home, ...others];
   if (shards.length < shardsMin) return commitOverShards(commit);
@@ -53,7 +53,7 @@ export async function commitByMajority(commit: Commit): Promise<void> {
     .catch(leave);
 }
 
-async function prepare({ name, home, others, confirmReads }: Commit, { shards }: Voters) {
+async function prepare({ name, home, others, confirmReads }: CrossShardCommit, { shards }: Voters) {
   // First, so that one of two transactions with the same home proceeds.
   await home.lock(name);
   await allEnded(others.map(async (shard) => shard.lock(name)));

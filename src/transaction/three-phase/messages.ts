@@ -12,23 +12,23 @@
 /** The number of the only attempt that needs no election. */
 export const coordinatorNumber = 1;
 
-export type Verdict = 'commit' | 'abort';
+export type CommitVerdict = 'commit' | 'abort';
 
 /** A shard's logged vote on a prepared transaction. */
 export interface Vote {
   /** Highest number that the shard has agreed to; it rejects lower attempts. */
   readonly elected: number;
   /** The last attempt that the shard has logged, or null. */
-  readonly attempt: { readonly number: number; readonly verdict: Verdict } | null;
+  readonly attempt: { readonly number: number; readonly verdict: CommitVerdict } | null;
 }
 
 /** The shards that a transaction writes, and this shard's index among them. */
-export interface Seat {
+export interface ParticipantPosition {
   readonly shards: readonly number[];
   readonly place: number;
 }
 
-export type PartState =
+export type VotingState =
   /** The shard never had a part, has aborted it, or has deleted it after all shards wrote. */
   | { readonly kind: 'absent' }
   /** In memory: a shard that loses its leader becomes absent. */
@@ -38,11 +38,11 @@ export type PartState =
 
 export type VotingMessage =
   /** Sent when all shards have locked their keys. */
-  | { readonly kind: 'prepare'; readonly seat: Seat }
+  | { readonly kind: 'prepare'; readonly seat: ParticipantPosition }
   | { readonly kind: 'elect'; readonly number: number }
   /** The coordinator's pre-commit, or the verdict of an election. */
-  | { readonly kind: 'attempt'; readonly number: number; readonly verdict: Verdict }
-  | { readonly kind: 'finish'; readonly verdict: Verdict }
+  | { readonly kind: 'attempt'; readonly number: number; readonly verdict: CommitVerdict }
+  | { readonly kind: 'finish'; readonly verdict: CommitVerdict }
   /** All shards have written. */
   | { readonly kind: 'forget' };
 

@@ -2,20 +2,20 @@
 import { unreachable } from '../../base/index.js';
 import {
   coordinatorNumber,
-  type PartState,
   type VotingAnswer,
   type VotingMessage,
+  type VotingState,
 } from './messages.js';
 
 export interface Step {
-  readonly state: PartState;
+  readonly state: VotingState;
   readonly answer: VotingAnswer;
 }
 
-export const absent: PartState = { kind: 'absent' };
+export const absent: VotingState = { kind: 'absent' };
 const done: VotingAnswer = { kind: 'done' };
 
-export function step(state: PartState, message: VotingMessage): Step {
+export function step(state: VotingState, message: VotingMessage): Step {
   switch (message.kind) {
     case 'prepare': {
       if (state.kind === 'prepared' && state.vote.elected === coordinatorNumber) {
@@ -53,7 +53,7 @@ export function step(state: PartState, message: VotingMessage): Step {
 }
 
 /** Leaves the state unchanged and reports it instead of applying the message. */
-function keep(state: PartState): Step {
+function keep(state: VotingState): Step {
   if (state.kind === 'prepared') {
     return { state, answer: { kind: 'refused', elected: state.vote.elected } };
   }

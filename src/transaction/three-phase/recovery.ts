@@ -5,7 +5,7 @@
  * logged. The decision does not depend on time.
  */
 import { isThemisError, unreachable } from '../../base/index.js';
-import type { Verdict, VotingAnswer, VotingMessage } from './messages.js';
+import type { CommitVerdict, VotingAnswer, VotingMessage } from './messages.js';
 
 /** The shards that a transaction writes. */
 export interface Voters {
@@ -14,32 +14,32 @@ export interface Voters {
   readonly ask: (shard: number, message: VotingMessage) => Promise<VotingAnswer>;
 }
 
-export type Finding =
+export type ElectionFinding =
   | { readonly kind: 'written' }
   /** A shard has no part: it never had one, or the transaction has ended everywhere. */
   | { readonly kind: 'absent' }
   /** A majority has to log this first. */
-  | { readonly kind: 'attempt'; readonly verdict: Verdict }
+  | { readonly kind: 'attempt'; readonly verdict: CommitVerdict }
   /** Too few shards agree; `elected` is the highest number that one of them names. */
   | { readonly kind: 'open'; readonly elected: number };
 
-type Answers = ReadonlyMap<number, VotingAnswer>;
+type AnswersByShard = ReadonlyMap<number, VotingAnswer>;
 
 export function isMajority(count: number, shards: number): boolean {
   return 2 * count > shards;
 }
 
 /** Whether a majority has logged an attempt, which fixes its verdict. */
-export function isLogged(answers: Answers, shards: number): boolean {
+export function isLogged(answers: AnswersByShard, shards: number): boolean {
   const logged = [...answers.values()].filter(({ kind }) => kind === 'done');
   return isMajority(logged.length, shards);
 }
 
 /** Evaluates the shards' answers to an election. */
-export function findingOf(answers: Answers, shards: number): Finding {
+export function findingOf(answers: AnswersByShard, shards: number): ElectionFinding {
   let agreed = 0;
   let elected = 0;
-  let last = { number: 0, verdict: 'abort' as Verdict };
+  let last = { number: 0, verdict: 'abort' as CommitVerdict };
   for (const answer of answers.values()) {
     switch (answer.kind) {
       case 'written':
@@ -66,12 +66,13 @@ export function findingOf(answers: Answers, shards: number): Finding {
 
 export type Ending =
   /** A majority has logged it. */
-  { readonly kind: 'ended'; readonly verdict: Verdict } | Exclude<Finding, { kind: 'attempt' }>;
+  | { readonly kind: 'ended'; readonly verdict: CommitVerdict }
+  | Exclude<ElectionFinding, { kind: 'attempt' }>;
 
 /** Holds an election with this number; unless that stays open, the transaction has ended. */
 export async function elect(voters: Voters, number: number): Promise<Ending> {
   const count = voters.shards.length;
-  const isFound = (answers: Answers) => findingOf(answers, count).kind !== 'open';
+  const isFound = (answers: AnswersByShard) => findingOf(answers, count).kind !== 'open';
   const finding = findingOf(await answersOf(voters, { kind: 'elect', number }, isFound), count);
   if (finding.kind !== 'attempt') return finding;
   const attempt = { ...finding, number };
@@ -81,7 +82,7 @@ export async function elect(voters: Voters, number: number): Promise<Ending> {
 }
 
 /** The verdict for a prepared shard after an election; null while it is open. */
-export function verdictOf(ending: Ending): Verdict | null {
+export function verdictOf(ending: Ending): CommitVerdict | null {
   switch (ending.kind) {
     case 'ended':
       return ending.verdict;
@@ -101,8 +102,8 @@ export function verdictOf(ending: Ending): Verdict | null {
 export function answersOf(
   { shards, ask }: Voters,
   message: VotingMessage,
-  isEnough: (answers: Answers) => boolean,
-): Promise<Answers> {
+  isEnough: (answers: AnswersByShard) => boolean,
+): Promise<AnswersByShard> {
   const answers = new Map<number, VotingAnswer>();
   return new Promise((resolve, reject) => {
     const asked = shards.map(async (shard) => {

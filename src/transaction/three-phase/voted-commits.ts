@@ -6,7 +6,7 @@ import { ThemisError } from '../../base/index.js';
 import type { VotingRecord } from '../record.js';
 import { isMajority } from './recovery.js';
 
-interface Seen {
+interface VoteTally {
   shards: number;
   isWritten: boolean;
   /** Numbers of the attempts to commit, one a shard. */
@@ -14,7 +14,7 @@ interface Seen {
 }
 
 export class VotedCommits {
-  readonly #seen = new Map<string, Seen>();
+  readonly #seen = new Map<string, VoteTally>();
 
   add(transaction: string, record: VotingRecord): void {
     const seen = this.#seen.get(transaction) ?? { shards: 0, isWritten: false, attempts: [] };

@@ -12,15 +12,15 @@ import { type KeyLocks, keysLocked } from '../key-locks.js';
 import { nameOf } from '../key-span.js';
 import type { Reads } from '../recent-writes.js';
 import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../record.js';
-import type { TurnWrite } from '../turn-writes.js';
+import type { TickWrite } from '../turn-writes.js';
 import type { TransactionPart } from '../unfinished-transactions.js';
 import {
+  type CommitVerdict,
   coordinatorNumber,
-  type PartState,
-  type Seat,
-  type Verdict,
+  type ParticipantPosition,
   type VotingAnswer,
   type VotingMessage,
+  type VotingState,
 } from './messages.js';
 import { absent, step } from './participant.js';
 import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
@@ -49,7 +49,7 @@ export interface LockedPart {
 export interface VotingPartsDeps {
   readonly locked: LockedParts;
   readonly locks: KeyLocks;
-  readonly write: (write: TurnWrite) => Promise<void>;
+  readonly write: (write: TickWrite) => Promise<void>;
   /** Deletes a record soon, with others. */
   readonly forget: (transaction: string) => void;
   /** Index that the next write gets. */
@@ -65,10 +65,10 @@ export interface VotingPartsDeps {
   readonly active: (change: number) => void;
 }
 
-interface Part {
+interface VotingPart {
   readonly number: number;
-  readonly seat: Seat;
-  state: PartState;
+  readonly seat: ParticipantPosition;
+  state: VotingState;
   /** Not written yet. */
   operations: readonly CommandOperation[];
   /** Its shards end it one by one, not in one tick. */
@@ -94,19 +94,19 @@ const endedAtOnce = 256;
 const electionsMax = 5;
 const electionPauseMs = 50;
 
-const locked: PartState = { kind: 'locked' };
-const firstState: PartState = {
+const locked: VotingState = { kind: 'locked' };
+const firstState: VotingState = {
   kind: 'prepared',
   vote: { elected: coordinatorNumber, attempt: null },
 };
 
 export class VotingParts {
   readonly #deps: VotingPartsDeps;
-  readonly #parts = new Map<string, Part>();
+  readonly #parts = new Map<string, VotingPart>();
   #ask: AskShard | null = null;
   #looks: TimerHandle | null = null;
   /** The states for which a sweep is running. */
-  #ending = new Set<PartState['kind']>();
+  #ending = new Set<VotingState['kind']>();
 
   constructor(deps: VotingPartsDeps) {
     this.#deps = deps;
@@ -137,7 +137,7 @@ export class VotingParts {
       const writes = operations.map((operation) => nameOf(operation.key));
       this.#deps.locks.restore(transaction, { writes, reads: record.reads });
     }
-    const state: PartState = isPrepared ? firstState : { kind: 'written' };
+    const state: VotingState = isPrepared ? firstState : { kind: 'written' };
     const part = this.#add(transaction, seat, state, operations);
     part.isOrphan = true;
     part.looksLeft = looksLeftBehind + seat.place;
@@ -230,7 +230,7 @@ export class VotingParts {
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
-  #lockedOrAbsent(transaction: string): PartState {
+  #lockedOrAbsent(transaction: string): VotingState {
     return this.#deps.locked.get(transaction) === undefined ? absent : locked;
   }
 
@@ -253,7 +253,7 @@ export class VotingParts {
   }
 
   /** False when the part has changed before this change is proposed. */
-  #changePart(transaction: string, part: Part, state: PartState): Promise<boolean> {
+  #changePart(transaction: string, part: VotingPart, state: VotingState): Promise<boolean> {
     const before = part.state;
     if (state.kind !== 'prepared') return this.#end(transaction, part, state);
     const value = encodeRecord({ kind: 'vote', vote: state.vote });
@@ -265,7 +265,7 @@ export class VotingParts {
     });
   }
 
-  async #end(transaction: string, part: Part, state: PartState): Promise<boolean> {
+  async #end(transaction: string, part: VotingPart, state: VotingState): Promise<boolean> {
     const { locks, meter, nowMs, nextIndex } = this.#deps;
     const { state: before, operations, seat } = part;
     if (before.kind === 'written') {
@@ -310,7 +310,7 @@ export class VotingParts {
   async #write(
     operations: readonly CommandOperation[],
     propose: () => boolean,
-    told: Pick<TurnWrite, 'proposed' | 'delayed'> = {},
+    told: Pick<TickWrite, 'proposed' | 'delayed'> = {},
   ): Promise<boolean> {
     let isStale = false;
     const check = (): void => {
@@ -327,11 +327,11 @@ export class VotingParts {
 
   #add(
     transaction: string,
-    seat: Seat,
-    state: PartState,
+    seat: ParticipantPosition,
+    state: VotingState,
     operations: readonly CommandOperation[],
-  ): Part {
-    const part: Part = {
+  ): VotingPart {
+    const part: VotingPart = {
       number: this.#deps.nextNumber(),
       seat,
       state,
@@ -368,8 +368,8 @@ export class VotingParts {
   }
 
   async #endAll(
-    kind: PartState['kind'],
-    end: (transaction: string, part: Part) => Promise<unknown>,
+    kind: VotingState['kind'],
+    end: (transaction: string, part: VotingPart) => Promise<unknown>,
   ): Promise<void> {
     const ending = this.#ending;
     if (ending.has(kind)) return;
@@ -391,7 +391,7 @@ export class VotingParts {
   }
 
   /** Resolves to how the transaction ends, or null when too few shards agree. */
-  async #takeOver(transaction: string, part: Part): Promise<Verdict | null> {
+  async #takeOver(transaction: string, part: VotingPart): Promise<CommitVerdict | null> {
     const { state, seat } = part;
     if (state.kind !== 'prepared') return null;
     const { vote } = state;
@@ -410,7 +410,7 @@ export class VotingParts {
   }
 
   /** Deletes the records when all shards have written. */
-  async #forget(transaction: string, part: Part): Promise<void> {
+  async #forget(transaction: string, part: VotingPart): Promise<void> {
     const { seat } = part;
     const voters = this.#votersOf(transaction, part);
     part.looksLeft = looksAway;
@@ -422,7 +422,7 @@ export class VotingParts {
     else part.isOrphan = false;
   }
 
-  #votersOf(transaction: string, { seat }: Part): Voters {
+  #votersOf(transaction: string, { seat }: VotingPart): Voters {
     const ask = this.#ask;
     if (ask === null) throw keysLocked();
     return { shards: seat.shards, ask: (shard, message) => ask(shard, transaction, message) };

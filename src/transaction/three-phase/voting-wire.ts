@@ -1,14 +1,20 @@
 /** Encoding of three-phase messages, answers and votes. */
 import { ThemisError } from '../../base/index.js';
 import { type Codec, fields, kindsOf, listOf, varint } from '../../frames/index.js';
-import type { Seat, Verdict, Vote, VotingAnswer, VotingMessage } from './messages.js';
+import type {
+  CommitVerdict,
+  ParticipantPosition,
+  Vote,
+  VotingAnswer,
+  VotingMessage,
+} from './messages.js';
 
-const verdict: Codec<Verdict> = {
+const verdict: Codec<CommitVerdict> = {
   write: (body, value) => body.u8(value === 'commit' ? 1 : 0),
   read: (body) => (body.u8() === 1 ? 'commit' : 'abort'),
 };
 
-export const seat: Codec<Seat> = fields({ place: varint, shards: listOf(varint) });
+export const seat: Codec<ParticipantPosition> = fields({ place: varint, shards: listOf(varint) });
 
 /** Without an attempt, its number is 0 and there is no verdict. */
 const attempt: Codec<Vote['attempt']> = {

@@ -36,7 +36,7 @@ export interface CommittingShard {
   ask(transaction: string, message: VotingMessage): Promise<VotingAnswer>;
 }
 
-export interface Commit {
+export interface CrossShardCommit {
   /** Unique among all transactions. */
   readonly name: string;
   readonly home: CommittingShard;
@@ -45,7 +45,7 @@ export interface Commit {
   readonly confirmReads: (() => Promise<void>) | null;
 }
 
-export async function commitOverShards(commit: Commit): Promise<void> {
+export async function commitOverShards(commit: CrossShardCommit): Promise<void> {
   const { name, home, others, confirmReads } = commit;
   try {
     // First, so that one of two transactions with the same home proceeds.
@@ -96,7 +96,7 @@ export function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   });
 }
 
-export function giveUp({ name, home, others }: Commit): void {
+export function giveUp({ name, home, others }: CrossShardCommit): void {
   for (const shard of [home, ...others]) shard.finish(name, false).catch(leave);
 }
 

@@ -7,7 +7,7 @@ import { isThemisError } from '../../base/index.js';
 import { isStagedAtHome, type Part } from './part-state.js';
 
 /** Transactions in one state that need the same shards for their next step. */
-interface Line {
+interface OrphanLane {
   /** A representative part. */
   readonly sample: Pick<Part, 'state' | 'operations'>;
   readonly batches: string[][];
@@ -25,7 +25,7 @@ const endedAtOnce = 1_024;
 
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
-  #lines: Line[] = [];
+  #lines: OrphanLane[] = [];
   #added = new Set<string>();
 
   constructor(deps: OrphanQueueDeps) {
@@ -56,15 +56,15 @@ export class OrphanQueue {
     this.#added = new Set();
   }
 
-  #lineOf(part: Part): Line {
+  #lineOf(part: Part): OrphanLane {
     for (const line of this.#lines) if (isAlike(line.sample, part)) return line;
     const sample = { state: part.state, operations: part.operations };
-    const line: Line = { sample, batches: [], isRunning: false };
+    const line: OrphanLane = { sample, batches: [], isRunning: false };
     this.#lines.push(line);
     return line;
   }
 
-  async #run(line: Line): Promise<void> {
+  async #run(line: OrphanLane): Promise<void> {
     const { batches, sample } = line;
     const added = this.#added;
     line.isRunning = true;
@@ -90,7 +90,7 @@ export class OrphanQueue {
   }
 
   /** False when a shard did not answer. */
-  async #end(sample: Line['sample'], transactions: readonly string[]): Promise<boolean> {
+  async #end(sample: OrphanLane['sample'], transactions: readonly string[]): Promise<boolean> {
     let first: Part | undefined;
     const same = transactions.filter((transaction) => {
       const part = this.#deps.partOf(transaction);
@@ -110,7 +110,7 @@ export class OrphanQueue {
 }
 
 /** Whether the next step of two parts needs the same shards. */
-function isAlike(a: Line['sample'], b: Line['sample']): boolean {
+function isAlike(a: OrphanLane['sample'], b: OrphanLane['sample']): boolean {
   if (a.state.kind !== b.state.kind) return false;
   const isHome = a.state.kind === 'committed' || isStagedAtHome(a.state);
   if (!isHome) return !isStagedAtHome(b.state) && homeOf(a.state) === homeOf(b.state);

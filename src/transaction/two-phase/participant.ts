@@ -29,7 +29,7 @@ import {
 import type { VotingAnswer, VotingMessage } from '../three-phase/messages.js';
 import { VotingParts } from '../three-phase/voting-parts.js';
 import type { AbortReason, TransactionMeter } from '../transaction-metrics.js';
-import { TurnWrites, type TurnWritesDeps } from '../turn-writes.js';
+import { TickWrites, type TickWritesDeps } from '../turn-writes.js';
 import {
   type PartsOfShard,
   type PartsWanted,
@@ -49,7 +49,7 @@ import {
 } from './part-state.js';
 import type { TransactionPeer } from './peer.js';
 
-export interface ParticipantDeps extends TurnWritesDeps {
+export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;
   /** Index that the next write gets. */
   readonly nextIndex: () => number;
@@ -81,7 +81,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   readonly #deps: ParticipantDeps;
   readonly #parts = new Map<string, Part>();
   readonly #voting: VotingParts;
-  readonly #writes: TurnWrites;
+  readonly #writes: TickWrites;
   /** Reaches other shards. The function's identity changes with each term as leader. */
   #reach: ((shard: number) => TransactionPeer) | null = null;
   #looks: TimerHandle | null = null;
@@ -92,7 +92,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   constructor(deps: ParticipantDeps) {
     this.#deps = deps;
     const { meter, timers } = deps;
-    this.#writes = new TurnWrites(deps);
+    this.#writes = new TickWrites(deps);
     this.#forgotten = new ForgottenRecords({
       timers,
       write: (operations) => this.#writes.add({ operations, check: () => undefined }),

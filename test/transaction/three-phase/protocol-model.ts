@@ -7,9 +7,9 @@
 import { assert, must } from '../../../src/base/index.js';
 import {
   coordinatorNumber,
-  type PartState,
   type Vote,
   type VotingMessage,
+  type VotingState,
 } from '../../../src/transaction/three-phase/messages.js';
 import { step } from '../../../src/transaction/three-phase/participant.js';
 import { findingOf, isMajority } from '../../../src/transaction/three-phase/recovery.js';
@@ -24,7 +24,7 @@ export interface ModelLimits {
 
 /** A shard, and what it has done with the transaction so far. */
 export interface Part {
-  readonly state: PartState;
+  readonly state: VotingState;
   readonly wasPrepared: boolean;
   readonly hasWritten: boolean;
 }

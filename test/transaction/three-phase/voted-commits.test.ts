@@ -2,13 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/base/index.js';
-import type { Verdict } from '../../../src/transaction/three-phase/messages.js';
+import type { CommitVerdict } from '../../../src/transaction/three-phase/messages.js';
 import { VotedCommits } from '../../../src/transaction/three-phase/voted-commits.js';
 
 const seat = { place: 0, shards: [1, 2, 3] };
 
 /** Votes of shards that have prepared; null for none. */
-function committedBy(...votes: readonly (readonly [number, Verdict] | null)[]): string[] {
+function committedBy(...votes: readonly (readonly [number, CommitVerdict] | null)[]): string[] {
   const commits = new VotedCommits();
   for (const vote of votes) {
     const reads = { keys: [], spans: [] };

@@ -15,7 +15,7 @@ const lineBytesMax = Math.ceil((limits.valueBytesMax * 4) / 3) + 64 * KiB;
 const batchBytes = 256 * KiB;
 const batchEntries = 1_000;
 
-type Entry = Extract<EntryLine, { kind: 'entry' }>;
+type ImportedEntry = Extract<EntryLine, { kind: 'entry' }>;
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { words, terminal } = context;
@@ -91,7 +91,7 @@ class Importer {
     throw new ThemisError('THEMIS_USAGE', message);
   }
 
-  async #add(entry: Entry): Promise<void> {
+  async #add(entry: ImportedEntry): Promise<void> {
     const { key, value, expiresMs } = entry;
     // A batch would put large values into the log of a cluster.
     if (entry.more || value.length > batchBytes) {
@@ -106,7 +106,7 @@ class Importer {
   }
 
   /** A long value: its first part, and those in the lines that follow. */
-  async *#parts(first: Entry): AsyncGenerator<Uint8Array> {
+  async *#parts(first: ImportedEntry): AsyncGenerator<Uint8Array> {
     let part = first;
     yield part.value;
     while (part.more) {

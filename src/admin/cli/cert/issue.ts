@@ -4,7 +4,7 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import { must, ThemisError } from '../../../base/index.js';
 import {
-  type Identity,
+  type CertificateIdentity,
   identityOf,
   identityText,
   type Role,
@@ -63,7 +63,7 @@ export async function issue(context: CommandContext): Promise<Answer> {
   return { value: { folder, files: names }, text: `Wrote ${names.join(', ')} to ${folder}.` };
 }
 
-function identityIn({ words, settings }: CommandContext, cluster: string): Identity {
+function identityIn({ words, settings }: CommandContext, cluster: string): CertificateIdentity {
   const [kind, name = ''] = words;
   if (kind === 'node') return { kind, cluster, numbers: new Set(numbersIn(name)) };
   const given = must(settings.text('roles'), '--roles has a default').split(',');
@@ -107,7 +107,7 @@ function issueAuthority(context: CommandContext, cluster: string): Issued {
 /** Files of the identity by name. Throws THEMIS_USAGE for one that no peer would accept. */
 function issueFiles(
   { environment, settings }: CommandContext,
-  identity: Identity,
+  identity: CertificateIdentity,
   authority: Issued,
 ): Readonly<Record<string, string>> {
   const { kind } = identity;

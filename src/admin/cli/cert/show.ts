@@ -2,13 +2,17 @@
 import { join } from 'node:path';
 import { isThemisError, ThemisError } from '../../../base/index.js';
 import { backgroundFilesOver } from '../../../io/index.js';
-import { CertificateFolder, type Identity, identityText } from '../../../security/index.js';
+import {
+  CertificateFolder,
+  type CertificateIdentity,
+  identityText,
+} from '../../../security/index.js';
 import type { Answer, CommandContext } from '../command.js';
 import { exitCodes } from '../exit-codes.js';
 import { renderTable } from '../table.js';
 import { certsFolder } from './certificate-files.js';
 
-interface Shown {
+interface ShownCertificate {
   readonly file: string;
   readonly holder: string;
   readonly roles: readonly string[];
@@ -36,8 +40,8 @@ export async function run(context: CommandContext): Promise<Answer> {
 async function inspect(
   { environment }: CommandContext,
   path: string,
-  kind: Identity['kind'],
-): Promise<Shown> {
+  kind: CertificateIdentity['kind'],
+): Promise<ShownCertificate> {
   const { fileSystem, clock, timers } = environment;
   const file = `${kind}.crt`;
   try {
@@ -61,7 +65,7 @@ async function inspect(
   }
 }
 
-function textOf(shown: readonly Shown[]): string {
+function textOf(shown: readonly ShownCertificate[]): string {
   const titles = ['File', 'For', 'Roles', 'Expires', 'Serial number'];
   const rows = shown.map(({ file, holder, roles, expires, serial }) => {
     return [file, holder, roles.join(', '), expires.slice(0, 10), serial];

@@ -24,9 +24,9 @@ import {
 import { CertificateFolder } from '../../../security/index.js';
 import { certificatesOf } from '../certificates-of.js';
 import type { CommandContext } from '../command.js';
-import type { ClusterView, NodeView } from './verdict.js';
+import type { ClusterOverview, NodeView } from './verdict.js';
 
-interface Reached {
+interface ReachedCluster {
   readonly cluster: KnownCluster;
   readonly channelTo: (address: string) => RpcChannel;
 }
@@ -34,7 +34,7 @@ interface Reached {
 /** Throws THEMIS_UNAVAILABLE when none of the endpoints answers. */
 async function withCluster<T>(
   context: CommandContext,
-  use: (reached: Reached) => Promise<T>,
+  use: (reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
   const endpoints = endpointsOf(context);
   const certificates = await openCertificates(context);
@@ -49,7 +49,7 @@ async function withCluster<T>(
   }
 }
 
-export function readCluster(context: CommandContext): Promise<ClusterView> {
+export function readCluster(context: CommandContext): Promise<ClusterOverview> {
   return withCluster(context, async ({ cluster, channelTo }) => ({
     clusterId: cluster.clusterId,
     nodes: await Promise.all(

@@ -2,11 +2,11 @@
 import { type Pair, renderPairs, renderTable } from '../table.js';
 import type { Terminal } from '../terminal.js';
 import { countText } from '../units-text.js';
-import { type ClusterView, stateOf, type Verdict } from './verdict.js';
+import { type ClusterOverview, type ClusterVerdict, stateOf } from './verdict.js';
 
 export function clusterText(
-  view: ClusterView,
-  { verdict, sentence }: Verdict,
+  view: ClusterOverview,
+  { verdict, sentence }: ClusterVerdict,
   { style, columns }: Terminal,
 ): string {
   const paint = { healthy: style.good, degraded: style.warn, failed: style.bad }[verdict];
@@ -19,7 +19,7 @@ export function clusterText(
 
 const right = { align: 'right' } as const;
 
-function nodeTable({ nodes, shards }: ClusterView): string {
+function nodeTable({ nodes, shards }: ClusterOverview): string {
   const leaders = new Map<number, number>();
   for (const node of nodes) {
     for (const { shard, leader } of node.answer?.replicas ?? []) {
@@ -48,7 +48,7 @@ function nodeTable({ nodes, shards }: ClusterView): string {
 }
 
 /** Each shard's nodes, its leader, and the lag of its slowest replica. */
-export function shardTable(view: ClusterView): string {
+export function shardTable(view: ClusterOverview): string {
   const rows = view.shards.map((shard) => {
     const { leader, behind } = stateOf(shard, view);
     const nodes = shard.nodes.join(', ');

@@ -2,7 +2,7 @@
 import type { NodeRecord } from '../../../metadata/index.js';
 import { countText, plural } from '../units-text.js';
 
-export interface ClusterView {
+export interface ClusterOverview {
   readonly clusterId: string;
   readonly nodes: readonly NodeView[];
   readonly shards: readonly ShardView[];
@@ -14,11 +14,11 @@ export interface NodeView {
   readonly zone: string;
   readonly state: NodeRecord['state'];
   /** Null if the node did not answer; `why` then has the reason. */
-  readonly answer: NodeAnswer | null;
+  readonly answer: NodeReplicas | null;
   readonly why: string;
 }
 
-export interface NodeAnswer {
+export interface NodeReplicas {
   readonly version: string;
   readonly replicas: readonly ReplicaView[];
 }
@@ -56,19 +56,19 @@ export interface ShardState {
   readonly behind: number;
 }
 
-export interface Verdict {
+export interface ClusterVerdict {
   readonly verdict: 'healthy' | 'degraded' | 'failed';
   /** For people, one or two sentences. */
   readonly sentence: string;
 }
 
-function replicasOf({ shard, nodes }: ShardView, view: ClusterView): ReplicaView[] {
+function replicasOf({ shard, nodes }: ShardView, view: ClusterOverview): ReplicaView[] {
   return view.nodes
     .filter(({ node }) => nodes.includes(node))
     .flatMap(({ answer }) => answer?.replicas.filter((replica) => replica.shard === shard) ?? []);
 }
 
-export function stateOf(shard: ShardView, view: ClusterView): ShardState {
+export function stateOf(shard: ShardView, view: ClusterOverview): ShardState {
   const { nodes } = shard;
   const replicas = replicasOf(shard, view);
   const applied = replicas.map((replica) => replica.applied);
@@ -88,7 +88,7 @@ function mostNamed(leaders: readonly number[]): number | null {
   return named.toSorted((a, b) => votes(b) - votes(a))[0] ?? null;
 }
 
-export function verdictOf(view: ClusterView): Verdict {
+export function verdictOf(view: ClusterOverview): ClusterVerdict {
   const { nodes, shards } = view;
   const states = shards.map((shard) => ({ shard: shard.shard, ...stateOf(shard, view) }));
   const silent = nodes.filter(({ answer }) => answer === null).map(({ node }) => node);
@@ -126,7 +126,7 @@ export function verdictOf(view: ClusterView): Verdict {
 }
 
 /** Summed over all shards, from their leaders' answers. */
-function largeValuesOf({ nodes }: ClusterView): LargeValuesView {
+function largeValuesOf({ nodes }: ClusterOverview): LargeValuesView {
   const sum = { degraded: 0, lost: 0, redundancyLeft: Number.POSITIVE_INFINITY };
   for (const { largeValues } of nodes.flatMap(({ answer }) => answer?.replicas ?? [])) {
     if (largeValues === undefined) continue;

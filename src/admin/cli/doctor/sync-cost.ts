@@ -16,9 +16,9 @@ import { LatencyRecorder } from '../latency.js';
 import { throwIfAborted } from '../with-store.js';
 
 const modes = { direct: 'direct', dsync: 'dsync', fdatasync: 'none' } as const;
-export type SyncMode = keyof typeof modes;
+export type MeasuredMode = keyof typeof modes;
 
-export type SyncCost = { readonly mode: SyncMode } & (
+export type SyncCost = { readonly mode: MeasuredMode } & (
   | { readonly p50Ms: number; readonly p99Ms: number }
   | { readonly problem: string }
 );
@@ -50,7 +50,11 @@ export async function measureSyncs(context: CommandContext, folder: string): Pro
   return costs;
 }
 
-async function costOf(context: CommandContext, path: string, mode: SyncMode): Promise<SyncCost> {
+async function costOf(
+  context: CommandContext,
+  path: string,
+  mode: MeasuredMode,
+): Promise<SyncCost> {
   let file: FileHandle;
   try {
     file = context.environment.fileSystem.open(path, { access: 'read-write', sync: modes[mode] });
@@ -65,7 +69,7 @@ async function costOf(context: CommandContext, path: string, mode: SyncMode): Pr
   }
 }
 
-async function measure(context: CommandContext, file: FileHandle, mode: SyncMode) {
+async function measure(context: CommandContext, file: FileHandle, mode: MeasuredMode) {
   const { clock } = context.environment;
   const latency = new LatencyRecorder();
   const block = alignedBytes(blockBytes).fill(0x5a);

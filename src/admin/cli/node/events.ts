@@ -2,13 +2,13 @@
 import type { CommandContext } from '../command.js';
 import { PipeClosed } from '../terminal.js';
 
-export interface NodeEvent {
+export interface ReportedEvent {
   /** Stable, for programs. */
   readonly event: string;
   readonly [detail: string]: unknown;
 }
 
-export type Report = (event: NodeEvent, text: string) => Promise<void>;
+export type Report = (event: ReportedEvent, text: string) => Promise<void>;
 
 export function reporter({ terminal, isJson, environment }: CommandContext): Report {
   return async (event, text) => {

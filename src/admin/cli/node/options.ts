@@ -1,6 +1,6 @@
 /** From the settings of `themis node` to the options of a node. */
 import { hostPortOf, ThemisError } from '../../../base/index.js';
-import type { NodeEngineOptions, NodeOptions } from '../../../cluster/index.js';
+import type { NodeOptions, NodeStoreOptions } from '../../../cluster/index.js';
 import { certificatesOf } from '../certificates-of.js';
 import type { CommandContext } from '../command.js';
 import { engineOptions } from '../engine-flags.js';
@@ -11,7 +11,7 @@ import { nodeEngineFlags } from './flags.js';
 export function nodeOptions(context: CommandContext): NodeOptions {
   const { settings } = context;
   const peers = settings.list('peers');
-  const engine: NodeEngineOptions = engineOptions(settings, nodeEngineFlags);
+  const engine: NodeStoreOptions = engineOptions(settings, nodeEngineFlags);
   return {
     directory: storeFolder(context),
     listen: settings.text('listen') ?? undefined,

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { clusterText } from '../../../../src/admin/cli/cluster/text.js';
 import {
-  type ClusterView,
+  type ClusterOverview,
   type LargeValuesView,
   stateOf,
   verdictOf,
@@ -13,7 +13,7 @@ import { must } from '../../../../src/base/index.js';
 import { Capture } from '../in-process.js';
 
 /** The same, and what the leader of a shard says of its large values. */
-function withValues(view: ClusterView, largeValues: LargeValuesView): ClusterView {
+function withValues(view: ClusterOverview, largeValues: LargeValuesView): ClusterOverview {
   const nodes = view.nodes.map(({ answer, ...node }) => {
     if (answer === null || node.node !== 1) return { ...node, answer };
     const [first, ...others] = answer.replicas;
@@ -24,7 +24,7 @@ function withValues(view: ClusterView, largeValues: LargeValuesView): ClusterVie
 }
 
 /** A cluster of so many nodes that each hold both shards; some are silent. */
-function clusterOf(nodes: number, silent: readonly number[], leaders = [1, 2]): ClusterView {
+function clusterOf(nodes: number, silent: readonly number[], leaders = [1, 2]): ClusterOverview {
   const numbers = Array.from({ length: nodes }, (_, i) => i + 1);
   const replicas = leaders.map((leader, i) => ({ shard: i + 1, leader, applied: 10 }));
   return {
@@ -42,7 +42,7 @@ function clusterOf(nodes: number, silent: readonly number[], leaders = [1, 2]): 
 }
 
 /** The same while node 1 does not have its new replicas yet. */
-function moving(view: ClusterView): ClusterView {
+function moving(view: ClusterOverview): ClusterOverview {
   const nodes = view.nodes.map(({ answer, ...node }) => {
     const isNew = answer !== null && node.node === 1;
     return { ...node, answer: isNew ? { ...answer, replicas: [] } : answer };
@@ -50,7 +50,7 @@ function moving(view: ClusterView): ClusterView {
   return { ...view, nodes };
 }
 
-const cases: [ClusterView, verdict: string, sentence: string][] = [
+const cases: [ClusterOverview, verdict: string, sentence: string][] = [
   [clusterOf(3, []), 'healthy', 'Healthy: 3 nodes, 2 shards; 1 node may fail.'],
   [clusterOf(5, []), 'healthy', 'Healthy: 5 nodes, 2 shards; 2 nodes may fail.'],
   [clusterOf(1, []), 'healthy', 'Healthy: 1 node, 2 shards; no node may fail.'],
