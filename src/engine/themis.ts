@@ -1,10 +1,6 @@
-/**
- * Themis as an AbstractLevel (v3): encodings, hooks, sublevels, deferred open and events are
- * abstract-level's; this class maps its private API to the store. Declared honestly: buffers in
- * and out, implicit and explicit snapshots, `getSync`, abortable iterators.
- */
+/** The public database class: the methods that Themis adds to abstract-level's. */
 import { Readable } from 'node:stream';
-import { AbstractLevel, type AbstractSublevel, type AbstractSublevelOptions } from 'abstract-level';
+import type { AbstractLevel, AbstractSublevel, AbstractSublevelOptions } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ByteRange, RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
@@ -18,7 +14,7 @@ import {
 } from '../io/index.js';
 import { type BackupOptions, type BackupReport, backUp } from '../recovery/index.js';
 import type { Json, SagaDefinition, Sagas } from '../saga/index.js';
-import { outlastCallers, whenOpened } from '../session/index.js';
+import { whenOpened } from '../session/index.js';
 import {
   type DeviceStatus,
   expiryOf,
@@ -32,36 +28,21 @@ import {
   type StoreStatus,
   StreamSource,
   type ValueStat,
-  type WriteOptions,
-  withExpiries,
 } from '../shard/index.js';
-import { checkUserKey, ownKey, userRange } from '../state/index.js';
+import { ownKey } from '../state/index.js';
 import { absolute, databaseOptions } from '../store/index.js';
 import type { UnfinishedTransactions } from '../transaction/index.js';
-import {
-  type BatchOptions,
-  type EncodedOperation,
-  isConditional,
-  type WriteConditions,
-  writeIf,
-} from './conditional-writes.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type { TransactionOptions, ValueEntry } from './entry-methods.js';
-import { ThemisIterator } from './iterator.js';
 import { levelManifest } from './level-manifest.js';
-import {
-  type ClearOptions,
-  checkedRange,
-  type IteratorOptions,
-  type ReadOptions,
-  type StreamOptions,
-} from './level-options.js';
+import { checkedRange, type ReadOptions, type StreamOptions } from './level-options.js';
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';
 import { sagasOf } from './saga-records.js';
-import { ThemisSnapshot } from './snapshot.js';
+import type { ThemisSnapshot } from './snapshot.js';
+import { currentStore, type OpenFlags, openedStore, StoreLevel } from './store-level.js';
 import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
 import { bytesOf, type Transaction } from './transaction.js';
 import type { Watch } from './watch.js';
@@ -70,15 +51,13 @@ import type { Watch } from './watch.js';
  * A database. Create it with `open`, or with `new Themis(location, options)` for abstract-level's
  * deferred open. Errors carry a stable `code`: abstract-level's `LEVEL_*` or `THEMIS_*`.
  */
-export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K, V> {
+export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   /** Other ends have fewer. */
   protected static readonly features: typeof levelManifest = levelManifest;
 
   readonly #location: string;
-  readonly #open: OpenStore;
   readonly #options: ValidatedOptions;
   readonly #clock: Clock;
-  #store: PublicStore | null = null;
   #sagas: Sagas<Transaction<K, V>> | null = null;
 
   /**
@@ -92,9 +71,9 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
     clock: Clock = nodeClock(),
   ) {
     const validated = databaseOptions(location, options);
-    super(new.target.features, options);
+    const open = (flags: OpenFlags) => openWith({ ...validated, ...flags });
+    super(new.target.features, options, { location: validated.location, open, clock });
     this.#location = validated.location;
-    this.#open = openWith;
     this.#clock = clock;
     this.#options = validated;
   }
@@ -106,12 +85,12 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
 
   /** What is well and what is not, in sentences and numbers. */
   async health(): Promise<Health> {
-    return this.#opened().health();
+    return this[openedStore]().health();
   }
 
   /** Kernel, durability, positions, queues and what recovery did. */
   async info(): Promise<StoreStatus> {
-    return this.#opened().status();
+    return this[openedStore]().status();
   }
 
   /**
@@ -129,7 +108,7 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
       const expiresMs = expiryOf(options, this.#clock);
       // A write that is called later comes later: nothing is awaited without need.
       if (this.status === 'opening') await this.#deferred();
-      await this.#opened().putStream(this.#encodedKey(key), chunks, expiresMs);
+      await this[openedStore]().putStream(this.#encodedKey(key), chunks, expiresMs);
     } catch (error) {
       chunks.cancel();
       throw error;
@@ -182,7 +161,7 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
     callback: (tx: Transaction<K, V>) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<T> {
-    const transactions = () => this.#opened().transactions;
+    const transactions = () => this[openedStore]().transactions;
     const run = () =>
       runTransaction({ db: this, clock: this.#clock, transactions, callback, options });
     return this.status === 'opening' ? this.#deferred().then(run) : run();
@@ -251,9 +230,9 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
   ): Watch<K, V> | Watch<SubK, SubV> {
     const open = async (): Promise<PublicStore | null> => {
       await this.#deferred();
-      return this.#store;
+      return this[currentStore];
     };
-    const database = { opened: this.#store, open };
+    const database = { opened: this[currentStore], open };
     if (options.sublevel === undefined) return openWatch(this, database, options);
     return openWatch(levelOf(options.sublevel), database, options);
   }
@@ -296,7 +275,7 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
 
   /** All metrics in Prometheus' text format. */
   async metrics(): Promise<string> {
-    return this.#opened().metrics();
+    return this[openedStore]().metrics();
   }
 
   /**
@@ -304,7 +283,7 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
    * Happens by itself as the log grows; call it before a backup or a planned stop.
    */
   async takeSnapshot(): Promise<void> {
-    await this.#opened().takeSnapshot();
+    await this[openedStore]().takeSnapshot();
   }
 
   /**
@@ -321,7 +300,7 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
         clock: nodeClock(),
         timers: nodeTimers(),
       },
-      { store: this.#opened(), location: wholePath(this.#location) },
+      { store: this[openedStore](), location: wholePath(this.#location) },
       {
         folder: wholePath(folder),
         options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
@@ -356,18 +335,11 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
     return super.snapshot(options) as ThemisSnapshot;
   }
 
-  async _open(options: { createIfMissing: boolean; errorIfExists: boolean }): Promise<void> {
-    const { createIfMissing, errorIfExists } = options;
-    this.#store = await this.#open({ ...this.#options, createIfMissing, errorIfExists });
-  }
-
-  async _close(): Promise<void> {
-    const store = this.#store;
-    this.#store = null;
+  override _close(): Promise<void> {
+    const closed = super._close();
     this.#sagas?.close();
     this.#sagas = null;
-    await outlastCallers();
-    await store?.close();
+    return closed;
   }
 
   _sublevel<SubK, SubV>(
@@ -377,92 +349,11 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
     return new ThemisSublevel<this, SubK, SubV>(this, name, options, this);
   }
 
-  _put(key: Uint8Array, value: Uint8Array, options: WriteOptions & WriteConditions): Promise<void> {
-    checkUserKey(key);
-    const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
-    const isPlain = ttlMs === undefined && expiresMs === undefined && !isConditional(options);
-    if (isPlain) return this.#opened().put(key, value);
-    const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
-    return this._batch([operation], {});
-  }
-
-  _del(key: Uint8Array, options: WriteConditions): Promise<void> {
-    checkUserKey(key);
-    const store = this.#opened();
-    if (!isConditional(options)) return store.delete(key);
-    return writeIf(store.transactions, [{ ...options, type: 'del', key }]);
-  }
-
-  async _batch(operations: readonly EncodedOperation[], options: BatchOptions): Promise<void> {
-    if (operations.length === 0) return;
-    for (const { key } of operations) checkUserKey(key);
-    const store = this.#opened();
-    const timed = withExpiries(operations, this.#clock);
-    if (options.transaction !== undefined) await options.transaction.commit(timed);
-    else if (operations.some(isConditional)) await writeIf(store.transactions, timed);
-    else await store.write(timed);
-  }
-
-  _get(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
-    const own = ownKey(key);
-    if (options.transaction !== undefined) return options.transaction.get(own);
-    const store = this.#opened();
-    return store.get(own, options.snapshot?.versionIn(store));
-  }
-
-  _getSync(key: Uint8Array, options: ReadOptions): Buffer | undefined {
-    checkUserKey(key);
-    const store = this.#opened();
-    return store.getSync(key, options.snapshot?.versionIn(store));
-  }
-
-  _getMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<(Buffer | undefined)[]> {
-    const own = keys.map(ownKey);
-    if (options.transaction !== undefined) return options.transaction.getMany(own);
-    const store = this.#opened();
-    return store.getMany(own, options.snapshot?.versionIn(store));
-  }
-
-  async _has(key: Uint8Array, options: ReadOptions): Promise<boolean> {
-    const own = ownKey(key);
-    const { transaction } = options;
-    if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
-    const store = this.#opened();
-    return store.has(own, options.snapshot?.versionIn(store));
-  }
-
-  async _hasMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<boolean[]> {
-    const own = keys.map(ownKey);
-    const { transaction } = options;
-    if (transaction !== undefined)
-      return (await transaction.getMany(own)).map((value) => value !== undefined);
-    const store = this.#opened();
-    return store.hasMany(own, options.snapshot?.versionIn(store));
-  }
-
-  async _clear(options: ClearOptions): Promise<void> {
-    const { snapshot, limit, ...range } = userRange(options);
-    const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
-    const store = this.#opened();
-    await store.clear(range, most, snapshot?.versionIn(store));
-  }
-
-  _iterator(options: IteratorOptions): ThemisIterator<this> {
-    const { snapshot, transaction, limit: _limit, ...range } = userRange(options);
-    const store = this.#opened();
-    const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
-    return new ThemisIterator(this, options, cursor, store);
-  }
-
-  _snapshot(options: { owner: unknown }): ThemisSnapshot {
-    return new ThemisSnapshot(options, this.#opened());
-  }
-
   #sagasHere(): Sagas<Transaction<K, V>> {
     this.#sagas ??= sagasOf(this, {
       clock: this.#clock,
       opened: () => this.#ready(),
-      meter: () => this.#store?.sagaMeter ?? null,
+      meter: () => this[currentStore]?.sagaMeter ?? null,
       // What cannot be created from here is behind a connection, and others use it, too.
       isAlone: this.supports.createIfMissing,
     });
@@ -486,7 +377,7 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
 
   async #ready(): Promise<PublicStore> {
     await this.#deferred();
-    return this.#opened();
+    return this[openedStore]();
   }
 
   #encodedKey(key: K | Uint8Array): Uint8Array {
@@ -498,11 +389,5 @@ export class Themis<K = string, V = string> extends AbstractLevel<Uint8Array, K,
       throw new ThemisError('THEMIS_CONFIG_INVALID', 'The key is missing; give one.');
     }
     return key instanceof Uint8Array ? key : bytesOf(this.keyEncoding().encode(key));
-  }
-
-  #opened(): PublicStore {
-    if (this.#store !== null) return this.#store;
-    const message = `The database at ${this.#location} is not open; open it first.`;
-    throw new ThemisError('THEMIS_CLOSED', message);
   }
 }

@@ -38,34 +38,7 @@ import {
   writeCommandOperation,
 } from '../transaction/index.js';
 import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
-
-export type { WriteOperation };
-
-/**
- * Makes the operations of a command for the index that it gets. It may be called more than once,
- * gives as many bytes each time, and what it throws is what the writer is refused with.
- */
-export type OperationsAt = (index: number) => readonly WriteOperation[];
-
-interface WaitingWrite extends WriteSize {
-  readonly kind: 'write';
-  readonly operationsAt: OperationsAt;
-  /** Those that wait for locks; null for a write that never does. */
-  readonly operations: readonly WriteOperation[] | null;
-  /** Called behind `operationsAt`. */
-  readonly numberOf: () => WriteNumber | undefined;
-  readonly resolve: Resolve;
-  readonly reject: Reject;
-}
-
-/** Keeps the writers behind it waiting until it is used for a write, or left. */
-interface WaitingPlace extends WritePlace {
-  readonly kind: 'place';
-  readonly reach: Resolve;
-  readonly reject: Reject;
-}
-
-type Waiting = WaitingWrite | WaitingPlace;
+import { type OperationsAt, type Waiting, type WaitingWrite, WriterQueue } from './writer-queue.js';
 
 /** Waits until an index is committed. */
 interface CommitWaiter {
@@ -93,14 +66,10 @@ export class Committer {
   readonly #commandBytesMax: number;
   readonly #rejected: (error: unknown) => void;
   readonly #expiring: (expiresMs: number) => void;
-  readonly #waitingBytesMax: number;
   readonly #open: OpenProposals;
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: WriterQueue;
   #onCommitted: CommitWaiter[] = [];
   readonly #onAnswered = new Waiters();
-  readonly #onAllProposed = new Waiters();
-  #waitingFrom = 0;
-  #waitingBytes = 0;
   #ended: ThemisError | null = null;
   /** Keys of the commands that were proposed here, while a transaction is open. */
   readonly recentWrites = new RecentWrites();
@@ -113,7 +82,8 @@ export class Committer {
     this.#commandBytesMax = options.commandBytesMax;
     this.#rejected = options.rejected;
     this.#expiring = options.expiring;
-    this.#waitingBytesMax = options.waitingBytesMax ?? limits.writersWaitingBytesMax;
+    const { waitingBytesMax = limits.writersWaitingBytesMax } = options;
+    this.#waiting = new WriterQueue(waitingBytesMax, () => this.roomFreed());
     this.#open = new OpenProposals(options.log.proposedIndex + 1);
     this.locks.released = () => this.roomFreed();
   }
@@ -125,7 +95,7 @@ export class Committer {
 
   /** Writers proposed or waiting for room. */
   get openWriters(): number {
-    return this.#open.size + this.#waiting.length - this.#waitingFrom;
+    return this.#open.size + this.#waiting.size;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -166,7 +136,7 @@ export class Committer {
     const size = sizeOf(operations, bytes);
     const offset = this.#room(size);
     if (offset < 0) {
-      return this.#wait({ ...size, operations: null, operationsAt, numberOf: noNumber });
+      return this.#waiting.add({ ...size, operations: null, operationsAt, numberOf: noNumber });
     }
     const index = this.#propose(operations, bytes, offset);
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
@@ -178,8 +148,7 @@ export class Committer {
     if (this.#ended !== null) throw this.#ended;
     const bytes = checkedBytes(operations, this.#commandBytesMax);
     const size = sizeOf(operations, bytes);
-    const head = place === null ? -1 : this.#aheadEnd;
-    const isReached = place !== null && place === this.#waiting[head];
+    const isReached = place !== null && this.#waiting.isReached(place);
     if (!isReached) {
       const offset = isAhead
         ? this.#roomAhead(size)
@@ -195,8 +164,8 @@ export class Committer {
       return operations;
     };
     const write = { ...size, operations: isAhead ? null : operations, operationsAt, numberOf };
-    if (isReached) return this.#replace(head, write);
-    return isAhead ? this.#waitAhead(write) : this.#wait(write);
+    if (isReached) return this.#waiting.fillPlace(write);
+    return isAhead ? this.#waiting.addAhead(write) : this.#waiting.add(write);
   }
 
   /** Whether `writeChecked` proposes these operations at once if they go ahead of all who wait. */
@@ -214,20 +183,7 @@ export class Committer {
   /** Takes a place behind the writers that wait; it is reached when all of those are proposed. */
   takePlace(): WritePlace {
     if (this.#ended !== null) throw this.#ended;
-    let [reach, reject]: [Resolve, Reject] = [() => undefined, () => undefined];
-    const reached = new Promise<void>((onReached, onRefused) => {
-      [reach, reject] = [onReached, onRefused];
-    });
-    const leave = (): void => {
-      const at = this.#waiting.indexOf(place, this.#waitingFrom);
-      if (at < 0) return;
-      this.#waiting.splice(at, 1);
-      this.roomFreed();
-    };
-    const place: WaitingPlace = { kind: 'place', reached, leave, reach, reject };
-    this.#waiting.push(place);
-    this.roomFreed();
-    return place;
+    return this.#waiting.addPlace();
   }
 
   /** Resolves when everything up to `index` is committed. */
@@ -256,31 +212,26 @@ export class Committer {
   }
 
   /** Resolves when no writer waits for room. */
-  async allProposed(): Promise<void> {
-    if (this.#waiting.length > 0) await this.#onAllProposed.wait();
+  allProposed(): Promise<void> {
+    return this.#waiting.drained();
   }
 
   /** Room was freed: lets waiting writers in, in order. */
   roomFreed(): void {
-    while (this.#waitingFrom < this.#waiting.length) {
-      const next = this.#waiting[this.#waitingFrom] as Waiting;
+    const waiting = this.#waiting;
+    for (let next = waiting.first; next !== undefined; next = waiting.first) {
       if (next.kind === 'place') {
         next.reach();
-        this.#dropServed();
         return;
       }
       const ready = this.#reserveFor(next);
-      if (ready === -1) {
-        this.#dropServed();
-        return;
-      }
-      this.#waitingFrom++;
-      this.#waitingBytes -= next.bytes + limits.writerWaitingBytes;
+      if (ready === -1) return;
+      waiting.shift(next);
       if (ready === null) continue;
       const index = this.#propose(ready.operations, next.bytes, ready.offset, next.numberOf());
       this.#open.add(index, next.resolve, next.reject);
     }
-    this.#noneWaits();
+    if (!waiting.isEmpty) waiting.clear();
   }
 
   /**
@@ -293,9 +244,7 @@ export class Committer {
     const open = outcomeOpen();
     for (const { reject } of this.#onCommitted.splice(0)) reject(refused);
     this.#open.rejectAll((index) => (index < firstUnproposed ? open : refused));
-    const waiting = this.#waiting.slice(this.#waitingFrom);
-    this.#noneWaits();
-    for (const { reject } of waiting) reject(refused);
+    for (const { reject } of this.#waiting.clear()) reject(refused);
     this.#onAnswered.wake();
   }
 
@@ -327,23 +276,7 @@ export class Committer {
   }
 
   #refuseWaiting(error: ThemisError): void {
-    const refused = this.#waiting.slice(this.#waitingFrom);
-    this.#noneWaits();
-    for (const writer of refused) this.#refuse(writer, error);
-  }
-
-  #noneWaits(): void {
-    this.#waiting.length = 0;
-    this.#waitingFrom = 0;
-    this.#waitingBytes = 0;
-    this.#onAllProposed.wake();
-  }
-
-  /** Writers that were let in are kept no longer; each is moved past once, on average. */
-  #dropServed(): void {
-    if (this.#waitingFrom * 2 < this.#waiting.length) return;
-    this.#waiting.splice(0, this.#waitingFrom);
-    this.#waitingFrom = 0;
+    for (const writer of this.#waiting.clear()) this.#refuse(writer, error);
   }
 
   #refuse(writer: Waiting, error: unknown): void {
@@ -353,23 +286,13 @@ export class Committer {
 
   #room(size: WriteSize, isLocked = false): number {
     if (this.#ended !== null) throw this.#ended;
-    if (this.#waiting.length > 0 || isLocked) return -1;
+    if (!this.#waiting.isEmpty || isLocked) return -1;
     return this.#reserve(size);
   }
 
   /** Room for a write that does not wait for locks, nor for those who do. */
   #roomAhead(size: WriteSize): number {
-    return this.#aheadEnd === this.#waitingFrom ? this.#reserve(size) : -1;
-  }
-
-  /** Where those begin, among the waiting, who may wait for locks. */
-  get #aheadEnd(): number {
-    let at = this.#waitingFrom;
-    for (let next = this.#waiting[at]; next?.kind === 'write'; next = this.#waiting[at]) {
-      if (next.operations !== null) break;
-      at++;
-    }
-    return at;
+    return this.#waiting.hasAhead ? -1 : this.#reserve(size);
   }
 
   #areLocked(operations: readonly WriteOperation[]): boolean {
@@ -430,45 +353,11 @@ export class Committer {
     const own = operations.map(copyOf);
     const numberOf = number === undefined ? noNumber : () => number;
     const operationsAt = () => own;
-    return this.#wait({ ...sizeOf(own, bytes), operations: own, operationsAt, numberOf });
-  }
-
-  #wait(write: NewWrite): Promise<void> {
-    const total = this.#waitingBytes + write.bytes + limits.writerWaitingBytes;
-    if (total > this.#waitingBytesMax) {
-      const waiting = this.#waiting.length - this.#waitingFrom;
-      const message =
-        `${waiting} writes of ${this.#waitingBytes} bytes wait for the disk already; ` +
-        'await some of them before you write more.';
-      throw new ThemisError('THEMIS_OVERLOADED', message);
-    }
-    this.#waitingBytes = total;
-    return new Promise((resolve, reject) => {
-      this.#waiting.push({ ...write, kind: 'write', resolve, reject });
-    });
-  }
-
-  /** Transactions that commit are bounded, and others may wait for their end. */
-  #waitAhead(write: NewWrite): Promise<void> {
-    this.#waitingBytes += write.bytes + limits.writerWaitingBytes;
-    return new Promise((resolve, reject) => {
-      this.#waiting.splice(this.#aheadEnd, 0, { ...write, kind: 'write', resolve, reject });
-    });
-  }
-
-  /** Puts a write in a place that was reached. */
-  #replace(at: number, write: NewWrite): Promise<void> {
-    this.#waitingBytes += write.bytes + limits.writerWaitingBytes;
-    return new Promise((resolve, reject) => {
-      this.#waiting[at] = { ...write, kind: 'write', resolve, reject };
-      this.roomFreed();
-    });
+    return this.#waiting.add({ ...sizeOf(own, bytes), operations: own, operationsAt, numberOf });
   }
 }
 
 const noNumber = (): undefined => undefined;
-
-type NewWrite = Omit<WaitingWrite, 'kind' | 'resolve' | 'reject'>;
 
 /** A writer that was let in: what it writes, and where. */
 interface Ready {

@@ -6,31 +6,24 @@
  * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly what
  * was committed when it was created; the ring is freed only behind what is applied.
  */
-import { inLanes, isThemisError, must, type ThemisError } from '../base/index.js';
+import { inLanes, must, type ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
-import type { ReplicatedLog } from '../consensus/index.js';
-import {
-  type BlobSource,
-  type ChangeFeed,
-  type Health,
-  HoldingCursor,
-  notFound,
-  type SnapshotLeases,
-  type StoreSpace,
-  type StoreStatus,
-  type StreamSource,
-  type ValueStat,
-  type ValueWriter,
-  WaitingCursor,
-  type WriteOperation,
+import type {
+  BlobSource,
+  ChangeFeed,
+  Health,
+  SnapshotLeases,
+  StoreSpace,
+  StoreStatus,
+  StreamSource,
+  ValueStat,
+  WriteOperation,
 } from '../shard/index.js';
 import {
   BlobReference,
   type HasExpired,
   type KeyRange,
-  type LiveSnapshots,
-  type PendingIndex,
   type StoreCursor,
   type StoredValue,
 } from '../state/index.js';
@@ -40,44 +33,15 @@ import {
   TransactionRunner,
   type TransactionShards,
 } from '../transaction/index.js';
-import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
-import type { StateClient } from './backend/state-client.js';
-import type { StateReader } from './backend/state-reader.js';
-import { blobFindings } from './blob-findings.js';
-import type { Checkpoint } from './checkpoint.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
-import type { Committer, OperationsAt } from './committer.js';
-import type { ExpirySweeper } from './expiry-sweeper.js';
-import type { Observation } from './observation.js';
-import { type ReadChanges, StoreChanges } from './store-changes.js';
+import type { Committer } from './committer.js';
+import { StoreChanges } from './store-changes.js';
+import type { StoreDeps } from './store-deps.js';
+import { healthOf } from './store-health.js';
 import { StoreShard } from './store-shard.js';
-
-/** What the store is built from; open-store.ts builds it. */
-export interface StoreDeps {
-  readonly log: ReplicatedLog;
-  readonly pending: PendingIndex;
-  readonly reader: StateReader;
-  readonly state: StateClient;
-  readonly liveSnapshots: LiveSnapshots;
-  readonly leases: SnapshotLeases;
-  readonly committer: Committer;
-  readonly writer: ValueWriter;
-  readonly checkpoint: Checkpoint;
-  readonly expiries: ExpirySweeper;
-  readonly space: StoreSpace;
-  readonly observation: Pick<Observation, 'status' | 'metricsText'>;
-  readonly metrics: EngineMetrics;
-  readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock'>;
-  /** Resolves when this replica has shown that it leads. */
-  readonly confirm: () => Promise<unknown>;
-  readonly readChanges: ReadChanges;
-  readonly blobs: BlobSource;
-  /** Writes what was proposed, as far as there is space, and ends the log. */
-  readonly endLog: () => Promise<void>;
-  /** Ends threads and releases files and locks, in order. */
-  readonly shutDown: () => Promise<void>;
-}
+import { VersionReads } from './version-reads.js';
+import type { OperationsAt } from './writer-queue.js';
 
 export class Store {
   readonly #deps: StoreDeps;
@@ -85,6 +49,7 @@ export class Store {
   readonly #count: EngineMetrics['operations'];
   readonly #followers = new Set<(index: number) => void>();
   readonly #changes: StoreChanges;
+  readonly #versions: VersionReads;
   /** The store as transactions read and write it. */
   transactionShard: StoreShard;
   /** Runs transactions on this store alone. */
@@ -99,6 +64,7 @@ export class Store {
     this.#count = deps.metrics.operations;
     this.sagaMeter = deps.metrics.sagas;
     this.leases = deps.leases;
+    this.#versions = new VersionReads(deps);
     this.#changes = new StoreChanges(this, deps);
     this.transactionShard = new StoreShard(this, deps);
     const shards: TransactionShards = {
@@ -220,7 +186,7 @@ export class Store {
   /** Deletes keys that were not written behind the version `upTo`; resolves with how many. */
   clearUpTo(what: KeyRange | readonly Uint8Array[], upTo: number): Promise<number> {
     if (isList(what)) return deleteOlder(this.#deps, what, upTo);
-    const cursor = this.#cursor(what, this.#deps.log.committedIndex);
+    const cursor = this.#versions.cursor(what, this.#deps.log.committedIndex);
     return clearEntries(this.#deps, cursor, upTo, Number.POSITIVE_INFINITY);
   }
 
@@ -237,7 +203,7 @@ export class Store {
   ): Promise<Buffer | undefined> {
     this.#count.get.inc();
     const value = await this.#deps.reader.get(key, version, hasExpired);
-    return value instanceof BlobReference ? this.#wholeOf(key, version, value) : value;
+    return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
   }
 
   /** Writes a value that comes in chunks. */
@@ -253,22 +219,10 @@ export class Store {
   async *getStream(
     key: Uint8Array,
     range: ByteRange,
-    snapshotVersion?: number,
+    version?: number,
   ): AsyncGenerator<Buffer, void, undefined> {
     this.#count.get.inc();
-    const { reader, blobs, log } = this.#deps;
-    const version = snapshotVersion ?? log.committedIndex;
-    const release = this.#hold(version);
-    try {
-      const value = await reader.get(key, version);
-      if (value === undefined) throw notFound(key);
-      if (value instanceof BlobReference) yield* blobs.readStream(value, range);
-      else yield value.subarray(range.start, range.end);
-    } catch (error) {
-      throw this.#counted(error);
-    } finally {
-      release();
-    }
+    yield* this.#versions.stream(key, range, version ?? this.committedIndex);
   }
 
   /** What a key holds, without reading it; undefined for no value. */
@@ -309,7 +263,8 @@ export class Store {
     await inLanes(keys.length, limits.getManyBlobsAtOnce, async (at) => {
       const value = values[at];
       const key = must(keys[at], 'a value for each key');
-      if (value instanceof BlobReference) whole[at] = await this.#wholeOf(key, version, value);
+      if (value instanceof BlobReference)
+        whole[at] = await this.#versions.readLarge(key, version, value);
     });
     return whole;
   }
@@ -342,21 +297,13 @@ export class Store {
     hasExpired?: HasExpired,
   ): StoreCursor {
     this.#count.scan.inc();
-    if (!this.#deps.blobs.inUse) return this.#cursor(range, version, hasExpired);
-    // A value on devices is read when it is handed out; until then nobody may forget it.
-    const release = this.#hold(version);
-    try {
-      return new HoldingCursor(this.#cursor(range, version, hasExpired), release);
-    } catch (error) {
-      release();
-      throw error;
-    }
+    return this.#versions.iterate(range, version, hasExpired);
   }
 
   /** Keeps the present version readable until it is released; returns it. */
   acquireSnapshot(version = this.#deps.log.committedIndex): number {
     this.#count.snapshot.inc();
-    this.#hold(version);
+    this.#versions.hold(version);
     return version;
   }
 
@@ -379,20 +326,7 @@ export class Store {
   }
 
   health(): Health {
-    const findings: string[] = [];
-    if (this.#failure !== null) findings.push(this.#failure.message);
-    const { interruption } = this.#deps.state;
-    if (interruption !== null) findings.push(interruption.message);
-    const checkpoint = this.#deps.checkpoint.failure;
-    if (checkpoint !== null) findings.push(`The last snapshot failed: ${checkpoint.message}`);
-    const { lastRebuild, recovery } = this.status();
-    if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why}`);
-    findings.push(...recovery.damages);
-    const { devices, reports: shards } = this.#deps.blobs;
-    findings.push(...blobFindings(this.#deps.blobs));
-    const isFailed = this.#failure !== null || shards.some(({ status }) => status === 'FAILED');
-    const isWell = findings.length === 0 ? 'healthy' : 'degraded';
-    return { verdict: isFailed ? 'failed' : isWell, findings, devices, shards };
+    return healthOf(this.#deps, this.#failure);
   }
 
   /** Answers what was proposed, and lets go of the folder. What is not applied is in the log. */
@@ -425,62 +359,9 @@ export class Store {
     const deleted = Promise.all(late.map((key) => writer.delete(key)));
     deleted.catch(() => undefined); // Awaited below.
     const markedAt = await this.mark();
-    const cursor = this.#cursor(range, version ?? this.committedIndex);
+    const cursor = this.#versions.cursor(range, version ?? this.committedIndex);
     await clearEntries(this.#deps, cursor, markedAt, limit);
     await deleted;
-  }
-
-  /**
-   * A value on devices, as of the call or a moment later: when it was replaced and forgotten before
-   * its bytes were read, the value that is there now is the answer.
-   */
-  async #wholeOf(
-    key: Uint8Array,
-    version: number,
-    reference: BlobReference,
-  ): Promise<Buffer | undefined> {
-    const { blobs, reader, liveSnapshots, log } = this.#deps;
-    let value: StoredValue | undefined = reference;
-    while (value instanceof BlobReference) {
-      try {
-        return await blobs.read(value);
-      } catch (error) {
-        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw this.#counted(error);
-        const now = liveSnapshots.holds(version) ? version : log.committedIndex;
-        const { blob } = value;
-        value = await reader.get(key, now);
-        if (value instanceof BlobReference && value.blob === blob) throw this.#counted(error);
-      }
-    }
-    return value;
-  }
-
-  /** Keeps a version readable; the returned function lets it go, once. */
-  #hold(version: number): () => void {
-    try {
-      this.#deps.liveSnapshots.acquire(version);
-    } catch (error) {
-      throw this.#counted(error);
-    }
-    let isHeld = true;
-    return () => {
-      if (isHeld) this.#deps.liveSnapshots.release(version);
-      isHeld = false;
-    };
-  }
-
-  #cursor(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
-    const { state, reader, liveSnapshots, metrics } = this.#deps;
-    try {
-      if (state.appliedIndex >= version) return reader.iterate(range, version, hasExpired);
-      liveSnapshots.acquire(version);
-    } catch (error) {
-      throw this.#counted(error);
-    }
-    const iterate = () => reader.iterate(range, version, hasExpired);
-    const opened = state.whenApplied(version).then(iterate);
-    const released = opened.finally(() => liveSnapshots.release(version));
-    return new WaitingCursor(released, metrics.countFailure);
   }
 
   /** Counts what an operation fails with; returns it. */

@@ -194,7 +194,7 @@ const driver: readonly SimulatedBug[] = [
   bug(
     'the driver asks for entries that a snapshot has taken over',
     'node/replica/replica-node.js',
-    [`hosted.told = Math.max(hosted.told, event.index);`, ``],
+    [`hosted.skipTo(event.index);`, ``],
   ),
 ];
 

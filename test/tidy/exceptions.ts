@@ -20,21 +20,6 @@ export const exceptions: readonly Exception[] = [
     reason: 'its folders still import each other',
   },
   {
-    rule: 'size',
-    subject: 'src/engine/themis.ts',
-    reason: 'it has several jobs, and is to be split by them',
-  },
-  {
-    rule: 'size',
-    subject: 'src/node/replica/shard-replica.ts',
-    reason: 'it has several jobs, and is to be split by them',
-  },
-  {
-    rule: 'size',
-    subject: 'src/store/store.ts',
-    reason: 'it has several jobs, and is to be split by them',
-  },
-  {
     rule: 'export-star',
     subject: 'src/config/index.ts',
     reason: 'limits are one namespace: `limits.keyBytesMax` reads better than forty names',

@@ -7,7 +7,6 @@ import type {
   GroupObserver,
   JournalRecord,
   MemberName,
-  PaxosGroup,
   RecoveredGroup,
 } from '../../consensus/index.js';
 import type { Clock, Random, Timers, Transport } from '../../io/index.js';
@@ -15,7 +14,6 @@ import type { Kernel } from '../../kernel/index.js';
 import type { Log } from '../../wal/index.js';
 import type { FitnessBounds } from './fitness.js';
 import type { GroupListener } from './group-listener.js';
-import type { Requests } from './replica-requests.js';
 
 export interface ReplicaNodeOptions {
   readonly self: MemberName;
@@ -56,18 +54,4 @@ export interface HostedGroup {
   readonly priority?: number;
   /** Records that are journalled first, behind what was recovered. */
   readonly records?: readonly JournalRecord[];
-}
-
-/** The driver's state of a group. */
-export interface Hosted {
-  readonly group: number;
-  readonly replica: PaxosGroup;
-  readonly listener: GroupListener;
-  readonly requests: Requests;
-  /** The newest record of its journal when it was hosted. */
-  readonly begun: number;
-  /** The listener was told of entries up to here. */
-  told: number;
-  /** Records of its journal so far. */
-  appends: number;
 }

@@ -10,7 +10,6 @@
 import { assert, isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
-  decodePacket,
   type EntryDraft,
   type EntryName,
   type Envelope,
@@ -27,30 +26,31 @@ import {
 } from '../../consensus/index.js';
 import { queueMicrotask, type TimerHandle } from '../../io/index.js';
 import { firstRecord } from '../../store/index.js';
-import type { LogWriterStatus } from '../../wal/index.js';
 import { Fitness, fitnessBounds } from './fitness.js';
+import { HostedReplica } from './hosted-replica.js';
+import { Inbox } from './inbox.js';
 import { JournalQueue } from './journal-queue.js';
 import { Outbox } from './outbox.js';
-import type { Hosted, HostedGroup, ReplicaNodeOptions } from './replica-node-options.js';
+import { watchPinnedSegments } from './pinned-segments.js';
+import type { HostedGroup, ReplicaNodeOptions } from './replica-node-options.js';
 import { diverged, Requests, stopped } from './replica-requests.js';
 
 export class ReplicaNode {
   readonly #options: ReplicaNodeOptions;
   readonly #node: PaxosNode<PaxosGroup>;
   readonly #journal: JournalQueue;
+  readonly #inbox: Inbox;
   readonly #outbox: Outbox;
+  readonly #pinnedCheck: TimerHandle;
   /** Whether the log and the process of this node let it lead. */
   readonly fitness: Fitness;
-  readonly #hosted = new Map<number, Hosted>();
+  readonly #hosted = new Map<number, HostedReplica>();
   #events: NodeEvent[] = [];
   #stepping = false;
   #timer: { readonly atMs: number; readonly handle: TimerHandle } | null = null;
   #retry: TimerHandle | null = null;
-  #looks: TimerHandle | null = null;
   #state: 'running' | 'stopped' = 'running';
   #readIds = 0;
-  #lookedBytes = 0;
-  #rejected = 0;
 
   constructor(options: ReplicaNodeOptions) {
     this.#options = options;
@@ -71,8 +71,13 @@ export class ReplicaNode {
       durable: (stream, index, position) => this.#durable(stream, index, position),
       failed: (error) => this.#fail(error),
     };
-    transport.receiver = (packets) => this.#receive(packets);
-    this.#looks = options.timers.every(limits.pinnedLooksMs, () => this.#lookForPinned());
+    this.#inbox = new Inbox(options, (envelope) => {
+      if (this.#takes(envelope)) this.#step({ type: 'receive', envelope });
+    });
+    this.#pinnedCheck = watchPinnedSegments(options, {
+      hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
+      rebase: (group) => this.#stepGroup(group, { type: 'rebase' }),
+    });
   }
 
   get self(): MemberName {
@@ -89,7 +94,7 @@ export class ReplicaNode {
 
   /** Packets that were not of this cluster and version, or were damaged. */
   get rejectedPackets(): number {
-    return this.#rejected;
+    return this.#inbox.rejectedPackets;
   }
 
   replica(group: number): PaxosGroup | undefined {
@@ -125,16 +130,8 @@ export class ReplicaNode {
           blockBytesMax,
         }),
     );
-    const told = started.baseIndex;
-    this.#hosted.set(group, {
-      group,
-      replica,
-      listener,
-      requests: new Requests(recovered.sequence > 0 && records.length === 0),
-      begun: started.sequence,
-      told,
-      appends: 0,
-    });
+    const requests = new Requests(recovered.sequence > 0 && records.length === 0);
+    this.#hosted.set(group, new HostedReplica({ group, replica, listener, requests }, started));
     this.#step({ type: 'group', group, event: { type: 'tick' } });
     return replica;
   }
@@ -204,7 +201,7 @@ export class ReplicaNode {
     event: Extract<GroupEvent, { type: 'snapshotInstalled' }>,
   ): void {
     const hosted = this.#of(group);
-    hosted.told = Math.max(hosted.told, event.index);
+    hosted.skipTo(event.index);
     this.#stepGroup(group, event);
   }
 
@@ -233,7 +230,7 @@ export class ReplicaNode {
     this.#end(stopped());
   }
 
-  #of(group: number): Hosted {
+  #of(group: number): HostedReplica {
     const hosted = this.#hosted.get(group);
     if (hosted === undefined || !this.isRunning) throw stopped();
     return hosted;
@@ -296,8 +293,8 @@ export class ReplicaNode {
     }
   }
 
-  #performOf(hosted: Hosted, effect: NodeGroupEffect): void {
-    const { group, listener, requests } = hosted;
+  #performOf(hosted: HostedReplica, effect: NodeGroupEffect): void {
+    const { group } = hosted;
     switch (effect.type) {
       case 'append':
         hosted.appends++;
@@ -306,47 +303,11 @@ export class ReplicaNode {
       case 'truncateJournal':
         this.#truncate(group, effect.sequence);
         break;
-      case 'commit':
-        this.#committed(hosted, effect.index);
-        break;
-      case 'role':
-        if (effect.role.kind !== 'leader') requests.leadershipLost();
-        listener.role(effect.role);
-        break;
-      case 'proposalsLost':
-        listener.proposalsLost(effect.fromIndex);
-        break;
-      case 'readReady':
-        requests.readReady(effect.id, effect.index);
-        break;
-      case 'readFailed':
-        requests.readFailed(effect.id, hosted.replica.leader);
-        break;
-      case 'membership':
-        if (effect.committed) requests.changed();
-        listener.membership(effect.membership, effect.committed);
-        break;
-      case 'membershipRefused':
-        requests.changeRefused(effect.why);
-        break;
-      case 'transferEnded':
-        requests.transferEnded(effect.done);
-        break;
-      case 'sendSnapshot':
-        listener.sendSnapshot(effect.to);
-        break;
-      case 'snapshotPart':
-        listener.snapshotPart(effect.from, effect.message);
-        break;
-      case 'snapshotProgress':
-        listener.snapshotProgress(effect.from, effect.message);
-        break;
-      case 'stateDiverged':
-        listener.stateDiverged(effect.index);
-        break;
       case 'diverged':
         this.#fail(diverged(group, effect.index, effect.why));
         break;
+      default:
+        hosted.deliver(effect);
     }
   }
 
@@ -363,15 +324,6 @@ export class ReplicaNode {
     });
   }
 
-  #committed(hosted: Hosted, index: number): void {
-    if (index <= hosted.told) return;
-    const blocks = hosted.replica.blocksBetween(hosted.told + 1, index);
-    const isWhole = blocks[0]?.firstIndex === hosted.told + 1 && blocks.at(-1)?.lastIndex === index;
-    assert(isWhole, 'what is committed and was not told is kept');
-    hosted.told = index;
-    hosted.listener.committed(blocks, index);
-  }
-
   #durable(group: number, sequence: number, position: number): void {
     const { log, clock } = this.#options;
     log.release(position);
@@ -380,7 +332,7 @@ export class ReplicaNode {
     this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);
     const hosted = this.#hosted.get(group);
     if (hosted === undefined) return;
-    if (sequence >= hosted.begun) hosted.requests.journalled();
+    if (sequence >= hosted.firstSequence) hosted.requests.journalled();
     this.#stepGroup(group, { type: 'durable', sequence });
   }
 
@@ -392,26 +344,6 @@ export class ReplicaNode {
       if (this.isRunning) this.#journal.flush();
     });
     this.#judge();
-  }
-
-  #receive(packets: readonly Uint8Array[]): void {
-    for (const packet of packets) {
-      for (const envelope of this.#decoded(packet)) {
-        if (this.#takes(envelope)) this.#step({ type: 'receive', envelope });
-      }
-    }
-  }
-
-  #decoded(packet: Uint8Array): Envelope[] {
-    if (!this.isRunning) return [];
-    const { clusterId, kernel } = this.#options;
-    try {
-      return decodePacket(packet, clusterId, kernel);
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_MESSAGE_INVALID')) throw error;
-      this.#rejected++;
-      return [];
-    }
   }
 
   /** Entries for which there is no room are lost on the way; the leader sends them again. */
@@ -451,28 +383,6 @@ export class ReplicaNode {
     if (fit !== this.#node.view.fit) this.#step({ type: 'fitness', fit });
   }
 
-  /** Groups that keep old segments of the log alive write their base again, or take a snapshot. */
-  #lookForPinned(): void {
-    const { log, logSegmentsMax } = this.#options;
-    if (!this.isRunning || log.appendedBytes === this.#lookedBytes) return;
-    this.#lookedBytes = log.appendedBytes;
-    const looked = log.status<LogWriterStatus>().then(({ pinning, segments }) => {
-      for (const group of pinning) {
-        const hosted = this.#hosted.get(group);
-        if (hosted === undefined || !this.isRunning) continue;
-        const { appends } = hosted;
-        this.#stepGroup(group, { type: 'rebase' });
-        // A log that is too long to be written again has to be shortened first.
-        const isTooLong = hosted.appends === appends && segments > (logSegmentsMax ?? 0);
-        if (isTooLong) hosted.listener.compactionWanted();
-      }
-    });
-    // The log's own listener hears of its end.
-    looked.catch((error: unknown) => {
-      if (!isThemisError(error)) throw error;
-    });
-  }
-
   #fail(error: unknown): void {
     if (!this.isRunning) return;
     const failure = isThemisError(error)
@@ -489,8 +399,9 @@ export class ReplicaNode {
     this.#events = [];
     this.#timer?.handle.cancel();
     this.#retry?.cancel();
-    this.#looks?.cancel();
+    this.#pinnedCheck.cancel();
     this.#journal.end();
+    this.#inbox.close();
     this.#outbox.close();
     for (const { requests } of this.#hosted.values()) requests.fail(why);
   }

@@ -3,7 +3,7 @@
  * state behind it, and the store over both, which serves while this replica leads.
  */
 
-import { must, ThemisError } from '../../base/index.js';
+import type { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
   type EntryBlock,
@@ -17,8 +17,6 @@ import {
   notLeader,
   type SessionPlace,
   type SessionWrite,
-  SnapshotLeases,
-  ValueWriter,
   type WriteOperation,
 } from '../../shard/index.js';
 import {
@@ -37,19 +35,16 @@ import {
   type EngineMetrics,
   type ExpirySweeper,
   isStateBroken,
-  type Observation,
   type OperationKind,
-  ShardSpace,
-  StateReader,
-  Store,
+  type Store,
 } from '../../store/index.js';
 import { nameOf, recordKeys, type TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
-import { readGroupChanges } from './group-changes.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
+import { createReplicaStore } from './replica-store.js';
 import { restoreTransactions } from './restored-transactions.js';
 import { ShardLog } from './shard-log.js';
 import { ShardTerritory } from './shard-territory.js';
@@ -128,16 +123,7 @@ export class ShardReplica {
     });
     this.#committer = committer;
     this.#expiries = expiries;
-    this.#values = new ShardValues({
-      values: deps.values,
-      catalog: new BlobCatalog(state.store, backend.kernel.kernel),
-      applied: () => state.client.whenApplied(this.log.committedIndex),
-      kernel: backend.kernel.kernel,
-      fence: () => ({ group, ballot: this.log.ballot }),
-      clock: backend.clock,
-      timers: backend.timers,
-      metrics: metrics.repair,
-    });
+    this.#values = this.#createValues();
     this.checkpoint = deps.checkpoint(this);
     this.#reader = this.#createReader();
     this.territory = new ShardTerritory({
@@ -149,7 +135,17 @@ export class ShardReplica {
       store: () => this.store,
       confirm: () => this.confirm(),
     });
-    this.store = this.#createStore();
+    this.store = createReplicaStore(deps, {
+      log: this.log,
+      pending: this.#pending,
+      reader: this.#reader,
+      committer,
+      values: this.#values,
+      territory: this.territory,
+      checkpoint: this.checkpoint,
+      expiries,
+      confirm: () => this.confirm(),
+    });
     // The store would take this for its end; a replica lets others serve until its state is back.
     const { listener } = state.client;
     state.client.listener = {
@@ -424,6 +420,20 @@ export class ShardReplica {
     return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
   }
 
+  #createValues(): ShardValues {
+    const { backend, group, state, metrics, values } = this.#deps;
+    return new ShardValues({
+      values,
+      catalog: new BlobCatalog(state.store, backend.kernel.kernel),
+      applied: () => state.client.whenApplied(this.log.committedIndex),
+      kernel: backend.kernel.kernel,
+      fence: () => ({ group, ballot: this.log.ballot }),
+      clock: backend.clock,
+      timers: backend.timers,
+      metrics: metrics.repair,
+    });
+  }
+
   #createReader(): VersionedReader {
     const { backend, state } = this.#deps;
     return new VersionedReader({
@@ -439,66 +449,9 @@ export class ShardReplica {
       clock: backend.clock,
     });
   }
-
-  #createStore(): Store {
-    const { backend, group, node, state, metrics } = this.#deps;
-    const { client, liveSnapshots, store } = state;
-    const reader = new StateReader({
-      reader: this.#reader,
-      pending: this.#pending,
-      backlog: null,
-      findSync: () => ({ kind: 'absent' }),
-      find: async () => ({ kind: 'absent' }),
-      failed: metrics.countFailure,
-      shown: (cursor, version) => this.territory.shown(cursor, version),
-    });
-    const writer = new ValueWriter({
-      committer: this.#committer,
-      blobs: this.#values,
-      timers: backend.timers,
-      inlineBytesMax: limits.clusterInlineBytesMax,
-      rejected: metrics.countFailure,
-    });
-    return new Store({
-      backend,
-      confirm: () => this.confirm(),
-      readChanges: async (place, range, upTo) => {
-        const replica = must(node.replica(group), 'a node that serves has its replicas');
-        return readGroupChanges(replica, place, range, upTo);
-      },
-      log: this.log,
-      pending: this.#pending,
-      reader,
-      state: client,
-      liveSnapshots,
-      leases: new SnapshotLeases({ ...backend, secondsMax: 0 }),
-      committer: this.#committer,
-      writer,
-      checkpoint: this.checkpoint,
-      expiries: this.#expiries,
-      space: new ShardSpace({
-        store,
-        kernel: backend.kernel.kernel,
-        applied: () => client.whenApplied(this.log.committedIndex),
-      }),
-      observation: unobserved,
-      metrics,
-      blobs: this.#values,
-      endLog: async () => undefined,
-      shutDown: () => state.close(),
-    });
-  }
 }
 
 function kindOf([first, second]: readonly WriteOperation[]): OperationKind {
   if (first === undefined || second !== undefined) return 'batch';
   return first.type === 'del' ? 'delete' : 'put';
 }
-
-/** Replicas are observed through their node. */
-const unobserved: Pick<Observation, 'status' | 'metricsText'> = {
-  status: () => {
-    throw new ThemisError('THEMIS_ASSERTION', 'A replica has no status of its own.');
-  },
-  metricsText: async () => '',
-};

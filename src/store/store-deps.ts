@@ -1,0 +1,39 @@
+/** The parts of a store; open-store.ts and replicas build them. */
+
+import type { ReplicatedLog } from '../consensus/index.js';
+import type { BlobSource, SnapshotLeases, StoreSpace, ValueWriter } from '../shard/index.js';
+import type { LiveSnapshots, PendingIndex } from '../state/index.js';
+import type { Backend } from './backend/backend.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { StateClient } from './backend/state-client.js';
+import type { StateReader } from './backend/state-reader.js';
+import type { Checkpoint } from './checkpoint.js';
+import type { Committer } from './committer.js';
+import type { ExpirySweeper } from './expiry-sweeper.js';
+import type { Observation } from './observation.js';
+import type { ReadChanges } from './store-changes.js';
+
+export interface StoreDeps {
+  readonly log: ReplicatedLog;
+  readonly pending: PendingIndex;
+  readonly reader: StateReader;
+  readonly state: StateClient;
+  readonly liveSnapshots: LiveSnapshots;
+  readonly leases: SnapshotLeases;
+  readonly committer: Committer;
+  readonly writer: ValueWriter;
+  readonly checkpoint: Checkpoint;
+  readonly expiries: ExpirySweeper;
+  readonly space: StoreSpace;
+  readonly observation: Pick<Observation, 'status' | 'metricsText'>;
+  readonly metrics: EngineMetrics;
+  readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock'>;
+  /** Resolves when this replica has shown that it leads. */
+  readonly confirm: () => Promise<unknown>;
+  readonly readChanges: ReadChanges;
+  readonly blobs: BlobSource;
+  /** Writes what was proposed, as far as there is space, and ends the log. */
+  readonly endLog: () => Promise<void>;
+  /** Ends threads and releases files and locks, in order. */
+  readonly shutDown: () => Promise<void>;
+}

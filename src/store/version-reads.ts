@@ -1,0 +1,120 @@
+/**
+ * Reads that outlast the version at which they began: cursors, streams and large values. Each pins
+ * its version, or retries at a newer one.
+ */
+import { isThemisError } from '../base/index.js';
+import type { ByteRange } from '../blob/index.js';
+import { HoldingCursor, notFound, WaitingCursor } from '../shard/index.js';
+import {
+  BlobReference,
+  type HasExpired,
+  type KeyRange,
+  type StoreCursor,
+  type StoredValue,
+} from '../state/index.js';
+
+import type { StoreDeps } from './store-deps.js';
+
+type VersionReadsDeps = Pick<
+  StoreDeps,
+  'log' | 'state' | 'reader' | 'liveSnapshots' | 'blobs' | 'metrics'
+>;
+
+export class VersionReads {
+  readonly #deps: VersionReadsDeps;
+
+  constructor(deps: VersionReadsDeps) {
+    this.#deps = deps;
+  }
+
+  /** A cursor whose large values stay readable until it is closed. */
+  iterate(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
+    if (!this.#deps.blobs.inUse) return this.cursor(range, version, hasExpired);
+    // A value on devices is read when it is handed out; until then nobody may forget it.
+    const release = this.hold(version);
+    try {
+      return new HoldingCursor(this.cursor(range, version, hasExpired), release);
+    } catch (error) {
+      release();
+      throw error;
+    }
+  }
+
+  /** Throws THEMIS_KEY_NOT_FOUND. */
+  async *stream(
+    key: Uint8Array,
+    range: ByteRange,
+    version: number,
+  ): AsyncGenerator<Buffer, void, undefined> {
+    const { reader, blobs } = this.#deps;
+    const release = this.hold(version);
+    try {
+      const value = await reader.get(key, version);
+      if (value === undefined) throw notFound(key);
+      if (value instanceof BlobReference) yield* blobs.readStream(value, range);
+      else yield value.subarray(range.start, range.end);
+    } catch (error) {
+      throw this.#counted(error);
+    } finally {
+      release();
+    }
+  }
+
+  /**
+   * A value on devices, as of the call or a moment later: when it was replaced and forgotten before
+   * its bytes were read, the value that is there now is the answer.
+   */
+  async readLarge(
+    key: Uint8Array,
+    version: number,
+    reference: BlobReference,
+  ): Promise<Buffer | undefined> {
+    const { blobs, reader, liveSnapshots, log } = this.#deps;
+    let value: StoredValue | undefined = reference;
+    while (value instanceof BlobReference) {
+      try {
+        return await blobs.read(value);
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw this.#counted(error);
+        const now = liveSnapshots.holds(version) ? version : log.committedIndex;
+        const { blob } = value;
+        value = await reader.get(key, now);
+        if (value instanceof BlobReference && value.blob === blob) throw this.#counted(error);
+      }
+    }
+    return value;
+  }
+
+  /** Keeps a version readable; the returned function lets it go, once. */
+  hold(version: number): () => void {
+    try {
+      this.#deps.liveSnapshots.acquire(version);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    let isHeld = true;
+    return () => {
+      if (isHeld) this.#deps.liveSnapshots.release(version);
+      isHeld = false;
+    };
+  }
+
+  cursor(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
+    const { state, reader, liveSnapshots, metrics } = this.#deps;
+    try {
+      if (state.appliedIndex >= version) return reader.iterate(range, version, hasExpired);
+      liveSnapshots.acquire(version);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    const iterate = () => reader.iterate(range, version, hasExpired);
+    const opened = state.whenApplied(version).then(iterate);
+    const released = opened.finally(() => liveSnapshots.release(version));
+    return new WaitingCursor(released, metrics.countFailure);
+  }
+
+  #counted(error: unknown): unknown {
+    this.#deps.metrics.countFailure(error);
+    return error;
+  }
+}
