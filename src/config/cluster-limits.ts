@@ -1,0 +1,100 @@
+/** Bounds of clusters: messages, membership, journals and elections. */
+import { assert, MiB } from '../base/index.js';
+import { batchBytesMax, commandBytesMax, snapshotChunkBytes } from './store-limits.js';
+
+/** Longest message between nodes, in bytes. */
+export const messageBytesMax = 20 * MiB;
+/** Messages that one packet between nodes may carry. */
+export const packetMessagesMax = 65_536;
+/** Ranges of unknown slots that a promise lists; it reports all later slots as unknown. */
+export const promiseHolesMax = 4_096;
+/** Blocks of entries in one answer to a fetch. */
+export const fetchBlocksMax = 1_024;
+/** Longest description of the cluster in a node's folder. */
+export const nodeFileBytesMax = 1 * MiB;
+/** Gossip interval while a node starts. */
+export const startGossipMs = 100;
+/** Gossip interval afterwards. */
+export const gossipMs = 1_000;
+/** How long a call about the cluster's nodes may take, in milliseconds. */
+export const metadataCallMs = 2_000;
+/** How long a starting node waits for another process with the same identity to exit. */
+export const twinWaitMs = 2_000;
+/** A node that is unreachable for longer counts as lost: its replicas are rebuilt elsewhere. */
+export const nodeLostMs = 15 * 60_000;
+/** Nodes of a cluster in one process, and founding nodes of a cluster of processes. */
+export const nodesOfClusterMax = 5;
+/** Shards of a cluster, without the metadata shard: every node reserves resources for each. */
+export const shardsOfClusterMax = 64;
+/** How long an operation waits for a shard to have a leader, in milliseconds. */
+export const leaderWaitMs = 10_000;
+/** Packets that may be queued for one node; further ones are dropped. */
+export const transportPacketsMax = 4_096;
+/** The same in bytes. */
+export const transportBytesMax = 64 * MiB;
+/** Journal bytes that may wait for room in the log's ring before a node stops taking input. */
+export const journalWaitingBytesMax = 64 * MiB;
+/** A node whose log has not completed a write for this long is unfit to lead. */
+export const logStallMs = 1_000;
+/** A node whose event loop stalled for this long is unfit to lead. */
+export const loopStallMs = 1_000;
+/** How long a node stays unfit after a stall. */
+export const unfitMs = 1_000;
+/** Interval at which a node checks which groups pin old segments of its log. */
+export const pinnedLooksMs = 1_000;
+/** Removed members that a membership records. */
+export const removedMembersMax = 4_096;
+/** Client sessions that a group keeps; the least recently used one is evicted. */
+export const sessionsMax = 4_096;
+/** Writes of one session; its numbers have 32 bits. */
+export const sessionWritesMax = 2 ** 31;
+/** Bytes of a group's sessions, encoded. */
+export const sessionsBytesMax = 32 + 32 * sessionsMax;
+/**
+ * Log bytes of a node within which each of its groups takes a snapshot, one after another. At
+ * start, the node reads the entries that a state lacks from the log into memory.
+ */
+export const groupsSnapshotLogBytes = 256 * MiB;
+/** Bytes of entries that a group keeps in memory for members that lag behind. */
+export const groupEntriesBytesMax = 64 * MiB;
+/** Interval between heartbeats, in which a node reports the peers that it receives from. */
+export const heartbeatMs = 50;
+/** How long after its last heartbeat a node counts as reachable. */
+export const heartbeatTimeoutMs = 250;
+
+/** Slots that keys are hashed to; a shard owns a set of them. */
+export const slots = 4_096;
+
+/** A replica without a leader tries to lead after a random delay between these, in milliseconds. */
+export const electionMinMs = 50;
+export const electionMaxMs = 400;
+/** Groups of a node that may be without a leader at once before their elections are spread out. */
+export const electionsAtOnce = 32;
+/** Failed elections after which the election timeout backs off. */
+export const usualElections = 3;
+/** The timeout doubles with each further failure, at most this many times. */
+export const patienceDoublingsMax = 3;
+/** Extra delay before a restarted replica's first election: a leader may still contact it. */
+export const firstElectionMs = 300;
+/** A candidate that has not become leader by then gives up, in milliseconds. */
+export const phaseOneMs = 500;
+/** Delay before an unanswered message to a member is resent. */
+export const acceptRetryMs = 300;
+/** A leader steps down after this long without answers from a quorum. */
+export const quorumLossMs = 500;
+/** Longest delay before the leader notifies followers of a commit. */
+export const commitNoticeMs = 10;
+/** A transfer of leadership that takes longer is given up, in milliseconds. */
+export const transferMs = 2_000;
+/** Bytes of entries of one accept, or of one answer to a fetch, unless one block is longer. */
+export const acceptBytesMax = 1 * MiB;
+/** Accepts with entries that may be in flight to one member, and their bytes. */
+export const windowBlocksMax = 64;
+export const windowBytesMax = 16 * MiB;
+/** Entries that a learner may lack when it becomes a voter. */
+export const caughtUpEntries = 1_024;
+
+assert(commandBytesMax + batchBytesMax <= messageBytesMax, 'a message holds a command');
+assert(messageBytesMax <= transportBytesMax, 'a queue holds a message');
+assert(snapshotChunkBytes * 2 <= messageBytesMax, 'a message holds a part of a snapshot');
+assert(heartbeatMs * 3 <= heartbeatTimeoutMs, 'one lost heartbeat parts nobody');

@@ -1,0 +1,83 @@
+/** Bounds of the process of a node: metrics, gRPC, certificates and the audit log. */
+import { GiB, KiB, MiB } from '../base/index.js';
+import { shareOfMemory } from './memory.js';
+import { commandBytesMax } from './store-limits.js';
+
+/** Numbers that the metrics of one thread may take; a histogram takes one for each bound. */
+export const metricSlotsMax = 4_096;
+/** Shards whose consensus is counted by name; the others are counted together. */
+export const measuredShardsMax = 16;
+/** Connections that the metrics port serves at once. */
+export const metricConnectionsMax = 32;
+/** How long the metrics port waits for a slow client, in milliseconds. */
+export const metricClientMs = 5_000;
+/** Interval at which a node checks whether it is ready for clients. */
+export const nodeWatchMs = 1_000;
+/** Poll interval and timeout of a draining node's wait for open calls. */
+export const answersLookMs = 10;
+export const answersWaitMs = 1_000;
+/** How long an operator's call waits for a node that drains, in milliseconds. */
+export const drainCallMs = 60_000;
+/** How long a node may take to close its files after it was drained, in milliseconds. */
+export const nodeStopMs = 5_000;
+
+/** Longest message of a gRPC call: a batch of the longest command, with its framing. */
+export const rpcMessageBytesMax = commandBytesMax + 1 * MiB;
+/** Connections that a node serves at once. */
+export const rpcConnectionsMax = 16_384;
+/** How long the handshake of TLS may take, in milliseconds. */
+export const rpcHandshakeMs = 10_000;
+/** Time for a client to read the last answers of a connection that ends, in milliseconds. */
+export const rpcEndMs = 1_000;
+/** A connection without traffic is probed by the system after this time, in milliseconds. */
+export const rpcTcpKeepaliveMs = 30_000;
+/** Calls that one connection may have open at once. */
+export const rpcStreamsMax = 4_096;
+/** Open calls of a node, idle sessions included; further ones are refused. */
+export const rpcCallsMax = 32_768;
+/** Retry delay that such a refusal suggests. */
+export const rpcRetryAfterMs = 100;
+/** Memory for messages that have not arrived whole, on all connections of a node. */
+export const rpcPartialBytesMax = shareOfMemory(1 / 16, { least: 64 * MiB, most: 1 * GiB });
+/** Failed calls that are reported in one second. */
+export const rpcFailuresReportedMax = 10;
+/** Upper bound on the deadline of a unary call. */
+export const rpcTimeoutMs = 60_000;
+/** Interval at which calls are checked for expired deadlines. */
+export const rpcDeadlineCheckMs = 50;
+/** Bytes queued on one stream before its sender has to wait. */
+export const rpcWaitingBytesMax = 4 * MiB;
+/** Flow-control window of one stream. */
+export const rpcWindowBytes = 4 * MiB;
+/** Flow-control window of a connection. */
+export const rpcConnectionWindowBytes = 16 * MiB;
+/** Longest headers of a call, in bytes. */
+export const rpcHeaderBytesMax = 32 * KiB;
+/** By how many a connection's cancelled calls may outnumber its completed ones. */
+export const rpcResetsMax = 1_000;
+/**
+ * Interval between a client's pings. It drops a connection that has received nothing since the
+ * previous ping.
+ */
+export const rpcKeepaliveMs = 2_000;
+/** Timeout of an attempt to connect; the client then tries again. */
+export const rpcConnectMs = 4_000;
+/** Pause before a lost connection is made again, in milliseconds. */
+export const rpcReconnectMs = 100;
+
+/** How often the files of certificates are read again, in milliseconds. */
+export const certificatePollMs = 5_000;
+/** Longest file of certificates, keys or revoked serial numbers. */
+export const certificateFileBytesMax = 1 * MiB;
+/** Certificates in one file. */
+export const certificatesInFileMax = 16;
+/** Health warns this long before a certificate expires. */
+export const certificateWarningMs = 7 * 24 * 60 * 60 * 1000;
+/** Size at which the audit log is rotated. */
+export const auditFileBytes = 16 * MiB;
+/** Rotated files that are kept. */
+export const auditFilesKept = 4;
+/** Entries that may wait for the disk. */
+export const auditEntriesWaitingMax = 10_000;
+/** Characters of one text in an entry. */
+export const auditTextMax = 1_000;

@@ -1,0 +1,51 @@
+/** Bounds of clients and of their sessions over connections. */
+import { assert, KiB, MiB } from '../base/index.js';
+import { transactionBytesMax } from './store-limits.js';
+
+/** Longest frame on a connection, in bytes. */
+export const frameBytesMax = 1 * MiB;
+/** Longer messages are sent in parts of this size. */
+export const messagePartBytes = 256 * KiB;
+/** Bytes of parts that may wait for the rest of their messages. */
+export const messageInPartsBytesMax = transactionBytesMax + 32 * MiB;
+/** Calls of one connection that may wait for their answers. */
+export const openCallsMax = 1 << 20;
+/** Iterators, streams, snapshots and transactions that one connection may have open. */
+export const openResourcesMax = 16_384;
+/** Chunks of a stream that may be in flight. */
+export const streamWindowChunks = 8;
+/** A client that makes no call for this long closes its connections. */
+export const clientIdleMs = 1_000;
+/** Delay before a client that found a node unreachable refreshes its list of nodes. */
+export const clientRefreshMs = 250;
+/** A client that cannot reach a node for this long relays its calls through other nodes. */
+export const relayAfterMs = 1_000;
+/** How long it relays before it tries the node directly again. */
+export const relayLastsMs = 60_000;
+/** Longest time that a shard holds back answers while a client takes versions of several shards. */
+export const shardPauseMs = 500;
+/** Default of `maxStalenessMs` for reads at the nearest replica. */
+export const staleReadMs = 1_000;
+/** Upper bound of `maxStalenessMs`. */
+export const staleReadMsMax = 3_600_000;
+/** How long such a read waits for a replica before it asks the leader. */
+export const nearReadMs = 2_000;
+/** How long a client waits for a node to describe the cluster. */
+export const clientDescribeMs = 10_000;
+/** Bytes of unread answers after which a caller's further calls are not served. */
+export const answersWaitingBytesMax = 16 * MiB;
+/** How long a store waits for a calling process that neither reads nor writes. */
+export const callerIdleMs = 60_000;
+/** How long that process waits for the store's owner to accept calls. */
+export const ownerListenMs = 500;
+/** How long it waits for the answer to its first call. */
+export const ownerAnswerMs = 10_000;
+/**
+ * How long a command waits for the owner of a folder to respond. The owner does not respond while
+ * it opens or closes the store.
+ */
+export const folderWaitMs = 20_000;
+/** If the owner is a command younger than this, callers wait for it to exit: most do by then. */
+export const ownerCommandMs = 10_000;
+
+assert(messagePartBytes * 2 <= frameBytesMax, 'a frame holds a part and what waits with it');

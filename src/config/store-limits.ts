@@ -1,0 +1,122 @@
+/** Bounds of one store: writes, transactions, log, snapshots and state. */
+import { assert, GiB, KiB, MiB } from '../base/index.js';
+import { shareOfMemory } from './memory.js';
+
+/** Longest key, in bytes. Keys live in LevelDB's blocks and in the pending index. */
+export const keyBytesMax = 16 * KiB;
+/** Longest value that travels in the log, in bytes. */
+export const valueBytesMax = 16 * MiB;
+/** Values up to this size travel in the log; larger ones go to devices, unless options differ. */
+export const inlineBytesMax = 64 * KiB;
+/** Devices of a store that names none. */
+export const defaultDevices = 6;
+/** Most operations in one atomic batch. */
+export const batchOperationsMax = 65_536;
+/** Longest command (all operations of one atomic batch, encoded), in bytes. */
+export const commandBytesMax = 17 * MiB;
+
+/** The shared ring between the main loop, the log thread and the state thread. Power of two. */
+export const ringBytes = 64 * MiB;
+/** The part of the ring that records of usual length use: all, except in small containers. */
+export const ringWindowBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 1 * GiB });
+/** Memory of writes that wait for room in the ring; further writes are refused. */
+export const writersWaitingBytesMax = shareOfMemory(1 / 16, { least: 16 * MiB, most: 1 * GiB });
+/** Overhead of a waiting write on top of its command: objects and promises. */
+export const writerWaitingBytes = 512;
+/** Operations that may be acknowledged but not yet applied. */
+export const pendingOperationsMax = 1 << 20;
+
+/** Memory for keys written while transactions are open. A transaction older than these retries. */
+export const recentWritesBytesMax = 32 * MiB;
+/** Newest writes of a shard against which a client's range read is validated. */
+export const checkedChangesMax = 65_536;
+/** Keys and values that a transaction may write, in bytes. */
+export const transactionBytesMax = 256 * MiB;
+/** Longest time until a value expires, in milliseconds: 100 years. */
+export const ttlMsMax = 100 * 365.25 * 24 * 60 * 60 * 1000;
+/** Default timeout of one attempt of a transaction. */
+export const transactionTimeoutMs = 10_000;
+/** Default number of attempts. */
+export const transactionAttemptsMax = 100;
+/** Optimistic attempts of a transaction. Later attempts block the other writes of its shard. */
+export const transactionAttemptsBeside = 5;
+/** Longest time for which one attempt blocks others. */
+export const transactionTurnMs = 1_000;
+/** Concurrent transactions of one store; further ones wait in order. */
+export const transactionsAtOnce = 1_024;
+/** Transactions that may wait; further ones are refused. */
+export const transactionsWaitingMax = 1 << 20;
+
+/** Smallest unit that a disk writes atomically. */
+export const sectorBytes = 512;
+/** Alignment of every batch in the log; O_DIRECT needs it too. */
+export const blockBytes = 4 * KiB;
+/** Size of one log segment. */
+export const segmentBytes = 64 * MiB;
+/** Prepared segments that wait to be used. */
+export const spareSegments = 2;
+/** A batch is cut after this many bytes, unless one record alone is longer. */
+export const batchBytesMax = 2 * MiB;
+/** A batch is cut after this many records. */
+export const batchRecordsMax = 8_192;
+/** Space reserved for recovering from a full disk. */
+export const ballastBytes = 16 * MiB;
+/** How long buffered durability leaves writes unsynced, in milliseconds. */
+export const bufferedSyncMs = 100;
+
+/** Log bytes after which a snapshot of the state is taken (and the log truncated). */
+export const snapshotLogBytes = 1 * GiB;
+/** Bytes of one snapshot chunk before its checksum. */
+export const snapshotChunkBytes = 1 * MiB;
+/** Snapshots kept; the log reaches back to the oldest. */
+export const snapshotsKept = 2;
+
+/**
+ * Applying may wait for a larger batch while fewer records than this are committed and unapplied.
+ */
+export const applyEagerRecords = 1_024;
+/** The same in bytes: large values take longer to apply, and occupy the ring. */
+export const applyEagerBytes = 256 * KiB;
+export const applyLingerMs = 100;
+/** Entries of one atomic batch into the applied state. */
+export const applyOperationsMax = 4_096;
+/** Bytes of one atomic batch into the applied state, unless one command alone is longer. */
+export const applyBytesMax = shareOfMemory(1 / 256, { least: MiB, most: 4 * MiB });
+
+/** Memory for the cache of values that were read. */
+export const stateCacheBytes = shareOfMemory(1 / 16, { least: 8 * MiB, most: 64 * MiB });
+/**
+ * LevelDB's cache of blocks, one for all states of a process. Without the addon each has its own,
+ * which stays almost empty: classic-level's LevelDB maps the first 1,000 tables into memory.
+ */
+export const blockCacheBytes = shareOfMemory(1 / 64, { least: 8 * MiB, most: 64 * MiB });
+/** Size of a page of scanned records: a retained value pins up to this much memory. */
+export const rangePageBytes = 8 * KiB;
+/** Initial size of the record cache. */
+export const recordCacheBytesMin = 64 * KiB;
+/** LevelDB's memtable: applied state that is not yet in a table. */
+export const stateWriteBufferBytes = shareOfMemory(1 / 128, { least: MiB, most: 8 * MiB });
+/** Size of one of LevelDB's tables. */
+export const stateFileBytes = 16 * MiB;
+/** Bytes that an iterator of the state fetches in one thread hop. */
+export const stateFetchBytes = 64 * KiB;
+/** Gets of one tick that share a thread hop; more are spread over several threads. */
+export const readBatchKeysMax = 256;
+/** Nodes that the pending index starts with; it doubles up to pendingOperationsMax. */
+export const pendingOperationsMin = 1 << 12;
+/** History records that one step of pruning examines, between two batches. */
+export const pruneRecordsMax = 1_024;
+
+/** Concurrent tasks that read unapplied keys from the log after a start. */
+export const logReadTasksMax = 4;
+/** A call is refused if this many keys already wait for such a task. Its own keys do not count. */
+export const logReadsWaitingMax = 65_536;
+
+/** Compute tasks that may wait for a thread. */
+export const computeQueueMax = 256;
+
+assert(valueBytesMax + keyBytesMax + 64 * KiB <= commandBytesMax, 'a value fits a command');
+assert(commandBytesMax * 3 <= ringBytes, 'the ring holds a command wherever it wraps');
+assert(commandBytesMax + batchBytesMax + 64 * KiB <= segmentBytes, 'a command fits a segment');
+assert(segmentBytes % blockBytes === 0, 'segments are whole blocks');
+assert(blockBytes % sectorBytes === 0, 'blocks are whole sectors');
