@@ -7,10 +7,10 @@
  * Every `*.test.js` below the root runs in a process of its own, two at a time, the ones that
  * took longest last time first. The last line of the output is the verdict and nothing else.
  *
- * When the others are done, files that failed run once more, alone, and that decides: beside other
- * tests a machine can be too busy for elections and leases, and Node can lock up while a process
- * ends (nodejs/node#54918). A file that passes then is named as unsteady; it has a defect to be
- * found, and its first output is there. With more than a few files that failed, none runs again.
+ * A file that fails has failed, unless it has a line `// real-time: <cause>`: beside other tests a
+ * machine can be too busy for elections and deadlines. Such a file runs once more, alone, when the
+ * others are done, and that run decides. If it passes then, it is named as unsteady, with its cause
+ * and its first output. If more than three such files failed, none runs again.
  *
  * Exit code 0: at least one test ran and none failed. 1: otherwise. 2: unknown option.
  */
@@ -54,7 +54,7 @@ function readOptions(): Options {
   return { root: values.root, filter: values.filter, jobs, limits };
 }
 
-/** More files than these do not fail because others ran beside them. */
+/** A busy machine does not explain more failures than these. */
 const secondRunsMax = 3;
 
 async function runAll(options: Options): Promise<Totals> {
@@ -79,7 +79,7 @@ async function runAll(options: Options): Promise<Totals> {
   const lane = async (): Promise<void> => {
     for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
       const result = await run(file);
-      if (isFailing(result)) failing.push(result);
+      if (isFailing(result) && file.realTime !== null) failing.push(result);
       else count(result);
     }
   };
@@ -96,7 +96,7 @@ async function runAgain(
 ): Promise<FileResult> {
   console.log(`again, alone: ${file.name}`);
   const result = await run(file);
-  if (!isFailing(result)) console.log(`unsteady: ${file.name} failed beside others, see above`);
+  if (!isFailing(result)) console.log(`unsteady: ${file.name} (real time: ${file.realTime})`);
   return result;
 }
 

@@ -1,5 +1,5 @@
 /** Finds the compiled test files below a folder. */
-import { existsSync, readdirSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, relative, resolve, sep } from 'node:path';
 
 export interface TestFile {
@@ -7,7 +7,11 @@ export interface TestFile {
   /** Path below the root with forward slashes: what is printed and what `--filter` matches. */
   readonly name: string;
   readonly bytes: number;
+  /** The cause that the file's line `// real-time: <cause>` gives; null in a deterministic file. */
+  readonly realTime: string | null;
 }
+
+const realTimeMarker = /^\/\/ real-time: (\S.*)$/m;
 
 /**
  * Below `dist/test`, a file whose source is gone is left out: an earlier build wrote it, and it
@@ -25,8 +29,10 @@ export function findTestFiles(root: string): TestFile[] {
     const path = join(entry.parentPath, entry.name);
     const name = relative(folder, path).split(sep).join('/');
     if (name.includes('node_modules/')) continue;
-    if (sources !== undefined && !existsSync(join(sources, name.replace(/\.js$/, '.ts')))) continue;
-    files.push({ path, name, bytes: statSync(path).size });
+    const source = sources === undefined ? path : join(sources, name.replace(/\.js$/, '.ts'));
+    if (!existsSync(source)) continue;
+    const realTime = realTimeMarker.exec(readFileSync(source, 'utf8'))?.[1] ?? null;
+    files.push({ path, name, bytes: statSync(path).size, realTime });
   }
   return files.sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -1,4 +1,5 @@
 /** The runner against files that pass, fail, hang, crash and say nothing. */
+// real-time: its fixtures must start within the runner's limit of four seconds
 import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -96,28 +97,41 @@ const unsteadyFile = (name: string, trouble: string): string => `
 
 const hang = 'setInterval(() => {}, 1000)';
 
-test('files that fail run once more, alone, and that decides', async () => {
+const realTime = (text: string): string => `// real-time: waits for an election\n${text}`;
+
+test('a deterministic file that fails has failed', async () => {
+  const folder = write('once', {
+    'package.json': '{"type":"module"}',
+    'a.test.js': unsteadyFile('deterministic', 'throw 1'),
+    'b.test.js': `// real-time: \n${unsteadyFile('without a cause', 'throw 1')}`,
+  });
+  const { code, lines } = await run(folder);
+  assert.is(lines.at(-1), '0 passed, 2 failed');
+  assert.is(code, 1);
+});
+
+test('files that depend on real time run once more, alone, and that decides', async () => {
   const folder = write('again', {
     'package.json': '{"type":"module"}',
-    'always.test.js': uvuFile(`test('fine', () => { ${hang}; });`),
-    'hangs.test.js': unsteadyFile('hangs', hang),
-    'throws.test.js': unsteadyFile('throws', "throw new Error('too busy')"),
+    'always.test.js': realTime(uvuFile(`test('fine', () => { ${hang}; });`)),
+    'hangs.test.js': realTime(unsteadyFile('hangs', hang)),
+    'throws.test.js': realTime(unsteadyFile('throws', "throw new Error('too busy')")),
   });
   const { code, lines } = await run(folder, '--teardown', '2');
   assert.is(lines.at(-1), '3 passed, 1 failed');
   assert.ok(lines.some((line) => line.includes('no end 2 s after its last test, killed')));
   assert.ok(lines.some((line) => line.includes('too busy')));
   const unsteady = lines.filter((line) => line.startsWith('unsteady: '));
-  assert.equal(unsteady.map((line) => line.split(' ')[1]).sort(), [
-    'hangs.test.js',
-    'throws.test.js',
+  assert.equal(unsteady.sort(), [
+    'unsteady: hangs.test.js (real time: waits for an election)',
+    'unsteady: throws.test.js (real time: waits for an election)',
   ]);
   assert.is(code, 1);
 });
 
 test('of many files that fail none runs again', async () => {
   const names = ['a', 'b', 'c', 'd'];
-  const files = names.map((name) => [`${name}.test.js`, unsteadyFile(name, 'throw 1')]);
+  const files = names.map((name) => [`${name}.test.js`, realTime(unsteadyFile(name, 'throw 1'))]);
   const folder = write('broken', {
     'package.json': '{"type":"module"}',
     ...Object.fromEntries(files),
@@ -192,7 +206,7 @@ test('gives a test file neither the environment of the caller nor exposed intern
 });
 
 test('starts the longest file first, and survives a bad cache', () => {
-  const file = (name: string, bytes: number) => ({ path: name, name, bytes });
+  const file = (name: string, bytes: number) => ({ path: name, name, bytes, realTime: null });
   const files = [file('a', 10), file('big', 9000), file('crash', 10), file('known', 10)];
   const order = longestFirst(files, new Map([['known', 70_000]])).map(({ name }) => name);
   assert.equal(order, ['known', 'crash', 'big', 'a']);
