@@ -1,47 +1,8 @@
-/**
- * The checker says of every published history what its publishers say. Found beside the clone, in
- * `../shared/histories`; without it that part is skipped, and only the readers are tested.
- */
-import { readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+/** The readers of published histories; `npm run test:histories` checks the histories themselves. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { checkLinearizability, type Verdict } from './check.js';
 import { operationsOf } from './history.js';
-import { emptyKeyValueModel } from './key-value-model.js';
-import { findPublished, parseKeyValueEdn, parseRegisterLog } from './published-histories.js';
-import { registerModel } from './register-model.js';
-
-// dist/test/linearizability -> what holds the repository
-const above = join(dirname(fileURLToPath(import.meta.url)), '..', '..', '..', '..');
-const folder = findPublished(above);
-
-function check(file: string, text: string): Verdict<unknown, unknown> {
-  return file.startsWith('etcd/')
-    ? checkLinearizability(registerModel, operationsOf(parseRegisterLog(text)))
-    : checkLinearizability(emptyKeyValueModel, operationsOf(parseKeyValueEdn(text)));
-}
-
-if (folder === null) {
-  test('published histories get their published verdicts', () => {
-    console.log('skip: published histories: needs ../shared/histories beside the repository');
-  });
-} else {
-  const [, ...rows] = readFileSync(join(folder, 'verdicts.csv'), 'utf8').trim().split('\n');
-  test('there are published histories of both verdicts', () => {
-    assert.ok(rows.some((row) => row.endsWith(',true')));
-    assert.ok(rows.some((row) => row.endsWith(',false')));
-  });
-  for (const row of rows) {
-    const [file = '', verdict] = row.split(',');
-    const expected = verdict === 'true' ? 'linearizable' : 'not-linearizable';
-    test(`published history ${file} is ${expected}`, () => {
-      const result = check(file, readFileSync(join(folder, file), 'utf8'));
-      assert.is(result.kind, expected, 'text' in result ? result.text : '');
-    });
-  }
-}
+import { checkPublished, parseKeyValueEdn, parseRegisterLog } from './published-histories.js';
 
 const lines = (...texts: readonly string[]): string =>
   texts
@@ -70,7 +31,7 @@ test('a register log is read: answers, failures of a cas, and what was never ans
       [1, { f: 'write', value: null }, open],
     ],
   );
-  assert.is(check('etcd/', text).kind, 'linearizable');
+  assert.is(checkPublished('etcd/', text).kind, 'linearizable');
 });
 
 test('EDN is read', () => {
@@ -82,9 +43,9 @@ test('EDN is read', () => {
     '{:process 2, :type :invoke, :f :get, :key "k", :value nil}',
     '{:process 2, :type :ok, :f :get, :key "k", :value "a b"}',
   ].join('\n');
-  assert.is(check('kv/', text).kind, 'linearizable');
-  assert.is(check('kv/', text.replaceAll('"a b"', '"a"')).kind, 'linearizable');
-  assert.is(check('kv/', text.replace('"a b"', '"a"')).kind, 'not-linearizable');
+  assert.is(checkPublished('kv/', text).kind, 'linearizable');
+  assert.is(checkPublished('kv/', text.replaceAll('"a b"', '"a"')).kind, 'linearizable');
+  assert.is(checkPublished('kv/', text.replace('"a b"', '"a"')).kind, 'not-linearizable');
 });
 
 test('what is not such a log is refused', () => {

@@ -5,21 +5,22 @@
  *   INFO  jepsen.util - 3  :invoke  :cas  [1 4]
  *   {:process 4, :type :ok, :f :get, :key "1", :value "x 4 0 y"}
  */
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { assert, must } from '../../src/base/index.js';
-import type { HistoryEvent } from './history.js';
-import type { KeyValueInput, KeyValueOutput } from './key-value-model.js';
-import type { RegisterInput, RegisterOutput, RegisterValue } from './register-model.js';
+import { checkLinearizability, type Verdict } from './check.js';
+import { type HistoryEvent, operationsOf } from './history.js';
+import { emptyKeyValueModel, type KeyValueInput, type KeyValueOutput } from './key-value-model.js';
+import {
+  type RegisterInput,
+  type RegisterOutput,
+  type RegisterValue,
+  registerModel,
+} from './register-model.js';
 
-export const publishedAt = join('shared', 'histories');
-
-/** The folder beside the repository, or beside a folder that holds it; null if there is none. */
-export function findPublished(from: string): string | null {
-  const folder = join(from, publishedAt);
-  if (existsSync(join(folder, 'verdicts.csv'))) return folder;
-  const parent = dirname(from);
-  return parent === from ? null : findPublished(parent);
+/** Files below `etcd/` are register logs, all others EDN. */
+export function checkPublished(file: string, text: string): Verdict<unknown, unknown> {
+  return file.startsWith('etcd/')
+    ? checkLinearizability(registerModel, operationsOf(parseRegisterLog(text)))
+    : checkLinearizability(emptyKeyValueModel, operationsOf(parseKeyValueEdn(text)));
 }
 
 type RegisterEvent = HistoryEvent<RegisterInput, RegisterOutput>;

@@ -108,6 +108,8 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/cluster.ts',
     'test/sweep.ts',
     'test/planted.ts',
+    'test/histories.ts',
+    'test/release/main.ts',
     'test/simulation/main.ts',
   ];
   const all = reach(tree, [...product, ...tests, ...commands]);

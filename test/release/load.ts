@@ -1,0 +1,116 @@
+/**
+ * Writers that run while a process is killed or replaced. Each repeats one kind of operation, one
+ * at a time, so its count of acknowledged operations determines the keys that must exist.
+ */
+import assert from 'node:assert/strict';
+import { bytesOf, type Database } from './contents.js';
+
+/** Acknowledged operations, by the key prefix of their writer. */
+export type Ledger = Readonly<Record<string, number>>;
+
+const kinds = ['put', 'batch', 'two-phase', 'three-phase', 'percolator'] as const;
+type Kind = (typeof kinds)[number];
+
+/** Enough keys for most operations to write three shards, the minimum of three-phase commit. */
+const keysPerBatch = 6;
+
+function entriesOf(writer: string, operation: number): [string, Buffer][] {
+  const length = writer.endsWith('/put') ? 1 : keysPerBatch;
+  return Array.from({ length }, (_, i) => {
+    const key = `${writer}/${operation}/${i}`;
+    return [key, bytesOf(key, 100)];
+  });
+}
+
+async function perform(db: Database, kind: Kind, writer: string, operation: number) {
+  const entries = entriesOf(writer, operation);
+  const puts = entries.map(([key, value]) => ({ type: 'put' as const, key, value }));
+  if (kind === 'batch') return db.batch(puts);
+  if (kind === 'put') {
+    for (const { key, value } of puts) {
+      await db.put(key, value);
+      assert.deepEqual(await db.get(key), value, `${key} is not read back`);
+    }
+    return;
+  }
+  return db.transaction(
+    async (tx) => {
+      const previous = `${writer}/${operation - 1}/0`;
+      assert.equal(await tx.has(previous), operation > 0, `${previous} is not read back`);
+      await tx.batch(puts);
+    },
+    { protocol: kind },
+  );
+}
+
+export class Load {
+  readonly #acknowledged = new Map<string, number>();
+  readonly #failures: string[] = [];
+  readonly #writers: readonly Promise<void>[];
+  #onProgress = (): void => undefined;
+  #isStopped = false;
+
+  /** `name` must differ from that of every earlier load on the same store. */
+  constructor(db: Database, name: string) {
+    this.#writers = kinds.map((kind) => this.#write(db, kind, `load/${name}/${kind}`));
+  }
+
+  get ledger(): Ledger {
+    return Object.fromEntries(this.#acknowledged);
+  }
+
+  /** Resolves when every writer has completed `count` more operations; rejects if one failed. */
+  async advance(count: number): Promise<void> {
+    const targets = [...this.#acknowledged].map(([writer, done]) => ({ writer, done }));
+    const isBehind = ({ writer, done }: (typeof targets)[number]): boolean => {
+      return (this.#acknowledged.get(writer) ?? 0) < done + count;
+    };
+    while (this.#failures.length === 0 && targets.some(isBehind)) {
+      await new Promise<void>((resolve) => {
+        this.#onProgress = resolve;
+      });
+    }
+    assert.deepEqual(this.#failures, [], `calls failed: ${this.#failures.join('; ')}`);
+  }
+
+  /** Rejects if a call failed. */
+  async stop(): Promise<Ledger> {
+    this.#isStopped = true;
+    await Promise.all(this.#writers);
+    await this.advance(0);
+    return this.ledger;
+  }
+
+  async #write(db: Database, kind: Kind, writer: string): Promise<void> {
+    try {
+      for (let operation = 0; !this.#isStopped; operation++) {
+        this.#acknowledged.set(writer, operation);
+        this.#onProgress();
+        await perform(db, kind, writer, operation);
+        this.#acknowledged.set(writer, operation + 1);
+      }
+    } catch (error) {
+      this.#failures.push(`${writer}: ${codeOf(error)} ${String(error)}`);
+      this.#onProgress();
+    }
+  }
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof Error && 'code' in error ? String(error.code) : '';
+}
+
+/** Every acknowledged operation is there; each later one is whole or absent, without a gap. */
+export async function verifyLedger(db: Database, ledger: Ledger): Promise<void> {
+  for (const [writer, acknowledged] of Object.entries(ledger)) {
+    const found = new Map(await db.iterator({ gte: `${writer}/`, lt: `${writer}0` }).all());
+    let operations = 0;
+    for (; found.size > 0; operations++) {
+      for (const [key, value] of entriesOf(writer, operations)) {
+        assert.ok(found.get(key)?.equals(value), `${key} is missing or wrong`);
+        found.delete(key);
+      }
+    }
+    assert.ok(operations >= acknowledged, `${writer}: ${operations} of ${acknowledged} are left`);
+  }
+}

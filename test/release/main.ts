@@ -1,0 +1,53 @@
+/**
+ * `npm run test:release [-- words --release folder]`: the current build against the last release,
+ * in real processes. Words choose the scenarios whose names contain all of them.
+ *
+ * Exit code 0: at least one scenario ran and none failed. 1: otherwise. 2: no release to test with.
+ */
+import { rmSync } from 'node:fs';
+import { parseArgs } from 'node:util';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { totalLine } from '../runner/report.js';
+import { type Builds, findBuilds } from './builds.js';
+import { nodeScenarios } from './node-scenarios.js';
+import { killAll } from './processes.js';
+import { type Scenario, storeScenarios } from './store-scenarios.js';
+
+async function passes(name: string, scenario: Scenario, builds: Builds): Promise<boolean> {
+  const root = temporaryFolder();
+  const began = performance.now();
+  const seconds = (): string => `${((performance.now() - began) / 1000).toFixed(1)} s`.padStart(8);
+  try {
+    await scenario(builds, root);
+    console.log(`ok   ${seconds()}  ${name}`);
+    return true;
+  } catch (error) {
+    console.log(`FAIL ${seconds()}  ${name}\n${error instanceof Error ? error.stack : error}`);
+    return false;
+  } finally {
+    await killAll();
+    rmSync(root, { recursive: true, force: true });
+  }
+}
+
+// Listeners of `exit` end the processes and remove the folders.
+for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
+
+const { values, positionals } = parseArgs({
+  allowPositionals: true,
+  options: { release: { type: 'string' } },
+});
+try {
+  const builds = findBuilds(values.release);
+  const totals = { passed: 0, failed: 0, skipped: 0 };
+  for (const [name, scenario] of Object.entries({ ...storeScenarios, ...nodeScenarios })) {
+    if (!positionals.every((word) => name.includes(word))) continue;
+    totals[(await passes(name, scenario, builds)) ? 'passed' : 'failed']++;
+  }
+  console.log(totalLine(totals));
+  process.exitCode = totals.failed === 0 && totals.passed > 0 ? 0 : 1;
+} catch (error) {
+  if (!(error instanceof RangeError)) throw error;
+  console.error(error.message);
+  process.exitCode = 2;
+}

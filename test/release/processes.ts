@@ -1,0 +1,177 @@
+/** The processes of a scenario: applications, commands and nodes, each of a given build. */
+import assert from 'node:assert/strict';
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { childEnvironment } from '../runner/execute.js';
+import { freeAddresses } from '../server/free-ports.js';
+import type { StepReply, Steps } from './application-child.js';
+import type { Build } from './builds.js';
+
+const applicationProgram = fileURLToPath(new URL('./application-child.js', import.meta.url));
+/** A step that takes longer hangs. */
+const stepTimeoutMs = 120_000;
+const outputCharsMax = 4_000;
+const running = new Set<Child>();
+
+process.on('exit', () => {
+  for (const child of running) child.process.kill('SIGKILL');
+});
+
+export async function killAll(): Promise<void> {
+  await Promise.all([...running].map((child) => child.end('SIGKILL')));
+}
+
+class Child {
+  readonly process: ChildProcess;
+  /** The exit code, or null after a signal. */
+  readonly exited: Promise<number | null>;
+  readonly #name: string;
+  #output = '';
+
+  constructor(name: string, words: readonly string[], channel: readonly 'ipc'[] = []) {
+    this.#name = name;
+    this.process = spawn(process.execPath, words, {
+      env: childEnvironment(process.env),
+      stdio: ['ignore', 'pipe', 'pipe', ...channel],
+    });
+    for (const stream of [this.process.stdout, this.process.stderr]) {
+      stream?.setEncoding('utf8').on('data', (text: string) => {
+        this.#output = (this.#output + text).slice(-outputCharsMax);
+      });
+    }
+    running.add(this);
+    this.exited = once(this.process, 'close').then(([code]) => {
+      running.delete(this);
+      return code;
+    });
+  }
+
+  get output(): string {
+    return this.#output;
+  }
+
+  end(signal: 'SIGKILL' | 'SIGTERM'): Promise<number | null> {
+    this.process.kill(signal);
+    return this.inTime(`exit after ${signal}`, this.exited);
+  }
+
+  /** Rejects when the process exits before `work` is done. */
+  whileRunning<T>(step: string, work: Promise<T>): Promise<T> {
+    const exit = this.exited.then((code) => Promise.reject(this.error(step, `exit code ${code}`)));
+    return this.inTime(step, Promise.race([work, exit]));
+  }
+
+  async inTime<T>(step: string, work: Promise<T>): Promise<T> {
+    let timer: NodeJS.Timeout | undefined;
+    const late = new Promise<never>((_, reject) => {
+      const reason = `not done after ${stepTimeoutMs / 1000} s`;
+      timer = setTimeout(() => reject(this.error(step, reason)), stepTimeoutMs);
+    });
+    try {
+      return await Promise.race([work, late]);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  error(step: string, reason: string): Error {
+    return new Error(`${this.#name}, ${step}: ${reason}\n${this.#output}`);
+  }
+}
+
+export class Application {
+  readonly #child: Child;
+
+  constructor(build: Build) {
+    this.#child = new Child(
+      `${build.name} application`,
+      [applicationProgram, build.entry],
+      ['ipc'],
+    );
+  }
+
+  /** One step at a time. */
+  async run<Step extends keyof Steps>(
+    step: Step,
+    ...args: Parameters<Steps[Step]>
+  ): Promise<Awaited<ReturnType<Steps[Step]>>> {
+    const child = this.#child;
+    const replied = once(child.process, 'message') as Promise<[StepReply]>;
+    child.process.send({ step, args });
+    const [reply] = await child.whileRunning(step, replied);
+    if ('error' in reply) throw child.error(step, reply.error);
+    return reply.result as Awaited<ReturnType<Steps[Step]>>;
+  }
+
+  async kill(): Promise<void> {
+    await this.#child.end('SIGKILL');
+  }
+}
+
+/** Runs `themis` with these words; returns its output, or rejects unless it exits with 0. */
+export async function command(build: Build, ...words: readonly string[]): Promise<string> {
+  const child = new Child(`${build.name} command`, [build.command, ...words]);
+  const code = await child.inTime(words.join(' '), child.exited);
+  if (code !== 0) throw child.error(words.join(' '), `exit code ${code}`);
+  return child.output;
+}
+
+export class NodeProcess {
+  readonly address: string;
+  readonly #http: string;
+  readonly #folder: string;
+  #child: Child | null = null;
+
+  /** Three nodes that have not started yet. */
+  static async three(root: string): Promise<NodeProcess[]> {
+    const addresses = await freeAddresses(6);
+    return [1, 2, 3].map((number) => {
+      const [address = '', http = ''] = addresses.splice(0, 2);
+      return new NodeProcess(join(root, `n${number}`), address, http);
+    });
+  }
+
+  private constructor(folder: string, address: string, http: string) {
+    this.#folder = folder;
+    this.address = address;
+    this.#http = http;
+  }
+
+  /** The first start; resolves when the node is ready. */
+  found(build: Build, flags: readonly string[]): Promise<void> {
+    return this.#start(build, ['--listen', this.address, '--http', this.#http, ...flags]);
+  }
+
+  /** Starts with the settings in the node's folder; resolves when the node is ready. */
+  restart(build: Build): Promise<void> {
+    return this.#start(build, []);
+  }
+
+  async drain(): Promise<void> {
+    assert.equal(await this.#child?.end('SIGTERM'), 0, this.#child?.output);
+  }
+
+  async kill(): Promise<void> {
+    await this.#child?.end('SIGKILL');
+  }
+
+  async #start(build: Build, flags: readonly string[]): Promise<void> {
+    const words = [build.command, 'node', '--dir', this.#folder, ...flags];
+    const child = new Child(`${build.name} node ${this.address}`, words);
+    this.#child = child;
+    const poll = async (): Promise<void> => {
+      while (running.has(child) && !(await this.#isReady())) await delay(100);
+    };
+    await child.whileRunning('start', poll());
+  }
+
+  #isReady(): Promise<boolean> {
+    return fetch(`http://${this.#http}/readyz`).then(
+      (response) => response.text().then(() => response.ok),
+      () => false,
+    );
+  }
+}

@@ -1,0 +1,149 @@
+/** Stores and backups that the release wrote until `kill -9` open whole in the current build. */
+import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { ThemisOptions } from '../../src/index.js';
+import type { Build, Builds } from './builds.js';
+import type { Ledger } from './load.js';
+import { Application, command } from './processes.js';
+
+/** `root` is an empty folder. A scenario rejects when it fails; its caller ends the processes. */
+export type Scenario = (builds: Builds, root: string) => Promise<void>;
+
+/** Operations of each writer between two events of a scenario. */
+export const operationsPerPhase = 10;
+
+/** A small log, so that the stores have snapshots and several segments. */
+const smallLog = { segmentBytes: 2 ** 20, snapshotLogBytes: 2 ** 17 };
+
+interface StoreCase {
+  readonly options: (root: string) => ThemisOptions;
+  /** Nodes whose folders are deleted while the release has the store closed. */
+  readonly lostEarlier?: readonly number[];
+  /** A node whose folder is deleted between the kill and the upgrade. */
+  readonly lostAtUpgrade?: number;
+  /** A node whose folder is deleted after the upgrade: the other two must have everything. */
+  readonly lostLater?: number;
+}
+
+const cases: Readonly<Record<string, StoreCase>> = {
+  'plain, default options': { options: () => ({}) },
+  'plain, with snapshots and devices outside its folder': {
+    options: (root) => ({
+      ...smallLog,
+      devices: ['a', 'b', 'c'].map((name) => join(root, name)),
+      redundancy: '2+1',
+      redundancyByPrefix: { 'fixed/mirrored/': 'MIRROR:2' },
+    }),
+  },
+  'one replica': { options: () => ({ replicas: 1 }) },
+  'three replicas': { options: () => ({ replicas: 3 }), lostLater: 1 },
+  'three replicas, four shards, with snapshots': {
+    options: () => ({ ...smallLog, replicas: 3, shards: 4 }),
+  },
+  'three replicas, one of them replaced': {
+    options: () => ({ replicas: 3, shards: 2 }),
+    lostEarlier: [2],
+    lostLater: 3,
+  },
+  'three replicas, one of them lost': { options: () => ({ replicas: 3 }), lostAtUpgrade: 1 },
+};
+
+export const storeScenarios: Readonly<Record<string, Scenario>> = {
+  ...Object.fromEntries(
+    Object.entries(cases).map(([name, store]): [string, Scenario] => [
+      `store: ${name}`,
+      (builds, root) => upgradeStore(builds, root, store),
+    ]),
+  ),
+  'backup: of a plain store': (builds, root) => upgradeBackup(builds, root, {}),
+  'backup: of four shards': (builds, root) => {
+    return upgradeBackup(builds, root, { replicas: 3, shards: 4 });
+  },
+  'command: on a store that the other build has open': async ({ release, current }, root) => {
+    await useOpenStore(release, current, join(root, 'of-release'));
+    await useOpenStore(current, release, join(root, 'of-current'));
+  },
+};
+
+async function upgradeStore({ release, current }: Builds, root: string, store: StoreCase) {
+  const folder = join(root, 'store');
+  const options = store.options(root);
+  const shards = options.replicas === undefined ? null : (options.shards ?? 1);
+  const lose = (node: number) => rmSync(join(folder, `node-${node}`), { recursive: true });
+
+  const old = new Application(release);
+  await old.run('open', folder, options);
+  const versions = await old.run('fill');
+  for (const node of store.lostEarlier ?? []) {
+    await old.run('close');
+    lose(node);
+    await old.run('open', folder, options);
+    await old.run('settle', shards);
+  }
+  await old.run('startSagas');
+  await old.run('startLoad', 'release');
+  const ledger = await old.run('advanceLoad', operationsPerPhase);
+  await old.kill();
+  if (store.lostAtUpgrade !== undefined) lose(store.lostAtUpgrade);
+
+  const upgraded = new Application(current);
+  await upgraded.run('open', folder, options);
+  await upgraded.run('verify', versions, ledger);
+  await upgraded.run('finishSagas');
+  const written = await write(upgraded, 'current');
+  await upgraded.run('settle', shards);
+  await upgraded.run('close');
+  if (store.lostLater !== undefined) lose(store.lostLater);
+  // Without options: the folder has them.
+  await upgraded.run('open', folder, {});
+  await upgraded.run('verify', versions, { ...ledger, ...written });
+  await upgraded.run('close');
+}
+
+export async function write(application: Application, name: string): Promise<Ledger> {
+  await application.run('startLoad', name);
+  await application.run('advanceLoad', operationsPerPhase);
+  return application.run('stopLoad');
+}
+
+/**
+ * The release takes a backup under load; the current build restores it and continues it. Backups
+ * of the release contain no sagas.
+ */
+async function upgradeBackup({ release, current }: Builds, root: string, options: ThemisOptions) {
+  const [folder, backup] = [join(root, 'store'), join(root, 'backup')];
+  const old = new Application(release);
+  await old.run('open', folder, options);
+  await old.run('fill');
+  await old.run('startLoad', 'release');
+  const ledger = await old.run('advanceLoad', operationsPerPhase);
+  await old.run('backup', backup);
+  const laterLedger = await old.run('advanceLoad', operationsPerPhase);
+  await old.kill();
+
+  const upgraded = new Application(current);
+  await upgraded.run('restore', backup, join(root, 'restored'), options);
+  await verifyCopy(upgraded, join(root, 'restored'), ledger);
+  await upgraded.run('close');
+
+  await upgraded.run('open', folder, {});
+  await upgraded.run('backup', backup);
+  await upgraded.run('close');
+  await verifyCopy(upgraded, backup, laterLedger);
+  await upgraded.run('close');
+}
+
+/** Leaves the copy open. */
+export async function verifyCopy(application: Application, folder: string, ledger: Ledger) {
+  await application.run('open', folder, { createIfMissing: false });
+  await application.run('verify', null, ledger);
+}
+
+async function useOpenStore(owner: Build, caller: Build, folder: string): Promise<void> {
+  const application = new Application(owner);
+  await application.run('open', folder, {});
+  await command(caller, 'put', 'greeting', 'hello', '--dir', folder);
+  assert.equal((await command(caller, 'get', 'greeting', '--dir', folder)).trim(), 'hello');
+  await application.run('close');
+}
