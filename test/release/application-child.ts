@@ -43,14 +43,15 @@ const steps = {
   fill: () => fill(db),
   startSagas: () => startSagas(db),
   finishSagas: () => finishSagas(db),
-  async startLoad(name: string): Promise<void> {
-    load = new Load(db, name);
+  async startLoad(name: string, leadersChange = false): Promise<void> {
+    load = new Load(db, name, leadersChange);
   },
   async advanceLoad(count: number): Promise<Ledger> {
     await load.advance(count);
     return load.ledger;
   },
   stopLoad: () => load.stop(),
+  repeatedCommits: async () => load.repeated,
   async verify(versions: Versions | null, ledger: Ledger): Promise<void> {
     await verifyContents(db, versions);
     await verifyLedger(db, ledger);

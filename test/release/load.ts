@@ -8,7 +8,8 @@ import { bytesOf, type Database } from './contents.js';
 /** Acknowledged operations, by the key prefix of their writer. */
 export type Ledger = Readonly<Record<string, number>>;
 
-const kinds = ['put', 'batch', 'two-phase', 'three-phase', 'percolator'] as const;
+/** The braces put all keys of that writer into one shard. */
+const kinds = ['put', '{batch}', 'batch', 'two-phase', 'three-phase', 'percolator'] as const;
 type Kind = (typeof kinds)[number];
 
 /** Enough keys for most operations to write three shards, the minimum of three-phase commit. */
@@ -25,7 +26,7 @@ function entriesOf(writer: string, operation: number): [string, Buffer][] {
 async function perform(db: Database, kind: Kind, writer: string, operation: number) {
   const entries = entriesOf(writer, operation);
   const puts = entries.map(([key, value]) => ({ type: 'put' as const, key, value }));
-  if (kind === 'batch') return db.batch(puts);
+  if (kind === 'batch' || kind === '{batch}') return db.batch(puts);
   if (kind === 'put') {
     for (const { key, value } of puts) {
       await db.put(key, value);
@@ -43,7 +44,18 @@ async function perform(db: Database, kind: Kind, writer: string, operation: numb
   );
 }
 
+/**
+ * A commit over several shards may end with an unknown outcome when its leader hands over
+ * (docs/CLIENT.md). A write within one shard never may.
+ */
+function isUnknownCommit(kind: Kind, error: unknown): boolean {
+  return kind !== 'put' && kind !== '{batch}' && codeOf(error) === 'THEMIS_OUTCOME_UNKNOWN';
+}
+
 export class Load {
+  /** Commits over several shards whose outcome was unknown, and that were repeated. */
+  repeated = 0;
+  readonly #leadersChange: boolean;
   readonly #acknowledged = new Map<string, number>();
   readonly #failures: string[] = [];
   readonly #writers: readonly Promise<void>[];
@@ -51,7 +63,8 @@ export class Load {
   #isStopped = false;
 
   /** `name` must differ from that of every earlier load on the same store. */
-  constructor(db: Database, name: string) {
+  constructor(db: Database, name: string, leadersChange: boolean) {
+    this.#leadersChange = leadersChange;
     this.#writers = kinds.map((kind) => this.#write(db, kind, `load/${name}/${kind}`));
   }
 
@@ -70,7 +83,7 @@ export class Load {
         this.#onProgress = resolve;
       });
     }
-    assert.deepEqual(this.#failures, [], `calls failed: ${this.#failures.join('; ')}`);
+    assert.ok(this.#failures.length === 0, `calls failed:\n${this.#failures.join('\n')}`);
   }
 
   /** Rejects if a call failed. */
@@ -86,12 +99,22 @@ export class Load {
       for (let operation = 0; !this.#isStopped; operation++) {
         this.#acknowledged.set(writer, operation);
         this.#onProgress();
-        await perform(db, kind, writer, operation);
+        while (!(await this.#attempt(db, kind, writer, operation))) this.repeated++;
         this.#acknowledged.set(writer, operation + 1);
       }
     } catch (error) {
       this.#failures.push(`${writer}: ${codeOf(error)} ${String(error)}`);
       this.#onProgress();
+    }
+  }
+
+  async #attempt(db: Database, kind: Kind, writer: string, operation: number): Promise<boolean> {
+    try {
+      await perform(db, kind, writer, operation);
+      return true;
+    } catch (error) {
+      if (this.#leadersChange && isUnknownCommit(kind, error)) return false;
+      throw error;
     }
   }
 }

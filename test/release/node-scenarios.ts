@@ -92,13 +92,16 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
   await verifyCopy(restorer, join(root, 'restored'), backupLedger);
 }
 
-/** The steps of docs/OPERATIONS.md, while a client of each build writes. No call may fail. */
+/**
+ * The steps of docs/OPERATIONS.md, while a client of each build writes. No call may fail, but a
+ * draining node of the release can leave the outcome of a commit over several shards unknown.
+ */
 async function upgradeNodeByNode({ release, current }: Builds, root: string): Promise<void> {
   const cluster = await found(release, root, 'tls');
   const old = await cluster.connect(release);
   const clients = [old, await cluster.connect(current)];
   const versions = await old.run('fill');
-  await Promise.all(clients.map((client, i) => client.run('startLoad', `client-${i}`)));
+  await Promise.all(clients.map((client, i) => client.run('startLoad', `client-${i}`, true)));
   const advance = () => {
     return Promise.all(clients.map((client) => client.run('advanceLoad', operationsPerPhase)));
   };
@@ -112,4 +115,8 @@ async function upgradeNodeByNode({ release, current }: Builds, root: string): Pr
   const ledgers = await Promise.all(clients.map((client) => client.run('stopLoad')));
   for (const client of clients) await client.run('verify', versions, Object.assign({}, ...ledgers));
   await old.run('settle', shards);
+  const repeated = await Promise.all(clients.map((client) => client.run('repeatedCommits')));
+  console.log(
+    `Commits with an unknown outcome, release and current client: ${repeated.join(', ')}`,
+  );
 }
