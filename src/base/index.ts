@@ -4,7 +4,7 @@
  */
 export { hostPortOf, isLoopback } from './address.js';
 export { assert, must, unreachable } from './assert.js';
-export { ByteCursor } from './byte-cursor.js';
+export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {
   bufferOf,
   compareBytes,

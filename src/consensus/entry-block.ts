@@ -26,10 +26,19 @@
  * All integers are little-endian. The chain value of an entry mixes its frame header into that of
  * the entry before (53 bits), so two logs with the same value at an index are the same up to it.
  */
-import { assert, readU64, smallBytes, type ThemisError, viewOf, writeU64 } from '../base/index.js';
+import {
+  assert,
+  ByteReader,
+  invalidMessage,
+  readU64,
+  smallBytes,
+  type ThemisError,
+  viewOf,
+  writeU64,
+} from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { Ballot } from './ballot.js';
-import { FieldReader, FieldWriter, invalidMessage } from './fields.js';
+import { FieldWriter } from './fields.js';
 
 export const entryKinds = {
   /** For the state machine. */
@@ -353,7 +362,7 @@ export function blockOf(
 export function readBlock(source: Uint8Array, offset: number, kernel: Kernel): EntryBlock {
   if (offset + headerBytes > source.length) throw invalid('its header is cut off');
   const start = offset + headerBytes;
-  const reader = new FieldReader(source, offset, start, what);
+  const reader = new ByteReader(what, source, offset, start);
   if (kernel.crc32c(source, offset + 4, headerBytes - 4, 0) !== reader.u32()) {
     throw invalid('its header has a wrong checksum');
   }

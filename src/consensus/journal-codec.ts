@@ -20,11 +20,11 @@
  *
  * All integers are little-endian. The log has a checksum over the whole payload besides.
  */
-import { assert, viewOf } from '../base/index.js';
+import { assert, ByteReader, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { readBlock } from './entry-block.js';
-import { FieldReader, FieldWriter } from './fields.js';
+import { FieldWriter } from './fields.js';
 import type { BaseRecord, JournalRecord } from './journal-record.js';
 import { decodeMembership, encodeMembership, membershipBytes } from './membership-codec.js';
 
@@ -76,7 +76,7 @@ export function writeRecord(
  * THEMIS_MESSAGE_INVALID.
  */
 export function readRecord(bytes: Uint8Array, kernel: Kernel): JournalRecord {
-  const reader = new FieldReader(bytes, 0, bytes.length, what);
+  const reader = new ByteReader(what, bytes);
   const checksum = reader.u32();
   const type = reader.u8();
   reader.check(reader.u8() === version, 'it is of another format');
@@ -131,7 +131,7 @@ function putBase(writer: FieldWriter, record: BaseRecord, kernel: Kernel): void 
 }
 
 function takeBase(
-  reader: FieldReader,
+  reader: ByteReader,
   head: Pick<BaseRecord, 'replaces' | 'endKnown' | 'promised'>,
   kernel: Kernel,
 ): BaseRecord {

@@ -18,11 +18,11 @@
  *
  * All integers are little-endian. Members are in the order of their nodes, each node once.
  */
-import { assert, viewOf } from '../base/index.js';
+import { assert, ByteReader, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { nodeMax } from './ballot.js';
-import { FieldReader, FieldWriter } from './fields.js';
+import { FieldWriter } from './fields.js';
 import type { Member, MemberName, Membership } from './membership.js';
 
 const version = 1;
@@ -55,7 +55,7 @@ export function encodeMembership(membership: Membership, kernel: Kernel): Uint8A
 
 /** Throws THEMIS_MESSAGE_INVALID when the bytes are not exactly one sound membership. */
 export function decodeMembership(bytes: Uint8Array, kernel: Kernel): Membership {
-  const reader = new FieldReader(bytes, 0, bytes.length, what);
+  const reader = new ByteReader(what, bytes);
   const checksum = reader.u32();
   reader.check(bytes.length >= headerBytes, 'it is cut off');
   const isIntact = kernel.crc32c(bytes, 4, bytes.length - 4, 0) === checksum;
@@ -86,19 +86,19 @@ function putMember(writer: FieldWriter, name: MemberName, role: number): void {
   writer.zeros(6);
 }
 
-function takeMember(reader: FieldReader): Member {
+function takeMember(reader: ByteReader): Member {
   const { node, incarnation, role } = takeFields(reader);
   reader.check(role === roles.voter || role === roles.learner, 'a role is unknown');
   return { node, incarnation, role: role === roles.voter ? 'voter' : 'learner' };
 }
 
-function takeRemoved(reader: FieldReader): MemberName {
+function takeRemoved(reader: ByteReader): MemberName {
   const { node, incarnation, role } = takeFields(reader);
   reader.check(role === roles.removed, 'a removed member has a role');
   return { node, incarnation };
 }
 
-function takeFields(reader: FieldReader): MemberName & { readonly role: number } {
+function takeFields(reader: ByteReader): MemberName & { readonly role: number } {
   const incarnation = reader.u64();
   const node = reader.u8();
   const role = reader.u8();

@@ -3,12 +3,12 @@
  * type's fields stand in one order, in `put` and in `take` alike. Messages are made as whole
  * literals: spreads would cost more than all the reading.
  */
-import { assert, unreachable } from '../base/index.js';
+import { assert, type ByteReader, unreachable } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { type Ballot, nodeMax } from './ballot.js';
 import { type EntryBlock, readBlock } from './entry-block.js';
-import type { FieldReader, FieldWriter } from './fields.js';
+import type { FieldWriter } from './fields.js';
 import type {
   Accept,
   Entries,
@@ -144,7 +144,7 @@ function putSmall(
 
 /** The message whose number is `type`; the reader throws when it is invalid. */
 export function takeBody(
-  reader: FieldReader,
+  reader: ByteReader,
   type: number,
   group: number,
   ballot: Ballot,
@@ -176,7 +176,7 @@ export function takeBody(
 }
 
 function takeSmall(
-  reader: FieldReader,
+  reader: ByteReader,
   type: Message['type'] | undefined,
   group: number,
   ballot: Ballot,
@@ -218,7 +218,7 @@ function putHeartbeat(writer: FieldWriter, message: Heartbeat): void {
   for (const node of message.heard) writer.u8(node);
 }
 
-function takeHeartbeat(reader: FieldReader): Heartbeat {
+function takeHeartbeat(reader: ByteReader): Heartbeat {
   const boot = reader.u64();
   const sequence = reader.u64();
   const echo = reader.u64();
@@ -248,7 +248,7 @@ function putPromise(writer: FieldWriter, message: Promised): void {
   }
 }
 
-function takePromise(reader: FieldReader, group: number, ballot: Ballot): OfGroup<Promised> {
+function takePromise(reader: ByteReader, group: number, ballot: Ballot): OfGroup<Promised> {
   const firstIndex = reader.u64();
   const lastBallot = reader.u64();
   const lastIndex = reader.u64();
@@ -295,7 +295,7 @@ function putEntries(writer: FieldWriter, message: Entries, kernel: Kernel): void
 }
 
 function takeEntries(
-  reader: FieldReader,
+  reader: ByteReader,
   group: number,
   ballot: Ballot,
   kernel: Kernel,
@@ -326,7 +326,7 @@ function putAccept(writer: FieldWriter, message: Accept, kernel: Kernel): void {
 }
 
 function takeAccept(
-  reader: FieldReader,
+  reader: ByteReader,
   group: number,
   ballot: Ballot,
   kernel: Kernel,
@@ -359,7 +359,7 @@ function putBlock(writer: FieldWriter, block: EntryBlock, kernel: Kernel): void 
   writer.skipTo(block.write(writer.bytes, writer.at, kernel));
 }
 
-function takeBlock(reader: FieldReader, kernel: Kernel): EntryBlock {
+function takeBlock(reader: ByteReader, kernel: Kernel): EntryBlock {
   const block = readBlock(reader.bytes, reader.at, kernel);
   reader.check(block.firstIndex >= 1, 'a block begins before the log');
   reader.skipTo(reader.at + block.bytes);
@@ -377,7 +377,7 @@ function putSnapshot(writer: FieldWriter, message: SnapshotPart): void {
   writer.put(message.bytes);
 }
 
-function takeSnapshot(reader: FieldReader, group: number, ballot: Ballot): OfGroup<SnapshotPart> {
+function takeSnapshot(reader: ByteReader, group: number, ballot: Ballot): OfGroup<SnapshotPart> {
   const index = reader.u64();
   const entryBallot = reader.u64();
   const chain = reader.u64();

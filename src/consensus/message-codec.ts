@@ -20,11 +20,11 @@
  * All integers are little-endian. Checksum, length and version stay where they are in all later
  * versions. Blocks and parts of snapshots that were decoded are views of the packet.
  */
-import { assert, smallBytes } from '../base/index.js';
+import { assert, ByteReader, invalidMessage, smallBytes } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { nodeMax } from './ballot.js';
-import { FieldReader, FieldWriter, invalidMessage } from './fields.js';
+import { FieldWriter } from './fields.js';
 import type { Envelope, Message } from './message.js';
 import { bodyBytes, putBody, takeBody, typeNumbers } from './message-body.js';
 
@@ -57,12 +57,12 @@ export function encodePacket(
  */
 export function decodePacket(bytes: Uint8Array, clusterId: Uint8Array, kernel: Kernel): Envelope[] {
   const envelopes: Envelope[] = [];
-  const reader = new FieldReader(bytes, 0, bytes.length, what);
+  const reader = new ByteReader(what, bytes);
   for (let at = 0; at < bytes.length; ) {
     if (envelopes.length === limits.packetMessagesMax)
       throw invalidMessage(what, 'it is one of too many');
     if (at + headerBytes > bytes.length) throw invalidMessage(what, 'it is cut off');
-    reader.enter(at + 4, at + headerBytes);
+    reader.reset(bytes, at + 4, at + headerBytes);
     const length = reader.u32();
     if (length < headerBytes || at + length > bytes.length) {
       throw invalidMessage(what, 'it is cut off');
@@ -107,13 +107,13 @@ function writeEnvelope(
 }
 
 function readEnvelope(
-  reader: FieldReader,
+  reader: ByteReader,
   offset: number,
   end: number,
   clusterId: Uint8Array,
   kernel: Kernel,
 ): Envelope {
-  reader.enter(offset, end);
+  reader.reset(reader.bytes, offset, end);
   const checksum = reader.u32();
   const isIntact = kernel.crc32c(reader.bytes, offset + 4, end - offset - 4, 0) === checksum;
   reader.check(isIntact, 'it has a wrong checksum');

@@ -22,11 +22,11 @@
  *                  12  4  zero
  *                  16  8  index     of that command's entry
  */
-import { assert, viewOf } from '../base/index.js';
+import { assert, ByteReader, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { type EntryBlock, entryKinds, type SessionEntry } from './entry-block.js';
-import { FieldReader, FieldWriter } from './fields.js';
+import { FieldWriter } from './fields.js';
 
 const version = 1;
 const headerBytes = 16;
@@ -113,7 +113,7 @@ export class SessionTable {
   }
 
   #read(bytes: Uint8Array, kernel: Kernel): void {
-    const reader = new FieldReader(bytes, 0, bytes.length, what);
+    const reader = new ByteReader(what, bytes);
     const checksum = reader.u32();
     const isIntact = kernel.crc32c(bytes, 4, bytes.length - 4, 0) === checksum;
     reader.check(isIntact, 'it has a wrong checksum');

@@ -3,7 +3,7 @@
  * object that is called at one end, and the handlers at the other.
  */
 import type { PendingAnswer } from './answerer.js';
-import { BodyReader } from './body-reader.js';
+import { type BodyReader, bodyReader } from './body-reader.js';
 import { type BodyWriter, bodyOf } from './body-writer.js';
 import type { Caller } from './caller.js';
 import { type Codec, nothing } from './codec.js';
@@ -39,7 +39,7 @@ export type CallTable<Service> = {
     : never;
 };
 
-const noAnswer = new BodyReader();
+const noAnswer = bodyReader();
 
 /** `begin` writes the prefix of every call. */
 export function remoteCalls<Service>(

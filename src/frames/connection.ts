@@ -8,7 +8,7 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
-import { BodyReader } from './body-reader.js';
+import { type BodyReader, bodyReader } from './body-reader.js';
 import { headBytes, kinds, mark, protocols, readError, writeError } from './message.js';
 import { FrameOutbox } from './outbox.js';
 
@@ -42,7 +42,7 @@ export class Connection {
   readonly out: FrameOutbox;
   readonly #port: FramePort;
   readonly #listener: ConnectionListener;
-  readonly #body = new BodyReader();
+  readonly #body = bodyReader();
   readonly #parts = new Map<number, Parts>();
   readonly #looks: TimerHandle;
   #partBytes = 0;

@@ -16,7 +16,7 @@
  * import: base, config, io.
  */
 export { Answerer, type PendingAnswer } from './answerer.js';
-export { BodyReader } from './body-reader.js';
+export { type BodyReader, bodyReader, retainable } from './body-reader.js';
 export { BodyWriter, bodyOf, jsonBody } from './body-writer.js';
 export type { CallFailure } from './call-failure.js';
 export {

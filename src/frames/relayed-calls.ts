@@ -1,11 +1,11 @@
 /** Inspects the calls in frames that are relayed to another end. */
-import { BodyReader } from './body-reader.js';
+import { type BodyReader, bodyReader } from './body-reader.js';
 import { checkForm } from './connection.js';
 import { headBytes, kinds } from './message.js';
 
 export class RelayedCalls {
   readonly #begun: (body: BodyReader) => void;
-  readonly #body = new BodyReader();
+  readonly #body = bodyReader();
   /** Calls of which a part was passed on, and more follows. */
   readonly #inParts = new Set<number>();
 

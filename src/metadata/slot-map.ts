@@ -9,7 +9,7 @@
  * Numbers are variable-length, seven bits a byte, low ones first. Example: all slots of shard 1 at
  * version 1 are 01 01 80 20 01 01.
  */
-import { ByteCursor, must, ThemisError } from '../base/index.js';
+import { must, ThemisError, tryRead } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { groupOf } from './shard-number.js';
@@ -111,21 +111,23 @@ export class SlotMap {
 
   /** Throws THEMIS_STATE_CORRUPT for malformed bytes. */
   static decode(bytes: Uint8Array): SlotMap {
-    const cursor = new ByteCursor(bytes);
-    const format = cursor.varint();
-    const version = cursor.varint();
-    const owners: SlotOwner[] = [];
-    while (!cursor.ended && owners.length < limits.slots) {
-      const length = cursor.varint();
-      const owner: SlotOwner = { shard: cursor.varint(), epoch: cursor.varint() };
-      const last = owners.at(-1);
-      const isNext = last === undefined || !sameOwner(last, owner);
-      const fits = length > 0 && owners.length + length <= limits.slots;
-      if (!isNext || !fits || owner.epoch < 1 || owner.epoch > version) break;
-      for (let i = 0; i < length; i++) owners.push(owner);
-    }
-    const isWhole = owners.length === limits.slots && cursor.at === bytes.length && !cursor.bad;
-    if (isWhole && format === formatVersion) return new SlotMap(version, owners);
+    const map = tryRead(bytes, (reader) => {
+      reader.check(reader.varint() === formatVersion, 'its format is unknown');
+      const version = reader.varint();
+      const owners: SlotOwner[] = [];
+      while (owners.length < limits.slots) {
+        const length = reader.varint();
+        const owner: SlotOwner = { shard: reader.varint(), epoch: reader.varint() };
+        const last = owners.at(-1);
+        const isNext = last === undefined || !sameOwner(last, owner);
+        const fits = length > 0 && owners.length + length <= limits.slots;
+        if (!isNext || !fits || owner.epoch < 1 || owner.epoch > version) return undefined;
+        for (let i = 0; i < length; i++) owners.push(owner);
+      }
+      reader.done();
+      return new SlotMap(version, owners);
+    });
+    if (map !== undefined) return map;
     const message = `The slot map (${bytes.length} bytes) is malformed.`;
     throw new ThemisError('THEMIS_STATE_CORRUPT', message);
   }

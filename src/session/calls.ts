@@ -13,6 +13,7 @@ import {
   type Codec,
   fields,
   listOf,
+  retainable,
   varint,
   varintOrNull,
 } from '../frames/index.js';
@@ -279,7 +280,7 @@ export function readValues(body: BodyReader | null, count: number): (Buffer | un
   const values: (Buffer | undefined)[] = [];
   for (let i = 0; i < count; i++) {
     const length = body?.varint() ?? 0;
-    values.push(length === 0 || body === null ? undefined : body.own(body.take(length - 1)));
+    values.push(length === 0 || body === null ? undefined : retainable(body.take(length - 1)));
   }
   return values;
 }

@@ -1,5 +1,5 @@
 /** Reads, streams and watches of one shard behind a connection; group 0 is a whole store. */
-import type { Caller } from '../frames/index.js';
+import { type Caller, retainable } from '../frames/index.js';
 import {
   type ChangeFeed,
   type PausedShard,
@@ -49,7 +49,7 @@ export class RemoteReads implements ServedShard {
     const body = this.#begin(methods.get);
     writePoint(body, at);
     body.rest(key);
-    return this.#caller.read((answer) => answer?.own(answer.rest()));
+    return this.#caller.read((answer) => (answer === null ? undefined : retainable(answer.rest())));
   }
 
   async getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {

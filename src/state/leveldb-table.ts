@@ -13,7 +13,7 @@
  * The blocks must cover the file without gap or overlap, so every byte is under a checksum or
  * compared with its expected value.
  */
-import { ByteCursor, isZero, viewOf } from '../base/index.js';
+import { type ByteReader, tryRead, viewOf } from '../base/index.js';
 import { type FileHandle, readWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { unmaskCrc } from './leveldb-log.js';
@@ -91,12 +91,13 @@ function findBlocks(
   readWhole(file, footer, footerBytes, footerAt);
   const view = viewOf(footer);
   const magic = view.getUint32(40, true) === magicLow && view.getUint32(44, true) === magicHigh;
-  const cursor = new ByteCursor(footer.subarray(0, 40));
-  const metaindex = readHandle(cursor);
-  const index = readHandle(cursor);
-  if (!magic || cursor.bad || !isZero(footer.subarray(cursor.at, 40))) {
-    return new TableDamage(footerAt, 'the footer');
-  }
+  const roots = tryRead(footer.subarray(0, 40), (reader) => {
+    const found = { metaindex: readHandle(reader), index: readHandle(reader) };
+    reader.zeros(reader.left);
+    return found;
+  });
+  if (!magic || roots === undefined) return new TableDamage(footerAt, 'the footer');
+  const { metaindex, index } = roots;
   const handles: BlockHandle[] = [];
   for (const [handle, what] of [
     [index, 'index'],
@@ -137,23 +138,24 @@ function handlesIn(block: Uint8Array): BlockHandle[] | null {
   const restarts = viewOf(block).getUint32(block.length - 4, true);
   const entriesEnd = block.length - 4 - restarts * 4;
   if (entriesEnd < 0) return null;
-  const cursor = new ByteCursor(block.subarray(0, entriesEnd));
-  const handles: BlockHandle[] = [];
-  while (!cursor.ended) {
-    cursor.varint();
-    const unshared = cursor.varint();
-    const valueBytes = cursor.varint();
-    cursor.take(unshared);
-    const value = new ByteCursor(cursor.take(valueBytes));
-    handles.push(readHandle(value));
-    if (value.bad) return null;
-  }
-  return cursor.bad ? null : handles;
+  const found = tryRead(block.subarray(0, entriesEnd), (reader) => {
+    const handles: BlockHandle[] = [];
+    while (reader.left > 0) {
+      reader.varint();
+      const unshared = reader.varint();
+      const valueBytes = reader.varint();
+      reader.take(unshared);
+      const end = reader.at + valueBytes;
+      handles.push(readHandle(reader));
+      reader.skipTo(end);
+    }
+    return handles;
+  });
+  return found ?? null;
 }
 
-function readHandle(cursor: ByteCursor): BlockHandle {
-  const offset = cursor.varint();
-  return { offset, size: cursor.varint() };
+function readHandle(reader: ByteReader): BlockHandle {
+  return { offset: reader.varint(), size: reader.varint() };
 }
 
 /** The first place where the blocks do not join, or null. */

@@ -8,7 +8,7 @@
  *   4 last sequence   number                                   length, smallest, length, largest
  *   9 previous log    number
  */
-import { ByteCursor, unreachable } from '../base/index.js';
+import { type ByteReader, tryRead, unreachable } from '../base/index.js';
 
 const comparatorName = 'leveldb.BytewiseComparator';
 
@@ -38,15 +38,17 @@ export class LevelDbVersion {
 
   /** Applies one edit; returns its problem, or null. */
   apply(record: Uint8Array): string | null {
-    const cursor = new ByteCursor(record);
     const added: [string, { readonly number: number; readonly bytes: number }][] = [];
-    while (!cursor.ended) {
-      const tag = cursor.varint();
-      if (!isTag(tag)) return `a version edit has the unknown tag ${tag}`;
-      const why = this.#field(tag, cursor, added);
-      if (why !== null) return why;
-    }
-    if (cursor.bad) return 'a version edit is cut short';
+    const problem = tryRead(record, (reader) => {
+      while (reader.left > 0) {
+        const tag = reader.varint();
+        if (!isTag(tag)) return `a version edit has the unknown tag ${tag}`;
+        const why = this.#field(tag, reader, added);
+        if (why !== null) return why;
+      }
+      return null;
+    });
+    if (problem !== null) return problem ?? 'a version edit is cut short';
     for (const [key, table] of added) this.#tables.set(key, table);
     return null;
   }
@@ -65,40 +67,40 @@ export class LevelDbVersion {
 
   #field(
     tag: Tag,
-    cursor: ByteCursor,
+    reader: ByteReader,
     added: [string, { readonly number: number; readonly bytes: number }][],
   ): string | null {
     switch (tag) {
       case tags.comparator: {
-        const name = Buffer.from(cursor.take(cursor.varint())).toString('latin1');
-        return name === comparatorName || cursor.bad ? null : `its comparator is ${name}`;
+        const name = Buffer.from(reader.blob()).toString('latin1');
+        return name === comparatorName ? null : `its comparator is ${name}`;
       }
       case tags.logNumber:
-        this.logNumber = cursor.varint();
+        this.logNumber = reader.varint();
         return null;
       case tags.nextFile:
-        this.#nextFile = cursor.varint();
+        this.#nextFile = reader.varint();
         return null;
       case tags.lastSequence:
-        this.lastSequence = cursor.varint();
+        this.lastSequence = reader.varint();
         return null;
       case tags.compactPointer:
-        cursor.varint();
-        cursor.take(cursor.varint());
+        reader.varint();
+        reader.blob();
         return null;
       case tags.deletedFile:
-        this.#tables.delete(`${cursor.varint()}:${cursor.varint()}`);
+        this.#tables.delete(`${reader.varint()}:${reader.varint()}`);
         return null;
       case tags.newFile: {
-        const level = cursor.varint();
-        const table = { number: cursor.varint(), bytes: cursor.varint() };
-        cursor.take(cursor.varint());
-        cursor.take(cursor.varint());
+        const level = reader.varint();
+        const table = { number: reader.varint(), bytes: reader.varint() };
+        reader.blob();
+        reader.blob();
         added.push([`${level}:${table.number}`, table]);
         return null;
       }
       case tags.previousLog:
-        this.previousLog = cursor.varint();
+        this.previousLog = reader.varint();
         return null;
       default:
         return unreachable(tag);

@@ -22,8 +22,8 @@
 import { bufferOf, smallBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import {
-  BodyReader,
   BodyWriter,
+  bodyReader,
   type Codec,
   fields,
   kindsOf,
@@ -157,7 +157,7 @@ export function encodeRecord(record: TransactionRecord): Uint8Array {
 }
 
 export function decodeRecord(value: Buffer): TransactionRecord {
-  return records.read(new BodyReader().reset(value));
+  return records.read(bodyReader(value));
 }
 
 function commandBytesOf(operations: Operations): number {

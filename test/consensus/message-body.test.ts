@@ -1,9 +1,9 @@
 /** The fields of each type of message: announced sizes, and what a reader must not believe. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isThemisError } from '../../src/base/index.js';
+import { ByteReader, isThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import { FieldReader, FieldWriter } from '../../src/consensus/fields.js';
+import { FieldWriter } from '../../src/consensus/fields.js';
 import type { Message, Promised } from '../../src/consensus/message.js';
 import { bodyBytes, putBody, takeBody, typeNumbers } from '../../src/consensus/message-body.js';
 import { seededRandom } from '../../src/io/index.js';
@@ -23,7 +23,7 @@ function encode(message: Message): Uint8Array {
 }
 
 function decode(bytes: Uint8Array, type: number): Message {
-  const reader = new FieldReader(bytes, 0, bytes.length, 'A message');
+  const reader = new ByteReader('A message', bytes);
   const message = takeBody(reader, type, group, ballot, portableKernel);
   reader.done();
   return message;

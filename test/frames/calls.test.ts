@@ -3,7 +3,14 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import { Answerer, BodyReader, bodyOf, Caller, Resources } from '../../src/frames/index.js';
+import {
+  Answerer,
+  bodyOf,
+  bodyReader,
+  Caller,
+  Resources,
+  retainable,
+} from '../../src/frames/index.js';
 import { type FramePort, memoryFramePorts } from '../../src/io/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
@@ -222,7 +229,7 @@ test('numbers and bytes are read as they were written, and not beyond their end'
     for (const number of numbers) out.varint(number);
     out.text('é');
   }, 1);
-  const reader = new BodyReader().reset(body);
+  const reader = bodyReader(body);
   assert.equal(
     numbers.map(() => reader.varint()),
     numbers,
@@ -246,8 +253,8 @@ function caught(work: () => unknown): unknown {
 test('bytes that are kept keep little other memory', () => {
   const received = Buffer.allocUnsafeSlow(64 * 1024);
   const kept = (bytes: number): number => {
-    const body = new BodyReader().reset(received.subarray(0, bytes));
-    return body.own(body.rest()).buffer.byteLength;
+    const body = bodyReader(received.subarray(0, bytes));
+    return retainable(body.rest()).buffer.byteLength;
   };
   assert.ok(kept(256) <= Buffer.poolSize);
   assert.is(kept(received.length / 2), received.length, 'a large part is not copied');

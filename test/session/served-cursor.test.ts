@@ -1,7 +1,7 @@
 /** Pages of a scan as callers get them. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { BodyReader } from '../../src/frames/index.js';
+import { bodyReader } from '../../src/frames/index.js';
 import { entries } from '../../src/session/calls.js';
 import { ServedCursor } from '../../src/session/served-cursor.js';
 import { LeasedCursor } from '../../src/shard/leased-cursor.js';
@@ -27,7 +27,7 @@ test('a page is full although the state returns a few entries at a time', async 
   const keysOf = async (count: number, target: string | null = null): Promise<string> => {
     const page = await served.next(count, target === null ? null : Buffer.from(target));
     if (page === undefined) return '';
-    const read = entries.read(new BodyReader().reset(Buffer.from(page)));
+    const read = entries.read(bodyReader(Buffer.from(page)));
     return read.map(([key]) => key.toString()).join('');
   };
   assert.is(await keysOf(7), '0123456');
