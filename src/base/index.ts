@@ -27,7 +27,7 @@ export {
 export { decodeFileText } from './file-text.js';
 export { inLanes } from './in-lanes.js';
 export { KeyOrder } from './key-order.js';
-export { Turns } from './turns.js';
+export { SerialQueue } from './serial-queue.js';
 export { Undo } from './undo.js';
 export { alignUp, GiB, KiB, MiB } from './units.js';
 export { Waiters } from './waiters.js';

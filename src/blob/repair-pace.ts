@@ -52,7 +52,7 @@ export class RepairPace {
 
   /** Repairs under way: what foreground work waits for is often the device that is rebuilt. */
   most(idleMax: number): number {
-    return this.#deps.isBusy() ? Math.min(limits.repairsBesideMax, idleMax) : idleMax;
+    return this.#deps.isBusy() ? Math.min(limits.busyRepairsMax, idleMax) : idleMax;
   }
 
   #lookSoon(): void {
@@ -75,7 +75,7 @@ export class RepairPace {
       this.#spanBegan = now;
       this.#passed = 0;
     }
-    if (this.#passed >= limits.repairsBesideMax) return false;
+    if (this.#passed >= limits.busyRepairsMax) return false;
     this.#passed += 1;
     return true;
   }

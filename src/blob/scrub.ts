@@ -152,7 +152,7 @@ export class Scrub {
   async #writeNote(isLast: boolean): Promise<void> {
     const { compute, place, clock } = this.#deps;
     const now = clock.monotonicMs();
-    if (!isLast && now - this.#notedMs < limits.scrubNoteMs) return;
+    if (!isLast && now - this.#notedMs < limits.scrubSaveMs) return;
     this.#notedMs = now;
     const note = this.#note;
     await this.#attempt(async () => {
@@ -201,7 +201,7 @@ export class Scrub {
         counts.fragments += sound + damaged;
         counts.damaged += damaged;
         counts.bytes += bytes;
-        const haste = this.#note.found + counts.damaged > 0 ? limits.scrubHaste : 1;
+        const haste = this.#note.found + counts.damaged > 0 ? limits.scrubSpeedup : 1;
         if (!this.#isStopped) await rate?.take(bytes, this.#bytesPerSecond * haste);
       }
     } finally {

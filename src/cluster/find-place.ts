@@ -211,7 +211,7 @@ export class PlaceFinder {
   #waitForTwin(why: string): void {
     const nowMs = this.#deps.clock.monotonicMs();
     this.#takenSinceMs ??= nowMs;
-    if (nowMs - this.#takenSinceMs < limits.twinWaitMs) return;
+    if (nowMs - this.#takenSinceMs < limits.duplicateNodeWaitMs) return;
     throw new ThemisError(
       'LEVEL_LOCKED',
       `${why} Stop that one first, or start this one with an empty folder and another address.`,

@@ -1,11 +1,11 @@
 /** What the folder says of this node and its cluster: changes take turns, and hold when durable. */
-import { must, Turns } from '../base/index.js';
+import { must, SerialQueue } from '../base/index.js';
 import type { NodeMembership } from '../metadata/index.js';
 
 export class MembershipRecord {
   readonly #write: (membership: NodeMembership) => Promise<void>;
   #current: NodeMembership | null;
-  readonly #updates = new Turns();
+  readonly #updates = new SerialQueue();
   /** Called when it has changed. */
   changed: () => void = () => undefined;
 

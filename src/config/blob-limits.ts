@@ -63,9 +63,9 @@ export const scrubBytesPerSecond = 10 * MiB;
 /** Longest duration of a scrub pass, whatever the amount of data. */
 export const scrubPassMs = 13 * 24 * 3_600_000;
 /** Factor by which the scrub speeds up in a pass that found damage. */
-export const scrubHaste = 4;
+export const scrubSpeedup = 4;
 /** Interval at which the scrub saves its position. */
-export const scrubNoteMs = 10_000;
+export const scrubSaveMs = 10_000;
 /** Pause between two scrub passes. */
 export const scrubPauseMs = 24 * 3_600_000;
 /** How long a device may be unavailable before a spare replaces it. */
@@ -78,7 +78,7 @@ export const surplusStepEntries = 1_024;
  */
 export const repairYieldMs = 5;
 /** Concurrent repairs, and stripes started per yield, while the foreground is busy. */
-export const repairsBesideMax = 4;
+export const busyRepairsMax = 4;
 /** Concurrent jobs of the repair engine. */
 export const repairJobsMax = 64;
 /** Finished jobs whose status the repair engine keeps. */

@@ -27,7 +27,7 @@ export const breakerLastResortMs = 1_000;
 /** Successes that close a half-open breaker. */
 export const breakerSuccesses = 2;
 /** A timeout shorter than this does not count as a failure of the peer. */
-export const breakerPatienceMs = 1_000;
+export const breakerTimeoutMsMin = 1_000;
 /** Breakers of a client that are not closed, or have recorded failures. */
 export const breakersMax = 1_024;
 /** Connections of a client. */

@@ -19,7 +19,7 @@ export const gossipMs = 1_000;
 /** How long a call about the cluster's nodes may take, in milliseconds. */
 export const metadataCallMs = 2_000;
 /** How long a starting node waits for another process with the same identity to exit. */
-export const twinWaitMs = 2_000;
+export const duplicateNodeWaitMs = 2_000;
 /** A node that is unreachable for longer counts as lost: its replicas are rebuilt elsewhere. */
 export const nodeLostMs = 15 * 60_000;
 /** Nodes of a cluster in one process, and founding nodes of a cluster of processes. */
@@ -41,7 +41,7 @@ export const loopStallMs = 1_000;
 /** How long a node stays unfit after a stall. */
 export const unfitMs = 1_000;
 /** Interval at which a node checks which groups pin old segments of its log. */
-export const pinnedLooksMs = 1_000;
+export const pinnedPollMs = 1_000;
 /** Removed members that a membership records. */
 export const removedMembersMax = 4_096;
 /** Client sessions that a group keeps; the least recently used one is evicted. */
@@ -73,7 +73,7 @@ export const electionsAtOnce = 32;
 /** Failed elections after which the election timeout backs off. */
 export const usualElections = 3;
 /** The timeout doubles with each further failure, at most this many times. */
-export const patienceDoublingsMax = 3;
+export const electionBackoffDoublingsMax = 3;
 /** Extra delay before a restarted replica's first election: a leader may still contact it. */
 export const firstElectionMs = 300;
 /** A candidate that has not become leader by then gives up, in milliseconds. */

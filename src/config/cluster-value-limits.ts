@@ -6,7 +6,7 @@ export const clusterInlineBytesMax = 1 * MiB;
 /** Memory of a node for fragments that arrive from others. */
 export const fragmentsArrivingBytes = 32 * MiB;
 /** A node that has been silent for this long is not asked for fragments. */
-export const fragmentNodeAwayMs = 2_000;
+export const fragmentNodeSilentMs = 2_000;
 /** How long a read waits for a node's list of fragments before it uses other nodes. */
 export const findFragmentsMs = 1_000;
 /** Stripes of a value that nodes verify in one call of a scrub. */
@@ -14,7 +14,7 @@ export const verifiedStripesMax = 16;
 /** Timeout of that call. */
 export const verifyFragmentsMs = 60_000;
 /** Interval at which nodes poll for maintenance work on large values. */
-export const valueLookMs = 1_000;
+export const valuePollMs = 1_000;
 /** Shards whose large values a requested repair handles concurrently. */
 export const shardsRepairedAtOnce = 4;
 /** How long the fragments of a value are kept while no write references them. */

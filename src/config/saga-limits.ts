@@ -20,7 +20,7 @@ export const sagaRetryMs = 100;
 /** Upper bound of that delay. */
 export const sagaRetryMsMax = 30_000;
 /** Interval at which unfinished sagas are polled. */
-export const sagaLookMs = 5_000;
+export const sagaPollMs = 5_000;
 /** How long a client may leave a saga untouched before another client takes it over. */
 export const sagaAbandonedMs = 20_000;
 /** How long the outcome of a saga is kept under its id, in milliseconds. */

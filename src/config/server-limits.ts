@@ -14,7 +14,7 @@ export const metricClientMs = 5_000;
 /** Interval at which a node checks whether it is ready for clients. */
 export const nodeWatchMs = 1_000;
 /** Poll interval and timeout of a draining node's wait for open calls. */
-export const answersLookMs = 10;
+export const answersPollMs = 10;
 export const answersWaitMs = 1_000;
 /** How long an operator's call waits for a node that drains, in milliseconds. */
 export const drainCallMs = 60_000;

@@ -39,7 +39,7 @@ export const transactionTimeoutMs = 10_000;
 /** Default number of attempts. */
 export const transactionAttemptsMax = 100;
 /** Optimistic attempts of a transaction. Later attempts block the other writes of its shard. */
-export const transactionAttemptsBeside = 5;
+export const optimisticAttemptsMax = 5;
 /** Longest time for which one attempt blocks others. */
 export const transactionTurnMs = 1_000;
 /** Concurrent transactions of one store; further ones wait in order. */

@@ -45,7 +45,7 @@ export const consensusTiming: ConsensusTiming = {
  */
 export function patienceAfter(elections: number): number {
   const failed = Math.max(0, elections - limits.usualElections);
-  return 2 ** Math.min(failed, limits.patienceDoublingsMax);
+  return 2 ** Math.min(failed, limits.electionBackoffDoublingsMax);
 }
 
 /**

@@ -45,7 +45,7 @@ export { packageFolder, packageVersion } from './package-folder.js';
 export type { Random, RandomStream } from './random.js';
 export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';
-export { atEndOfTurn, queueMicrotask, setImmediate } from './real-timers.js';
+export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
 export { RunDeadline } from './run-deadline.js';
 export { isInjected, SystemError, type SystemErrorCode } from './system-error.js';
 export {

@@ -39,7 +39,7 @@ const nextTick = realOf(process.nextTick, 'nextTick');
  * Runs the task once the microtask queue is empty: after every promise chain of this tick, however
  * long.
  */
-export function atEndOfTurn(task: () => void): void {
+export function atEndOfTick(task: () => void): void {
   // Called outside a microtask, nextTick would run before the microtasks.
   queueMicrotask(() => nextTick(task));
 }

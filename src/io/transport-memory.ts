@@ -34,7 +34,7 @@ export class MemoryNetwork implements Network {
   }
 }
 
-interface Surroundings {
+interface TransportDeps {
   peer(node: number): MemoryTransport | undefined;
   left(): void;
 }
@@ -42,28 +42,28 @@ interface Surroundings {
 class MemoryTransport implements Transport {
   readonly #node: number;
   readonly #options: Required<MemoryNetworkOptions>;
-  readonly #around: Surroundings;
+  readonly #deps: TransportDeps;
   receiver: Transport['receiver'] = () => undefined;
   #waiting: Uint8Array[] = [];
   #waitingBytes = 0;
   #isClosed = false;
 
-  constructor(node: number, options: Required<MemoryNetworkOptions>, around: Surroundings) {
+  constructor(node: number, options: Required<MemoryNetworkOptions>, deps: TransportDeps) {
     this.#node = node;
     this.#options = options;
-    this.#around = around;
+    this.#deps = deps;
   }
 
   send(to: number, packet: Uint8Array): void {
     assert(to !== this.#node, 'a node sends nothing to itself');
-    if (!this.#isClosed) this.#around.peer(to)?.deliver(packet);
+    if (!this.#isClosed) this.#deps.peer(to)?.deliver(packet);
   }
 
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     this.#waiting = [];
-    this.#around.left();
+    this.#deps.left();
   }
 
   deliver(packet: Uint8Array): void {

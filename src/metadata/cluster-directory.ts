@@ -6,7 +6,7 @@
  * has all committed entries before it may propose, and no other replica commits while its ballot is
  * the highest. So the directory as read is still the newest when the update is committed.
  */
-import { ThemisError, Turns } from '../base/index.js';
+import { SerialQueue, ThemisError } from '../base/index.js';
 import {
   type DirectoryRecord,
   decodeRecord,
@@ -49,7 +49,7 @@ export type TopologyUpdate = Partial<Topology>;
 
 export class ClusterDirectory {
   readonly #store: MetadataStore;
-  readonly #updates = new Turns();
+  readonly #updates = new SerialQueue();
 
   constructor(store: MetadataStore) {
     this.#store = store;

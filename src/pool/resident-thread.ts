@@ -46,7 +46,7 @@ export interface ThreadPart {
   /** Receives the thread's unsolicited events. */
   reported: (event: unknown) => void;
   /** Called once if the thread ends before it is closed. */
-  died: (error: ThemisError) => void;
+  onExit: (error: ThemisError) => void;
   request<T>(task: string, argument: unknown): Promise<T>;
   close(): Promise<void>;
 }
@@ -59,16 +59,16 @@ export class ResidentThread implements ThreadPart {
   readonly #requests = new Map<number, PendingRequest>();
   readonly #worker: Worker;
   /** Rejects when the thread exits unexpectedly. */
-  readonly #dying: Promise<never>;
-  #rejectDying: (death: ThemisError) => void = () => undefined;
+  readonly #exited: Promise<never>;
+  #rejectExited: (exitError: ThemisError) => void = () => undefined;
   readonly #loading = new LoadingThreads();
   readonly #parts = new Map<number, ResidentPart>();
   #nextId = 1;
   #nextPart = 1;
   #references = 0;
   #closing = false;
-  #death: ThemisError | null = null;
-  #onDeath: ((error: ThemisError) => void) | null = null;
+  #exitError: ThemisError | null = null;
+  #onExit: ((error: ThemisError) => void) | null = null;
   #onEvent: ((event: unknown) => void) | null = null;
 
   constructor(options: ResidentThreadOptions) {
@@ -85,23 +85,23 @@ export class ResidentThread implements ThreadPart {
     const { port1, port2 } = new MessageChannel();
     this.#port = port1;
     this.#workerPort = port2;
-    this.#piscina.on('error', (error: unknown) => this.#die(messageOf(error)));
+    this.#piscina.on('error', (error: unknown) => this.#handleExit(messageOf(error)));
     port1.on('message', (message: ThreadAnswer | PartEvent) => this.#receive(message));
     port1.unref();
-    this.#dying = new Promise((_, reject) => {
-      this.#rejectDying = reject;
+    this.#exited = new Promise((_, reject) => {
+      this.#rejectExited = reject;
     });
     // The thread may exit while no task awaits this promise; `onExit` reports that.
-    this.#dying.catch(() => undefined);
+    this.#exited.catch(() => undefined);
     this.#worker = must(this.#piscina.threads[0], 'piscina starts the least number of threads');
     this.#loading.watch([this.#worker]);
-    this.#worker.once('exit', (code: number) => this.#die(`exit code ${code}`));
+    this.#worker.once('exit', (code: number) => this.#handleExit(`exit code ${code}`));
   }
 
   /** Called once if the thread ends before it is closed. */
-  set died(listener: (error: ThemisError) => void) {
-    this.#onDeath = listener;
-    if (this.#death !== null) listener(this.#death);
+  set onExit(listener: (error: ThemisError) => void) {
+    this.#onExit = listener;
+    if (this.#exitError !== null) listener(this.#exitError);
   }
 
   /** Receives the thread's unsolicited events. */
@@ -119,22 +119,22 @@ export class ResidentThread implements ThreadPart {
 
   /** Starts the loop; resolves with the result of the task's `start`. */
   async start<T>(argument: unknown): Promise<T> {
-    if (this.#death !== null) throw this.#death;
+    if (this.#exitError !== null) throw this.#exitError;
     const port = this.#workerPort;
     let outcome: Outcome<T>;
     try {
       const started = this.#piscina.run({ argument, port }, { transferList: [port] });
       // piscina never settles a task whose thread exited before it was ready.
-      outcome = await Promise.race([started, this.#dying]);
+      outcome = await Promise.race([started, this.#exited]);
     } catch (error) {
-      throw this.#die(messageOf(error));
+      throw this.#handleExit(messageOf(error));
     }
     return outcomeValue(outcome, this.#name);
   }
 
   /** Sends a rare request; the loop answers it between batches. `wake` must follow. */
   request<T>(task: string, argument: unknown, part = 0): Promise<T> {
-    if (this.#death !== null) return Promise.reject(this.#death);
+    if (this.#exitError !== null) return Promise.reject(this.#exitError);
     const id = this.#nextId++;
     return new Promise<T>((resolve, reject) => {
       const settle = (value: unknown) => resolve(value as T);
@@ -180,19 +180,19 @@ export class ResidentThread implements ThreadPart {
     }
   }
 
-  #die(why: string): ThemisError {
+  #handleExit(why: string): ThemisError {
     // piscina has already started a replacement thread; close ends it.
     this.#loading.watch(this.#piscina.threads);
-    if (this.#death !== null) return this.#death;
+    if (this.#exitError !== null) return this.#exitError;
     const message = `The ${this.#name} thread ended unexpectedly (${why}); close and reopen.`;
-    const death = new ThemisError('THEMIS_TASK_FAILED', message);
-    if (this.#closing) return death;
-    this.#death = death;
-    this.#rejectAll(death);
-    this.#rejectDying(death);
-    this.#onDeath?.(death);
-    for (const part of this.#parts.values()) part.died(death);
-    return death;
+    const exitError = new ThemisError('THEMIS_TASK_FAILED', message);
+    if (this.#closing) return exitError;
+    this.#exitError = exitError;
+    this.#rejectAll(exitError);
+    this.#rejectExited(exitError);
+    this.#onExit?.(exitError);
+    for (const part of this.#parts.values()) part.onExit(exitError);
+    return exitError;
   }
 
   #rejectAll(error: ThemisError): void {
@@ -209,7 +209,7 @@ class ResidentPart implements ThreadPart {
   readonly #number: number;
   readonly #closed: () => void;
   reported: (event: unknown) => void = () => undefined;
-  died: (error: ThemisError) => void = () => undefined;
+  onExit: (error: ThemisError) => void = () => undefined;
 
   constructor(thread: ResidentThread, number: number, closed: () => void) {
     this.#thread = thread;

@@ -111,7 +111,7 @@ export class SharedThread {
     // Every user awaits it.
     started.catch(() => undefined);
     const running: Running = { thread, words, started, users: new Set(), ending: null };
-    thread.died = () => {
+    thread.onExit = () => {
       if (this.#running === running) this.#running = null;
     };
     return running;

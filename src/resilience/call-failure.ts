@@ -11,7 +11,7 @@ export function outcomeOf(error: unknown, isAborted: boolean, tookMs: number): C
   if (isThemisError(error) && redirects.has(error.code)) return 'success';
   const status = isThemisError(error) ? errorCodes[error.code].status : 'UNKNOWN';
   // A short deadline that expires is no evidence against the peer.
-  if (status === 'DEADLINE_EXCEEDED' && tookMs >= limits.breakerPatienceMs) return 'failure';
+  if (status === 'DEADLINE_EXCEEDED' && tookMs >= limits.breakerTimeoutMsMin) return 'failure';
   if (status === 'DEADLINE_EXCEEDED' || isAborted) return 'neutral';
   return status === 'UNAVAILABLE' || status === 'UNKNOWN' ? 'failure' : 'success';
 }

@@ -68,7 +68,7 @@ export class Sagas<Tx> {
     const isFirst = this.#steps.size === 0;
     this.#steps.set(name, steps);
     if (isFirst) {
-      const timer = this.#deps.timers.every(limits.sagaLookMs, () => {
+      const timer = this.#deps.timers.every(limits.sagaPollMs, () => {
         if (!this.#deps.isAlone) this.#beat();
         this.#look();
       });
@@ -187,7 +187,7 @@ export class Sagas<Tx> {
         if (state.kind === 'compensated') throw errorOf(record, null);
         if (state.kind === 'parked') throw errorOf(record, state.error);
       }
-      if (!this.#running.has(begun.id)) await this.#closing.pause(limits.sagaLookMs);
+      if (!this.#running.has(begun.id)) await this.#closing.pause(limits.sagaPollMs);
     }
   }
 

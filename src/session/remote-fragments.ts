@@ -45,7 +45,7 @@ export class RemoteFragments implements FragmentNode {
     const { clock, isHeard } = this.#options;
     const nowMs = clock.monotonicMs();
     if (isHeard()) this.#heardMs = nowMs;
-    return nowMs - this.#heardMs <= limits.fragmentNodeAwayMs;
+    return nowMs - this.#heardMs <= limits.fragmentNodeSilentMs;
   }
 
   append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
@@ -82,7 +82,7 @@ export class RemoteFragments implements FragmentNode {
       } catch (error) {
         const isLost =
           isThemisError(error, 'THEMIS_UNAVAILABLE') || isThemisError(error, 'THEMIS_CLOSED');
-        const isLate = clock.monotonicMs() - beganMs > limits.fragmentNodeAwayMs;
+        const isLate = clock.monotonicMs() - beganMs > limits.fragmentNodeSilentMs;
         if (!isLost || isLate) throw error;
       }
       await pause(timers, limits.rpcReconnectMs);

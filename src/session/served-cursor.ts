@@ -1,5 +1,5 @@
 /** A cursor that a caller reads page by page. */
-import { Turns } from '../base/index.js';
+import { SerialQueue } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { BodyWriter, type Resource } from '../frames/index.js';
 import type { LeasedCursor } from '../shard/index.js';
@@ -15,7 +15,7 @@ export class ServedCursor implements Resource {
   #ahead: StoreEntry[] = [];
   #aheadAt = 0;
   /** Serializes the reads of pages. */
-  readonly #pages = new Turns();
+  readonly #pages = new SerialQueue();
 
   constructor(cursor: LeasedCursor) {
     this.#cursor = cursor;

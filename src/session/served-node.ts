@@ -110,9 +110,9 @@ export class ServedNode {
     const { timers } = this.#options;
     return new Promise((resolve) => {
       let looks = 0;
-      const timer = timers.every(limits.answersLookMs, () => {
+      const timer = timers.every(limits.answersPollMs, () => {
         const isOpen = [...this.#open].some(({ openCalls }) => openCalls > 0);
-        if (isOpen && ++looks * limits.answersLookMs < limits.answersWaitMs) return;
+        if (isOpen && ++looks * limits.answersPollMs < limits.answersWaitMs) return;
         timer.cancel();
         resolve();
       });

@@ -51,7 +51,7 @@ export class SnapshotLeases {
     const sinceMs = holder.sinceMs ?? clock.monotonicMs();
     const lease = new SnapshotLease(this.#held, holder, sinceMs, release);
     this.#held.add(lease);
-    if (secondsMax > 0) this.#looks ??= timers.every(limits.leaseLookMs, () => this.look());
+    if (secondsMax > 0) this.#looks ??= timers.every(limits.leasePollMs, () => this.look());
     return lease;
   }
 

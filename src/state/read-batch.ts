@@ -11,7 +11,7 @@
  * call: the result is at least as new as the call, and not newer than its answer.
  */
 import { limits } from '../config/index.js';
-import { atEndOfTurn, type Clock, nodeClock } from '../io/index.js';
+import { atEndOfTick, type Clock, nodeClock } from '../io/index.js';
 import type { KeyValueStore } from './key-value-store.js';
 
 interface PendingGet {
@@ -41,7 +41,7 @@ export class ReadBatch {
   #waiting: PendingGet[] = [];
   #keysMax: number = limits.readBatchKeysMax;
 
-  constructor({ store, endOfTurn = atEndOfTurn, clock = nodeClock() }: ReadBatchDeps) {
+  constructor({ store, endOfTurn = atEndOfTick, clock = nodeClock() }: ReadBatchDeps) {
     this.#store = store;
     this.#endOfTurn = endOfTurn;
     this.#clock = clock;

@@ -135,7 +135,7 @@ export class TransactionRunner implements Transactions {
   async #takeTurn(before: TransactionAttempt, number: number, pace: RetryState): Promise<Turn> {
     await before.unlocked;
     const end = await this.#turns.take(before.keys);
-    const isBeside = number <= limits.transactionAttemptsBeside || !pace.mayHoldOthers;
+    const isBeside = number <= limits.optimisticAttemptsMax || !pace.mayHoldOthers;
     if (isBeside) return { places: noPlaces, leave: end };
     try {
       const places = await before.takePlaces();

@@ -36,7 +36,7 @@ export class LogThreadDriver implements LogDriver {
         if ('ended' in event) resolve(errorOf(event.ended));
         else this.#preparing = this.#prepareFile(event.preparation);
       };
-      thread.died = (error) => {
+      thread.onExit = (error) => {
         resolve(new ThemisError('THEMIS_LOG_FAILED', error.message, error));
         Atomics.store(control, logWords.phase, logPhases.failed);
         Atomics.add(control, logWords.signal, 1);

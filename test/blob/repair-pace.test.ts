@@ -60,24 +60,24 @@ test('a foreground that is always busy does not stop repair', async () => {
 test('beside a busy foreground a few go on at a time, however many wait', async () => {
   const { pace, pass, foreground } = played(true);
   let ended = 0;
-  const turns = Array.from({ length: 3 * limits.repairsBesideMax }, () =>
+  const turns = Array.from({ length: 3 * limits.busyRepairsMax }, () =>
     pace.turn().then(() => {
       ended += 1;
     }),
   );
   await pass(limits.repairYieldMs + 1);
-  assert.is(ended, limits.repairsBesideMax);
+  assert.is(ended, limits.busyRepairsMax);
   await pass(limits.repairYieldMs + 1);
-  assert.is(ended, 2 * limits.repairsBesideMax);
+  assert.is(ended, 2 * limits.busyRepairsMax);
   foreground.isBusy = false;
   await pass(2);
-  assert.is(ended, 3 * limits.repairsBesideMax, 'all of them once it is idle');
+  assert.is(ended, 3 * limits.busyRepairsMax, 'all of them once it is idle');
   await Promise.all(turns);
 });
 
 test('beside foreground work few repairs are under way, and never more than may be', () => {
   const { pace, foreground } = played(true);
-  assert.is(pace.most(64), limits.repairsBesideMax);
+  assert.is(pace.most(64), limits.busyRepairsMax);
   assert.is(pace.most(1), 1);
   foreground.isBusy = false;
   assert.is(pace.most(64), 64);

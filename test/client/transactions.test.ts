@@ -137,7 +137,7 @@ test('a transaction that meets others again and again gets its turn', async () =
   await transact(client, async (attempt) => {
     await attempt.get(bytes('k'));
     await attempt.versionOf(bytes('k'));
-    if (++attempts <= limits.transactionAttemptsBeside) await store.put(bytes('k'), bytes('other'));
+    if (++attempts <= limits.optimisticAttemptsMax) await store.put(bytes('k'), bytes('other'));
     attempt.write([put('k', 'own')]);
   });
   assert.is(String(await store.get(bytes('k'))), 'own');

@@ -6,7 +6,7 @@ export class ThreadPlayed {
   references = 0;
   isClosed = false;
   reported: (event: unknown) => void = () => undefined;
-  died: (error: ThemisError) => void = () => undefined;
+  onExit: (error: ThemisError) => void = () => undefined;
 
   get asThread(): ResidentThread {
     return this as Partial<ResidentThread> as ResidentThread;

@@ -2,7 +2,7 @@
 import { mock } from 'node:test';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { atEndOfTurn, holdProcess, nodeTimers } from '../../src/io/index.js';
+import { atEndOfTick, holdProcess, nodeTimers } from '../../src/io/index.js';
 
 /** Fakes the way @sinonjs/fake-timers does: the clock keeps what it replaced. */
 function fakeAsSinon(): () => void {
@@ -25,7 +25,7 @@ test('the end of a turn comes behind its microtasks, whoever asks for it', async
   for (const from of ['timer', 'microtask']) {
     await new Promise<void>((resolve) => {
       const ask = (): void => {
-        atEndOfTurn(() => {
+        atEndOfTick(() => {
           order.push(`end, asked by a ${from}`);
           resolve();
         });

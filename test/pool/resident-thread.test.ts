@@ -47,7 +47,7 @@ test('a start that fails rejects with what went wrong', async () => {
 test('the death of the thread rejects what waits and what comes, and is told once', async () => {
   const { thread, ask } = await started();
   let deaths = 0;
-  thread.died = () => deaths++;
+  thread.onExit = () => deaths++;
   assert.is(await codeOfFailure(ask('die', null)), 'THEMIS_TASK_FAILED');
   assert.is(await codeOfFailure(thread.request('double', 1)), 'THEMIS_TASK_FAILED');
   assert.is(deaths, 1);
@@ -57,7 +57,7 @@ test('the death of the thread rejects what waits and what comes, and is told onc
 test('an ended loop closes without a word of death', async () => {
   const { thread, ask } = await started();
   let deaths = 0;
-  thread.died = () => deaths++;
+  thread.onExit = () => deaths++;
   await ask('end', null);
   await thread.close();
   assert.is(deaths, 0);

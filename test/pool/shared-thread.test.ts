@@ -90,7 +90,7 @@ test('the death of the thread reaches every part, and the next user has a new on
   const deaths = parts.map(
     (part) =>
       new Promise((resolve) => {
-        part.died = resolve;
+        part.onExit = resolve;
       }),
   );
   assert.is(await user.run('ask', 'exit').catch(codeOf), 'THEMIS_TASK_FAILED');

@@ -34,7 +34,7 @@ test('a transaction commits although plain writes come between all the time', as
     written.push(store.put(key, bytesOf(`${written.length}`)));
   };
   const attempts = await transact(store, hammer);
-  assert.is(attempts, limits.transactionAttemptsBeside + 1);
+  assert.is(attempts, limits.optimisticAttemptsMax + 1);
   await Promise.all(written);
   assert.is(textOf(await store.get(key)), `${attempts - 1}`, 'those who waited are written');
   await store.close();
@@ -63,7 +63,7 @@ test('under total contention each transaction gets its turn, in bounded attempts
   await plain;
   assert.is(textOf(await store.get(key)), '200');
   const most = Math.max(...attempts);
-  assert.ok(most <= limits.transactionAttemptsBeside + 1, `one took ${most} attempts`);
+  assert.ok(most <= limits.optimisticAttemptsMax + 1, `one took ${most} attempts`);
   await store.close();
 });
 

@@ -14,7 +14,7 @@ class ThreadPlayed {
   references = 0;
   isClosed = false;
   reported: (event: unknown) => void = () => undefined;
-  died: (error: ThemisError) => void = () => undefined;
+  onExit: (error: ThemisError) => void = () => undefined;
 
   ref(): void {
     this.references++;
@@ -153,7 +153,7 @@ test('the death of the thread is a failed log, told to whoever watches', async (
   const keepAlive = setInterval(() => undefined, 1000);
   let changes = 0;
   driver.watch(0, () => changes++);
-  thread.died(new ThemisError('THEMIS_TASK_FAILED', 'exit code 3'));
+  thread.onExit(new ThemisError('THEMIS_TASK_FAILED', 'exit code 3'));
   while (changes === 0) await turns();
   assert.is(control[logWords.phase], logPhases.failed);
   const error = await driver.failure();

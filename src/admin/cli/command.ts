@@ -99,7 +99,7 @@ export interface CommandEnvironment {
   /** Forces the process to exit after this delay, if it has not exited by then. */
   readonly exitWithin: (delayMs: number) => void;
   /** For blocking work: a signal exits the process instead of aborting the command. */
-  readonly dieOnSignal: () => void;
+  readonly exitOnSignal: () => void;
   readonly workingFolder: string;
   readonly temporaryFolder: string;
   /** The program and first words that start this command line again, for child processes. */

@@ -55,7 +55,7 @@ const environment: CommandEnvironment = {
     return connectWithin<string, string>(endpoints, options, 0);
   },
   attachStore: async (folder) => (await import('../../engine/index.js')).attach(folder),
-  dieOnSignal() {
+  exitOnSignal() {
     for (const name of signals) process.removeAllListeners(name);
   },
   workingFolder: process.cwd(),

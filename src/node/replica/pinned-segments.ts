@@ -31,7 +31,7 @@ export function watchPinnedSegments(
     }
   };
   let checkedBytes = 0;
-  return timers.every(limits.pinnedLooksMs, () => {
+  return timers.every(limits.pinnedPollMs, () => {
     if (log.appendedBytes === checkedBytes) return;
     checkedBytes = log.appendedBytes;
     const checked = log.status<LogWriterStatus>().then(unpin);

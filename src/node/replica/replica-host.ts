@@ -2,7 +2,7 @@
  * The place of one group on one node: its folder, the replica that is there now, and how that is
  * made anew when a snapshot is installed. It is what the node's driver talks to.
  */
-import { isThemisError, must, ThemisError, Turns } from '../../base/index.js';
+import { isThemisError, must, SerialQueue, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
   type EntryBlock,
@@ -65,7 +65,7 @@ export class ReplicaHost implements GroupListener {
   /** Of the replica that was opened last. */
   #snapshots: ReplicaSnapshots | null = null;
   /** Of the state: installs and restores. */
-  readonly #changes = new Turns();
+  readonly #changes = new SerialQueue();
   readonly #trouble = new StateTrouble();
   #retry: TimerHandle | null = null;
   /** The group has told this slot of commits up to here. */

@@ -39,7 +39,7 @@ export class FragmentUpkeep {
   start(): void {
     const { timers, clock } = this.#deps;
     this.#passBeganMs = clock.monotonicMs();
-    this.#timer = timers.every(limits.valueLookMs, () => {
+    this.#timer = timers.every(limits.valuePollMs, () => {
       this.#running ??= this.#look().finally(() => {
         this.#running = null;
       });
@@ -98,7 +98,7 @@ export class FragmentUpkeep {
     const { fragments, clock, scrubBytesPerSecond } = this.#deps;
     if (fragments.opened === null) return;
     try {
-      await this.scrub((scrubBytesPerSecond * limits.valueLookMs) / 1_000);
+      await this.scrub((scrubBytesPerSecond * limits.valuePollMs) / 1_000);
       if (clock.monotonicMs() - this.#collectedMs < limits.surveyIntervalMs) return;
       this.#collectedMs = clock.monotonicMs();
       await this.collect();

@@ -4,7 +4,7 @@
  * every few minutes, and at once when a node came, went or was given up.
  */
 
-import { isThemisError, Turns } from '../../base/index.js';
+import { isThemisError, SerialQueue } from '../../base/index.js';
 import type { RepairMetrics } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
@@ -39,7 +39,7 @@ export class ValueRepair {
   /** The nodes at the last survey. */
   #nodes = '';
   /** Two looks at one value would make its fragments twice. */
-  readonly #turns = new Turns();
+  readonly #turns = new SerialQueue();
 
   constructor(deps: ValueRepairDeps) {
     this.#deps = deps;
@@ -52,7 +52,7 @@ export class ValueRepair {
 
   /** This replica leads. */
   start(): void {
-    this.#timer ??= this.#deps.timers.every(limits.valueLookMs, () => void this.#look());
+    this.#timer ??= this.#deps.timers.every(limits.valuePollMs, () => void this.#look());
   }
 
   stop(): void {

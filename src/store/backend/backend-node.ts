@@ -3,7 +3,7 @@ import { must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
 import {
-  atEndOfTurn,
+  atEndOfTick,
   type Clock,
   holdProcess,
   MemoryNetwork,
@@ -97,7 +97,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     kernel: loadKernel({ force: kernel }),
     ...blobPartsOf(options, compute, devices),
     defer: setImmediate,
-    endOfTurn: atEndOfTurn,
+    endOfTurn: atEndOfTick,
     hold: holdProcess,
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
     lock: async (directory) => {

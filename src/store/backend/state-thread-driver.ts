@@ -34,7 +34,7 @@ export class StateThreadDriver implements StateDriver {
         if ('unreferenced' in event) this.unreferenced(event.unreferenced.map(referenceTo));
         else resolve(failureOf(event.ended));
       };
-      thread.died = (error) => {
+      thread.onExit = (error) => {
         resolve(error);
         if (!this.#closing) control.publishFailure();
       };

@@ -126,7 +126,7 @@ export class Machine {
         attachStore: async () => 'silent',
         startNode: options.startNode ?? noNode,
         exitWithin: () => undefined,
-        dieOnSignal: () => undefined,
+        exitOnSignal: () => undefined,
         workingFolder: '/work',
         temporaryFolder: '/work',
         self: [process.execPath, program],

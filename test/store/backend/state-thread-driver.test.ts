@@ -73,12 +73,12 @@ test('a loop that ended well is a closed state to whoever asks why', async () =>
 test('the death of the thread is published as a failure, unless it is being closed', async () => {
   const death = new ThemisError('THEMIS_TASK_FAILED', 'exit code 3');
   const killed = played();
-  killed.thread.died(death);
+  killed.thread.onExit(death);
   assert.ok(killed.control.failed);
   assert.is(await killed.driver.failure(), death);
   const closing = played();
   const closed = closing.driver.close();
-  closing.thread.died(death);
+  closing.thread.onExit(death);
   await closed;
   assert.not(closing.control.failed);
 });

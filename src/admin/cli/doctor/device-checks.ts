@@ -52,7 +52,7 @@ export function checkDevices({ files, folder, kernel }: DeviceCheck): Finding[] 
   ];
 }
 
-interface Around {
+interface DeviceCheckDeps {
   readonly files: FileSystem;
   readonly kernel: Kernel;
   readonly clusterId: Uint8Array;
@@ -66,7 +66,7 @@ interface Row {
 
 const rebuiltAdvice = 'values are read from the others; the next open rebuilds the lost fragments';
 
-function deviceFinding({ files, kernel, clusterId }: Around, row: Row): Finding {
+function deviceFinding({ files, kernel, clusterId }: DeviceCheckDeps, row: Row): Finding {
   const topic = `device ${row.number}`;
   const { path } = row;
   try {

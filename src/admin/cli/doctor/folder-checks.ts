@@ -43,8 +43,8 @@ import { type Finding, fail, good, warn } from './finding.js';
 
 /** Blocks this process: from now on a signal ends it at once. */
 export async function examineFolder(context: CommandContext, folder: string): Promise<Finding[]> {
-  const { fileSystem, dieOnSignal } = context.environment;
-  dieOnSignal();
+  const { fileSystem, exitOnSignal } = context.environment;
+  exitOnSignal();
   const kind = kindOfFolder(fileSystem, folder);
   if (kind === 'directory')
     return [good('folder', folder), ...(await checkFolder(context, folder))];

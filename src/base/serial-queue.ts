@@ -1,5 +1,5 @@
 /** Runs tasks one at a time: each starts when the previous one has resolved or rejected. */
-export class Turns {
+export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
 
   take<T>(work: () => Promise<T>): Promise<T> {
