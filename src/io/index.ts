@@ -47,7 +47,7 @@ export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';
 export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
 export { RunDeadline } from './run-deadline.js';
-export { isInjected, SystemError, type SystemErrorCode } from './system-error.js';
+export { SystemError, type SystemErrorCode } from './system-error.js';
 export {
   isTransient,
   systemFailure,

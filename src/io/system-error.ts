@@ -52,20 +52,12 @@ export class SystemError extends Error {
   readonly code: SystemErrorCode;
   readonly syscall: string;
   readonly path: string;
-  /** True when a test's fault injector made the error, not a file system. */
-  readonly injected: boolean;
 
-  constructor(code: SystemErrorCode, syscall: string, path: string, injected = false) {
-    super(`${code}: ${explanations[code]}, ${syscall} '${path}'${injected ? ' (injected)' : ''}`);
+  constructor(code: SystemErrorCode, syscall: string, path: string) {
+    super(`${code}: ${explanations[code]}, ${syscall} '${path}'`);
     this.name = 'SystemError';
     this.code = code;
     this.syscall = syscall;
     this.path = path;
-    this.injected = injected;
   }
-}
-
-/** True for an error that a fault injector made. */
-export function isInjected(error: unknown): boolean {
-  return error instanceof SystemError && error.injected;
 }

@@ -17,6 +17,9 @@ import type {
 import { SystemError, type SystemErrorCode } from '../../src/io/system-error.js';
 import { MemoryFileHandle } from './memory-file-handle.js';
 
+/** Distinguishes an injected fault from a refusal of the file system below. */
+export class InjectedError extends SystemError {}
+
 export const fileOperations = [
   'open',
   'read',
@@ -205,7 +208,7 @@ export class FaultyFileSystem implements FileSystem {
     // A failed close still closes the file, as on Linux.
     if (rule.afterEffect === true || call.operation === 'close') perform();
     else if (rule.loses !== false) abilities.lose?.();
-    throw new SystemError(rule.error, call.operation, call.path, true);
+    throw new InjectedError(rule.error, call.operation, call.path);
   }
 
   /** Every rule that matches counts the call; the first that is due decides. */

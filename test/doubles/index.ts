@@ -10,6 +10,7 @@ export {
   type FileCall,
   type FileOperation,
   fileOperations,
+  InjectedError,
 } from './file-system-faulty.js';
 export { MemoryFileSystem } from './file-system-memory.js';
 export { MemoryStores } from './key-value-store-memory.js';

@@ -1,12 +1,7 @@
 /** The fault injector: rules, the log of calls, crash points. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import {
-  type FileHandle,
-  type FileSystem,
-  isInjected,
-  nodeFileSystem,
-} from '../../src/io/index.js';
+import { type FileHandle, type FileSystem, nodeFileSystem } from '../../src/io/index.js';
 import { fileSystemContract } from '../contract/file-system.js';
 import {
   crashPointOperations,
@@ -14,6 +9,7 @@ import {
   FaultyFileSystem,
   type FileOperation,
   fileOperations,
+  InjectedError,
   MemoryFileSystem,
 } from '../doubles/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -69,7 +65,7 @@ for (const operation of fileOperations) {
   test(`a rule for ${operation} fails that call alone, recognisably`, () => {
     const files = new FaultyFileSystem(withFile(), { rules: [{ operation, error: 'EIO' }] });
     const error = failureOf(() => everyOperation[operation](files));
-    assert.ok(isInjected(error), `${error}`);
+    assert.instance(error, InjectedError, `${error}`);
     assert.is(Reflect.get(error as Error, 'code'), 'EIO');
     assert.is(files.fired(), 1);
     for (const other of fileOperations) {
@@ -100,7 +96,10 @@ test('rules count the calls they match: nth, once or from there on', () => {
 
 test('heal removes rules, inject adds them later', () => {
   const files = new FaultyFileSystem(withFile(), { rules: [{ error: 'EIO', sticky: true }] });
-  assert.ok(isInjected(failureOf(() => files.stat('/f'))));
+  assert.instance(
+    failureOf(() => files.stat('/f')),
+    InjectedError,
+  );
   files.heal();
   assert.is(
     failureOf(() => files.stat('/f')),
@@ -111,7 +110,10 @@ test('heal removes rules, inject adds them later', () => {
     failureOf(() => files.stat('/f')),
     null,
   );
-  assert.ok(isInjected(failureOf(() => files.stat('/f'))));
+  assert.instance(
+    failureOf(() => files.stat('/f')),
+    InjectedError,
+  );
   assert.is(files.fired(), 2);
 });
 
@@ -119,7 +121,10 @@ test('a rename is matched by either of its paths', () => {
   for (const path of ['/f', '/g']) {
     const rules = [{ operation: 'rename', path, error: 'EIO' }] as const;
     const files = new FaultyFileSystem(withFile(), { rules });
-    assert.ok(isInjected(failureOf(() => files.rename('/f', '/g'))));
+    assert.instance(
+      failureOf(() => files.rename('/f', '/g')),
+      InjectedError,
+    );
   }
 });
 
@@ -128,7 +133,10 @@ test('a failing call has no effect, unless the rule says that it has', () => {
     const memory = withFile();
     const rules = [{ operation: 'rename', error: 'EIO', afterEffect }] as const;
     const files = new FaultyFileSystem(memory, { rules });
-    assert.ok(isInjected(failureOf(() => files.rename('/f', '/g'))));
+    assert.instance(
+      failureOf(() => files.rename('/f', '/g')),
+      InjectedError,
+    );
     assert.equal(memory.paths(), [afterEffect ? '/g' : '/f']);
   }
 });
@@ -169,7 +177,10 @@ test('a failed sync loses the data: the next one succeeds without it', () => {
   handle.write(new Uint8Array(1_024).fill(1), 0, 1_024, 0);
   handle.sync();
   handle.write(new Uint8Array(512).fill(2), 0, 512, 0);
-  assert.ok(isInjected(failureOf(() => handle.sync())));
+  assert.instance(
+    failureOf(() => handle.sync()),
+    InjectedError,
+  );
   handle.sync();
   assert.is(memory.bytesOf('/f')[0], 2, 'reads still see it');
   for (const choice of ['drop-unsynced', 'keep-all'] as const) {
@@ -186,7 +197,10 @@ test('a failed sync that keeps the data leaves it to the next one', () => {
   const rules = [{ operation: 'sync', error: 'EIO', loses: false }] as const;
   const handle = opened(new FaultyFileSystem(memory, { rules }));
   handle.write(Uint8Array.of(1), 0, 1, 0);
-  assert.ok(isInjected(failureOf(() => handle.sync())));
+  assert.instance(
+    failureOf(() => handle.sync()),
+    InjectedError,
+  );
   assert.equal([...memory.crash('drop-unsynced').bytesOf('/f')], []);
   handle.sync();
   assert.equal([...memory.crash('drop-unsynced').bytesOf('/f')], [1]);
@@ -196,7 +210,10 @@ test('a close that fails has closed', () => {
   const handle = opened(
     new FaultyFileSystem(withFile(), { rules: [{ operation: 'close', error: 'EIO' }] }),
   );
-  assert.ok(isInjected(failureOf(() => handle.close())));
+  assert.instance(
+    failureOf(() => handle.close()),
+    InjectedError,
+  );
   assert.throws(() => handle.size(), /EBADF/);
 });
 
@@ -242,7 +259,10 @@ test('rules that come later fail calls of files that were open, also where no ca
   handle.write(Uint8Array.of(1), 0, 1, 0);
   files.inject({ operation: 'write', nth: 2, error: 'EIO' });
   handle.write(Uint8Array.of(1), 0, 1, 0);
-  assert.ok(isInjected(failureOf(() => handle.write(Uint8Array.of(1), 0, 1, 0))));
+  assert.instance(
+    failureOf(() => handle.write(Uint8Array.of(1), 0, 1, 0)),
+    InjectedError,
+  );
   files.heal();
   handle.write(Uint8Array.of(1), 0, 1, 0);
   assert.equal(files.calls(), []);
@@ -299,7 +319,7 @@ test('every nth call failing in turn ends with a clean run', () => {
   for (let nth = 1; !clean; nth++) {
     const files = new FaultyFileSystem(new MemoryFileSystem(), { rules: [{ nth, error: 'EIO' }] });
     const error = failureOf(() => replace(files, 1, null));
-    assert.is(isInjected(error), files.fired() === 1);
+    assert.is(error instanceof InjectedError, files.fired() === 1);
     clean = files.fired() === 0;
     runs += 1;
   }
@@ -311,7 +331,10 @@ test('faults work over the machine’s files too', () => {
   const rules = [{ operation: 'sync', error: 'EIO' }] as const;
   const files = new FaultyFileSystem(nodeFileSystem(), { rules });
   const handle = files.open(path, create);
-  assert.ok(isInjected(failureOf(() => handle.sync())));
+  assert.instance(
+    failureOf(() => handle.sync()),
+    InjectedError,
+  );
   handle.sync();
   handle.close();
 });

@@ -2,7 +2,7 @@
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isInjected, SystemError } from '../../src/io/index.js';
+import { SystemError } from '../../src/io/index.js';
 
 test('a SystemError reads like the system’s own', () => {
   const path = '/themis-missing/file';
@@ -15,16 +15,7 @@ test('a SystemError reads like the system’s own', () => {
     for (const key of ['code', 'syscall', 'path', 'message']) {
       assert.is(Reflect.get(own, key), Reflect.get(error as Error, key), key);
     }
-    assert.is(isInjected(error), false);
-    assert.is(isInjected(own), false);
   }
-});
-
-test('an injected error says so', () => {
-  const error = new SystemError('EIO', 'sync', '/f', true);
-  assert.is(isInjected(error), true);
-  assert.match(error.message, /injected/);
-  assert.is(isInjected(null), false);
 });
 
 test.run();

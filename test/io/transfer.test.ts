@@ -78,7 +78,7 @@ test('unreadable and missing bytes are damage, other errors are errors', () => {
   const failing = (code: 'EIO' | 'EBADF'): FileHandle => ({
     ...shortFile(content, 9),
     read: () => {
-      throw new SystemError(code, 'read', '/file', true);
+      throw new SystemError(code, 'read', '/file');
     },
   });
   const target = new Uint8Array(100);
