@@ -5,7 +5,7 @@
  *   1  former shards report which writes are in their logs; later writes wait here
  *   2  from one tick on all calls use the new map, starting with those writes, in their order
  */
-import { isThemisError, ThemisError } from '../base/index.js';
+import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { pause, RunDeadline, type Timers } from '../io/index.js';
 import type { SlotMap } from '../metadata/index.js';
@@ -109,6 +109,7 @@ export class FollowedSlots {
       await Promise.all(next.shards.map((shard) => this.#deps.found(shard)));
       const gone = writersOf(former.shards.filter((shard) => !next.shards.includes(shard)));
       await Promise.all(gone.map((writer) => writer.settled()));
+      assert(this.#current === former, 'one switch of the slot map runs at a time');
       this.#current = next;
       this.#writeAgain(gone.flatMap((writer) => writer.leave()));
     } catch (error) {

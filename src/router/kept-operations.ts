@@ -3,6 +3,7 @@
  * decoded only when a write is repeated; separate objects would cost each write more.
  */
 
+import { assert } from '../base/index.js';
 import type { WriteOperation } from '../shard/index.js';
 import { readCommand, writeCommand } from '../transaction/index.js';
 
@@ -25,7 +26,8 @@ export class KeptOperations {
       this.#used = 0;
     }
     const [piece, offset] = [this.#piece, this.#used];
-    writeCommand(piece, offset, operations);
+    const end = writeCommand(piece, offset, operations);
+    assert(end === offset + bytes, 'a command fills exactly its room');
     this.#used += bytes;
     return { piece, offset };
   }

@@ -1,5 +1,5 @@
 /** Snapshots of a router: one version of each shard, at the node that led it then. */
-import { must } from '../base/index.js';
+import { assert, must } from '../base/index.js';
 import type { SlotMap } from '../metadata/index.js';
 import { shardSplit } from '../shard/index.js';
 import type { HeldShard } from './held-shard.js';
@@ -19,6 +19,7 @@ export class RoutedSnapshots {
   /** Returns the number of the snapshot. Throws THEMIS_UNAVAILABLE. */
   acquire(leaders: readonly ShardLeader[], slots: SlotMap): number {
     const shards = holdMoment(leaders).map((shard) => [shard.group, shard] as const);
+    assert(shards.length === slots.shards.length, 'a snapshot holds every shard of its map');
     this.#held.set(this.#next, { slots, shards: new Map(shards) });
     return this.#next++;
   }

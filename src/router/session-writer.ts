@@ -6,7 +6,7 @@
  * A shard that has given slots away refuses writes that name its former number. Its log shows in
  * the same way which writes were made; the rest stay here until `leave`.
  */
-import { errorCodes, isThemisError, ThemisError, Waiters } from '../base/index.js';
+import { assert, errorCodes, isThemisError, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import {
   checkedBytes,
@@ -165,6 +165,8 @@ export class SessionWriter {
     write: UnansweredWrite,
     operations: readonly WriteOperation[],
   ): void {
+    assert(attached === this.#attached, 'a write goes to the current attachment');
+    assert(!write.isAnswered, 'an answered write is not sent again');
     if (write.sequence === 0) {
       // The session has no number left: another one is opened when all of this one are answered.
       if (this.#sequence === this.#sequenceMax) return;
@@ -212,6 +214,8 @@ export class SessionWriter {
     this.#forget();
     this.#leader.answered();
     if (write.sequence !== 0) this.#sent--;
+    assert(this.#sent >= 0 && this.#sent <= this.#open, 'sent writes are among the open ones');
+    assert(this.#open > 0 || this.#bytes === 0, 'no memory is counted without an open write');
     if (this.#open === 0) this.#onAnswered.wake();
     if (this.#sent === 0 && this.#sequence === this.#sequenceMax) this.#renew();
     return true;

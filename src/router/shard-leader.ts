@@ -2,7 +2,7 @@
  * Finds the node that leads a shard, and calls it. Some errors name the next leader; otherwise all
  * nodes are probed until one answers.
  */
-import { isThemisError, ThemisError } from '../base/index.js';
+import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
 import type { ShardService } from '../shard/index.js';
 
@@ -86,6 +86,7 @@ export class ShardLeader {
   }
 
   answered(): void {
+    assert(this.#calls > 0, 'a call that is answered was counted');
     this.#calls--;
   }
 
@@ -175,6 +176,7 @@ export class ShardLeader {
 
   /** Probes each node with an empty read at the newest version, which only a leader answers. */
   async #search(): Promise<void> {
+    assert(!this.#isSearching, 'one search runs at a time');
     this.#isSearching = true;
     /** Nodes with a pending probe; some answer late or never. */
     const asked = new Set<ShardService>();

@@ -3,7 +3,7 @@
  * were checked against, so it is never sent again. When its leader is lost, the commit's sequence
  * number at the next leader shows whether it was written.
  */
-import { errorCodes, isThemisError, ThemisError } from '../base/index.js';
+import { assert, errorCodes, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { WriteCheck } from '../transaction/index.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -50,6 +50,7 @@ export class TransactionWrites {
     const client = session.client ?? (await session.opened);
     let sequence = 0;
     const number = () => {
+      assert(sequence === 0, 'a commit is proposed once');
       sequence = ++session.newest;
       return { client, sequence };
     };

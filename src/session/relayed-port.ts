@@ -1,5 +1,5 @@
 /** A connection to a node, relayed by another node. */
-import { isThemisError, messageOf, ThemisError } from '../base/index.js';
+import { assert, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Caller } from '../frames/index.js';
 import { type FramePort, noListener } from '../io/index.js';
@@ -87,6 +87,7 @@ export class RelayedPort implements FramePort {
   }
 
   #taken(bytes: number): void {
+    assert(bytes <= this.#bytes, 'a frame that is taken was counted');
     this.#bytes -= bytes;
     if (!this.#isFull || this.#bytes >= limits.frameBytesMax) return;
     this.#isFull = false;

@@ -1,5 +1,5 @@
 /** One group at a node behind a connection, as a router calls it. */
-import { isThemisError, ThemisError } from '../base/index.js';
+import { assert, isThemisError, ThemisError } from '../base/index.js';
 import type { Answered, Caller } from '../frames/index.js';
 import type {
   ChangeFeed,
@@ -180,7 +180,9 @@ export class RemoteShard implements ShardService {
 
   #removeHolder(version: number, reads: RemoteReads): void {
     const holders = [...(this.#holders.get(version) ?? [])];
-    holders.splice(holders.indexOf(reads), 1);
+    const at = holders.indexOf(reads);
+    assert(at >= 0, 'a version is released once for each hold');
+    holders.splice(at, 1);
     if (holders.length === 0) this.#holders.delete(version);
     else this.#holders.set(version, holders);
   }

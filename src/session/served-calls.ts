@@ -2,7 +2,7 @@
  * Answers the calls of one connection that go to a shard: reads, streams, watches, transactions.
  * Open resources are closed with the connection.
  */
-import { ThemisError } from '../base/index.js';
+import { assert, ThemisError } from '../base/index.js';
 import {
   type BodyReader,
   bodyOf,
@@ -209,7 +209,8 @@ export class ServedCalls {
     const held = this.#held.get(version) ?? new Set();
     this.#held.set(version, held.add(lease));
     return () => {
-      held.delete(lease);
+      const wasHeld = held.delete(lease);
+      assert(wasHeld, 'a version is returned once for each loan');
       if (held.size === 0) this.#held.delete(version);
       if (lease.close()) release();
     };

@@ -1,5 +1,5 @@
 /** A cursor that a caller reads page by page. */
-import { SerialQueue } from '../base/index.js';
+import { assert, SerialQueue } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { BodyWriter, type Resource } from '../frames/index.js';
 import type { LeasedCursor } from '../shard/index.js';
@@ -48,6 +48,7 @@ export class ServedCursor implements Resource {
 
   /** Refills the buffer once all of it is sent. The cursor may return fewer entries than exist. */
   async #read(count: number): Promise<StoreEntry | undefined> {
+    assert(this.#aheadAt === this.#ahead.length, 'buffered entries are sent before the next read');
     this.#ahead = await this.#cursor.nextv(Math.min(count, entriesMax));
     this.#aheadAt = 0;
     return this.#ahead[0];

@@ -2,7 +2,7 @@
  * Passes the frames of a client on to another node, which the client cannot reach. That node treats
  * the calls as this node's, so the rights of the client are checked here.
  */
-import { ThemisError, Waiters } from '../base/index.js';
+import { assert, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type Handlers, RelayedCalls, type Resource } from '../frames/index.js';
 import type { FramePort } from '../io/index.js';
@@ -69,6 +69,7 @@ class Relay implements Resource {
         continue;
       }
       this.#bytes -= frame.length;
+      assert(this.#frames.length > 0 || this.#bytes === 0, 'no bytes are counted without a frame');
       if (this.#isPaused && this.#bytes < limits.frameBytesMax) {
         this.#isPaused = false;
         this.#port.resume();

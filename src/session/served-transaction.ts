@@ -11,7 +11,7 @@
  *   ...
  *                     <--- the answer of `transaction`: how it ended
  */
-import { ThemisError, Waiters } from '../base/index.js';
+import { assert, ThemisError, Waiters } from '../base/index.js';
 import type { Resource } from '../frames/index.js';
 import {
   type Attempt,
@@ -75,13 +75,15 @@ export class ServedTransaction implements Resource {
 
   async #run(attempt: Attempt): Promise<void> {
     if (this.#isOver) throw abandoned();
+    const number = ++this.#begun;
     const ended = new Promise<AttemptEnd>((end) => {
-      this.#running = { number: ++this.#begun, attempt, end };
+      this.#running = { number, attempt, end };
     });
     this.#waiting.wake();
     const operations = await ended;
     this.#running = null;
     if (operations === null) throw abandoned();
+    assert(this.#begun === number, 'only the newest attempt commits');
     this.#operations = operations;
     attempt.write(operations);
   }

@@ -6,7 +6,7 @@
  * Readers of the committed state wait until that end is committed, because other shards may already
  * show the transaction.
  */
-import { ThemisError } from '../base/index.js';
+import { assert, must, ThemisError } from '../base/index.js';
 import type { KeyRange } from '../state/index.js';
 import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
@@ -88,11 +88,13 @@ export class KeyLocks {
       if (endsAt !== null) this.#ending.set(name, endsAt);
     }
     for (const name of lock.readNames) {
-      const others = (this.#readers.get(name) ?? 1) - 1;
+      const others = must(this.#readers.get(name), 'a read lock is counted') - 1;
       if (others === 0) this.#readers.delete(name);
       else this.#readers.set(name, others);
     }
     this.#ranges.delete(lock);
+    const locked = this.#writers.size + this.#readers.size + this.#ranges.size;
+    assert(this.#locks.size > 0 || locked === 0, 'no key stays locked without a transaction');
     for (const resolve of lock.waiting) resolve();
     this.released();
   }

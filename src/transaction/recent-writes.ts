@@ -8,6 +8,7 @@
  * Writes are recorded only while a transaction is open. The memory is bounded: the oldest writes
  * are dropped, and a transaction that began before them has to begin again.
  */
+import { assert } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { isInSpans, joined, type KeySpan, nameOf } from './key-span.js';
 
@@ -59,6 +60,7 @@ export class RecentWrites {
       last.open++;
       return last;
     }
+    assert(last === undefined || last.version < version, 'readers begin in the order of versions');
     const reader = { version, open: 1 };
     this.#readers.push(reader);
     return reader;
@@ -66,6 +68,7 @@ export class RecentWrites {
 
   /** To be called once for each `begin`. */
   end(reader: Reader): void {
+    assert(reader.open > 0, 'a reader ends once for each begin');
     reader.open--;
     if (reader.open > 0) return;
     const at = this.#readers.indexOf(reader);
@@ -78,6 +81,7 @@ export class RecentWrites {
 
   /** A write was proposed. Versions never fall from one call to the next. */
   add(key: Uint8Array, version: number): void {
+    assert(version >= (this.#versions.at(-1) ?? 0), 'writes are recorded in the order of versions');
     const name = nameOf(key);
     this.#keys.push(name);
     this.#versions.push(version);
@@ -128,6 +132,7 @@ export class RecentWrites {
       this.#bytes -= name.length + entryBytes;
       this.#first++;
     }
+    assert(this.size > 0 || this.#bytes === 0, 'no memory is counted without a write');
     if (this.#first * 2 < this.#keys.length) return;
     this.#keys = this.#keys.slice(this.#first);
     this.#versions = this.#versions.slice(this.#first);

@@ -1,5 +1,5 @@
 /** Runs the callbacks of transactions, each with a timeout. */
-import { ThemisError } from '../base/index.js';
+import { assert, ThemisError } from '../base/index.js';
 import type { Timers } from '../io/index.js';
 import type { Attempt } from './transactions.js';
 
@@ -39,6 +39,7 @@ export class RunningCallbacks {
   ): Promise<T> {
     return new Promise((resolve, reject) => {
       const place = this.#free.pop() ?? this.#running.length;
+      assert((this.#running[place] ?? null) === null, 'a free place has no callback');
       const ended = (): void => {
         timer.cancel();
         this.#running[place] = null;

@@ -6,7 +6,7 @@
  * Within an attempt a read either gives the value of that moment, or throws
  * THEMIS_TRANSACTION_CONFLICT: the callback never sees two versions.
  */
-import { isThemisError, must, ThemisError } from '../base/index.js';
+import { assert, isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../state/index.js';
@@ -412,6 +412,7 @@ export class TransactionAttempt implements Attempt {
     // Keeps the reads of all shards consistent with this moment.
     if (this.#begun.length > 0) this.#checkTogether(this.#begun);
     else this.#wallMs = shard.wallMs;
+    assert(this.#begunAt(number) === undefined, 'an attempt reads one version of a shard');
     const reads = new ShardReads(number, shard);
     this.#begun.push(reads);
     return reads;

@@ -8,7 +8,7 @@
  *                    writers wait, for a bounded time: plain writes take no turns, and ranges
  *                    have no keys to take them on.
  */
-import { ThemisError } from '../base/index.js';
+import { assert, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
@@ -121,8 +121,10 @@ export class TransactionRunner implements Transactions {
 
   /** Hands the slot to the first waiting transaction. */
   #leave(): void {
+    assert(this.#running > 0, 'a transaction that ends was counted');
     const [next] = this.#waiting;
     if (next !== undefined) {
+      assert(this.#running === limits.transactionsAtOnce, 'transactions wait only at the limit');
       this.#waiting.delete(next);
       next();
       return;

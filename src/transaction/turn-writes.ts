@@ -5,6 +5,7 @@
  * Each write is refused or proposed by its own check, at the moment at which the command is
  * proposed. Without room for the command each write goes alone, and waits for room by itself.
  */
+import { assert } from '../base/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { type CommandOperation, commandOperationBytes } from './command-operations.js';
 import type { WriteCheck } from './write-check.js';
@@ -84,7 +85,12 @@ export class TickWrites {
         continue;
       }
       // Sequence numbers rise, so the last one covers all.
-      number = one.write.number?.() ?? number;
+      const own = one.write.number?.();
+      if (own !== undefined && number !== undefined) {
+        assert(own.client === number.client, 'the writes of a command share one session');
+        assert(own.sequence > number.sequence, 'the sequence numbers of a command rise');
+      }
+      number = own ?? number;
       for (const operation of one.write.operations) operations.push(operation);
       proposed.push(one);
       hasEnded ||= one.write.proposed !== undefined;

@@ -5,7 +5,7 @@
  * Normally the coordinator ends a transaction. This class ends abandoned ones: the transaction's
  * first shard tries first, so that elections rarely collide.
  */
-import { inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
+import { assert, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
 import { pause, type TimerHandle, type Timers } from '../../io/index.js';
 import type { CommandOperation } from '../command-operations.js';
 import { type KeyLocks, keysLocked } from '../key-locks.js';
@@ -115,6 +115,10 @@ export class VotingParts {
   /** Transactions that have a record here. */
   get open(): number {
     return this.#parts.size;
+  }
+
+  has(transaction: string): boolean {
+    return this.#parts.has(transaction);
   }
 
   /** See Participant. */
@@ -256,6 +260,8 @@ export class VotingParts {
   #changePart(transaction: string, part: VotingPart, state: VotingState): Promise<boolean> {
     const before = part.state;
     if (state.kind !== 'prepared') return this.#end(transaction, part, state);
+    assert(before.kind === 'prepared', 'only a prepared part votes');
+    assert(state.vote.elected >= before.vote.elected, 'the number of a vote never falls');
     const value = encodeRecord({ kind: 'vote', vote: state.vote });
     return this.#write([{ type: 'put', key: voteKey(transaction), value }], () => {
       if (part.state !== before || this.#parts.get(transaction) !== part) return false;
@@ -273,6 +279,7 @@ export class VotingParts {
       this.#deps.forget(transaction);
       return true;
     }
+    assert(before.kind === 'prepared', 'only a prepared part is written or aborted');
     const isWritten = state.kind === 'written';
     const key = recordKey(transaction);
     const record: CommandOperation = isWritten

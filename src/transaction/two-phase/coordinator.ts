@@ -9,7 +9,7 @@
  *
  * A failure before step 3 ends the attempt, and the shards release the keys.
  */
-import { isThemisError, ThemisError } from '../../base/index.js';
+import { assert, isThemisError, ThemisError } from '../../base/index.js';
 import type { VotingAnswer, VotingMessage } from '../three-phase/messages.js';
 
 /** A local or remote shard that a transaction writes. */
@@ -47,6 +47,10 @@ export interface CrossShardCommit {
 
 export async function commitOverShards(commit: CrossShardCommit): Promise<void> {
   const { name, home, others, confirmReads } = commit;
+  assert(
+    others.every(({ number }) => number > home.number),
+    'home is the first shard, so that all commits lock in one order',
+  );
   try {
     // First, so that one of two transactions with the same home proceeds.
     const locked = home.lock(name);

@@ -3,7 +3,7 @@
  * of each kind runs at a time: a hundred thousand transactions at once would block everything else,
  * and a leaderless shard blocks only those that need it.
  */
-import { isThemisError } from '../../base/index.js';
+import { assert, isThemisError } from '../../base/index.js';
 import { isStagedAtHome, type Part } from './part-state.js';
 
 /** Transactions in one state that need the same shards for their next step. */
@@ -67,6 +67,7 @@ export class OrphanQueue {
   async #run(line: OrphanLane): Promise<void> {
     const { batches, sample } = line;
     const added = this.#added;
+    assert(!line.isRunning, 'one batch of a kind runs at a time');
     line.isRunning = true;
     // Lets the first batch collect the additions of this tick.
     await Promise.resolve();

@@ -13,7 +13,7 @@
  *
  * Normally the coordinator ends a transaction; see orphans.ts for abandoned ones.
  */
-import { ThemisError } from '../../base/index.js';
+import { assert, ThemisError } from '../../base/index.js';
 import type { TimerHandle, Timers } from '../../io/index.js';
 import type { CommandOperation } from '../command-operations.js';
 import { type KeyLocks, keysLocked, type LockedKeys } from '../key-locks.js';
@@ -173,11 +173,10 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   /** Locks keys at home. Throws THEMIS_TRANSACTION_CONFLICT. */
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
-    const { locks } = this.#deps;
-    if (!locks.take(transaction, keys)) {
+    if (!this.#take(transaction, keys)) {
       // A pending write of this tick may release the conflicting lock.
       this.#writes.flush();
-      if (!locks.take(transaction, keys)) throw keysLocked();
+      if (!this.#take(transaction, keys)) throw keysLocked();
     }
     const part = { reads: keys.reads, operations };
     this.#add(transaction, { kind: 'locked', part }, operations);
@@ -196,7 +195,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       operations: [{ type: 'put', key: recordKey(transaction), value }],
       check: () => {
         check();
-        if (!this.#deps.locks.take(transaction, keys)) throw keysLocked();
+        if (!this.#take(transaction, keys)) throw keysLocked();
         this.#add(transaction, { kind: 'prepared', home }, operations);
       },
     });
@@ -287,6 +286,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const check = (): void => {
       if (!isOpen()) throw keysLocked();
       endsAt = nextIndex();
+      assert(endsAt > 0, 'the end of a part has an index');
       if (part.state.kind === 'staged') this.#countEnd(part, isCommitted);
       if (ended === null) this.#drop(transaction);
       else part.state = ended;
@@ -380,6 +380,12 @@ export class Participant implements TransactionPeer, PartsOfShard {
     throw new ThemisError('THEMIS_NOT_LEADER', 'Leadership was lost; ask the next leader.');
   }
 
+  /** A remote coordinator chooses the name, so one that is in use is refused like a conflict. */
+  #take(transaction: string, keys: LockedKeys): boolean {
+    if (this.#parts.has(transaction) || this.#voting.has(transaction)) return false;
+    return this.#deps.locks.take(transaction, keys);
+  }
+
   #add(transaction: string, state: PartState, operations: readonly CommandOperation[]): Part {
     const nowMs = this.#deps.nowMs();
     const part: Part = {
@@ -419,7 +425,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** Releases the keys of a part that is only locked: the transaction never commits. */
   #giveUp(transaction: string, reason: AbortReason): void {
     const part = this.#drop(transaction);
-    if (part !== undefined) part.isCommitted = false;
+    if (part === undefined) return;
+    assert(part.state.kind === 'locked', 'only a part without a record is aborted in memory');
+    part.isCommitted = false;
     this.#deps.meter.aborted(reason);
     this.#deps.locks.release(transaction, null);
   }

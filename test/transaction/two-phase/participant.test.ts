@@ -70,6 +70,8 @@ test('a transaction goes on behind those that end in the same turn', async () =>
   participant.lock('a', part('at home'));
   await participant.decide('a', [], { check: pass, place: null });
   await participant.prepare('b', { ...part('elsewhere'), home: 1 }, pass);
+  const isConflict = (error: unknown) => codeOf(error) === 'THEMIS_TRANSACTION_CONFLICT';
+  assert.throws(() => participant.lock('b', part('free')), isConflict, 'the name is in use');
   const ends = [participant.finish('b', true), participant.finish('a', true)];
   const next = participant.prepare('c', { ...part('elsewhere'), home: 1 }, pass);
   participant.lock('d', part('at home'));
