@@ -35,7 +35,7 @@ export interface ClientStoreDeps {
 interface KnownNode {
   readonly node: RemoteNode;
   readonly address: string;
-  readonly way: NodeDialer;
+  readonly dialer: NodeDialer;
 }
 
 /** The nodes that are known, and their shards. */
@@ -82,7 +82,7 @@ class RemoteNodes {
 
   #relaysTo(number: number): (() => FramePort)[] {
     return [...this.#nodes.values()]
-      .filter(({ node, way }) => node.number !== number && way.isOpen)
+      .filter(({ node, dialer }) => node.number !== number && dialer.isOpen)
       .map(
         ({ node }) =>
           () =>
@@ -95,14 +95,14 @@ class RemoteNodes {
     if (known?.address === address) return known.node;
     known?.node.close();
     const { clock, timers, hold, openSession, view } = this.#deps;
-    const way = new NodeDialer({
+    const dialer = new NodeDialer({
       clock,
       openDirect: () => openSession(address),
       relays: () => this.#relaysTo(number),
     });
-    const connect = () => way.connect();
+    const connect = () => dialer.connect();
     const node = new RemoteNode({ number, timers, hold, connect, lost: () => view.refresh() });
-    this.#nodes.set(number, { node, address, way });
+    this.#nodes.set(number, { node, address, dialer });
     return node;
   }
 }

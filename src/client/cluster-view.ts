@@ -24,20 +24,20 @@ export interface ClusterTrackerDeps {
 }
 
 export class ClusterTracker {
-  readonly #options: ClusterTrackerDeps;
+  readonly #deps: ClusterTrackerDeps;
   #newest: ClusterDescription;
   #isRefreshing = false;
   #isClosed = false;
 
   /** Rejects when no node answers. */
-  static async open(options: ClusterTrackerDeps): Promise<ClusterTracker> {
-    return new ClusterTracker(options, await options.describe());
+  static async open(deps: ClusterTrackerDeps): Promise<ClusterTracker> {
+    return new ClusterTracker(deps, await deps.describe());
   }
 
-  private constructor(options: ClusterTrackerDeps, newest: ClusterDescription) {
-    this.#options = options;
+  private constructor(deps: ClusterTrackerDeps, newest: ClusterDescription) {
+    this.#deps = deps;
     this.#newest = newest;
-    options.changed(newest);
+    deps.changed(newest);
   }
 
   get newest(): ClusterDescription {
@@ -48,7 +48,7 @@ export class ClusterTracker {
   refresh(): void {
     if (this.#isRefreshing || this.#isClosed) return;
     this.#isRefreshing = true;
-    this.#options.timers.after(limits.clientRefreshMs, () => {
+    this.#deps.timers.after(limits.clientRefreshMs, () => {
       this.#ask().finally(() => {
         this.#isRefreshing = false;
       });
@@ -62,12 +62,12 @@ export class ClusterTracker {
   async #ask(): Promise<void> {
     if (this.#isClosed) return;
     try {
-      const found = await this.#options.describe();
+      const found = await this.#deps.describe();
       // A node of another cluster may have taken the address of one that is gone.
       const isSame = found.clusterId === this.#newest.clusterId;
       if (!isSame || found.revision <= this.#newest.revision) return;
       this.#newest = found;
-      this.#options.changed(found);
+      this.#deps.changed(found);
     } catch (error) {
       // The next call that fails asks again.
       if (!isThemisError(error)) throw error;

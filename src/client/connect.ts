@@ -44,7 +44,7 @@ export async function connectWithin<K, V>(
 }
 
 const firstKey = new Uint8Array(0);
-const behindAllKeys = new Uint8Array(limits.keyBytesMax).fill(0xff);
+const afterAllKeys = new Uint8Array(limits.keyBytesMax).fill(0xff);
 
 /** A class without members of its own: clients are used where stores of `open` are. */
 function clientOf<K, V>(
@@ -61,7 +61,7 @@ function clientOf<K, V>(
     /** `diskBytes` is that of the entries at one replica each. */
     override async contents(): Promise<StoreContents> {
       const totals = await super.contents();
-      return { ...totals, diskBytes: await this.approximateSize(firstKey, behindAllKeys) };
+      return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys) };
     }
   }
   const { keyEncoding, valueEncoding } = options;

@@ -44,12 +44,12 @@ interface Proof {
 const renewalShare = 0.5;
 
 export class NearReads {
-  readonly #options: NearReadsDeps;
+  readonly #deps: NearReadsDeps;
   readonly #replicas: ReplicaSource;
   readonly #shards = new Map<number, NearShard>();
 
-  constructor(options: NearReadsDeps, replicas: ReplicaSource) {
-    this.#options = options;
+  constructor(deps: NearReadsDeps, replicas: ReplicaSource) {
+    this.#deps = deps;
     this.#replicas = replicas;
   }
 
@@ -57,7 +57,7 @@ export class NearReads {
   async getMany(leader: ShardLeader, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     let shard = this.#shards.get(leader.group);
     if (shard === undefined) {
-      shard = new NearShard(this.#options, this.#replicas, leader);
+      shard = new NearShard(this.#deps, this.#replicas, leader);
       this.#shards.set(leader.group, shard);
     }
     try {
@@ -70,7 +70,7 @@ export class NearReads {
 }
 
 class NearShard {
-  readonly #options: NearReadsDeps;
+  readonly #deps: NearReadsDeps;
   readonly #replicas: ReplicaSource;
   readonly #leader: ShardLeader;
   readonly #balancer: Balancer;
@@ -80,9 +80,9 @@ class NearShard {
   #proofs: readonly Proof[] = [];
   #asking: Promise<Proof> | null = null;
 
-  constructor(options: NearReadsDeps, replicas: ReplicaSource, leader: ShardLeader) {
-    const { zone, clock, random } = options;
-    this.#options = options;
+  constructor(deps: NearReadsDeps, replicas: ReplicaSource, leader: ShardLeader) {
+    const { zone, clock, random } = deps;
+    this.#deps = deps;
     this.#replicas = replicas;
     this.#leader = leader;
     const stream = random.stream(`replicas of ${leader.group}`);
@@ -92,7 +92,7 @@ class NearShard {
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     const at = { kind: 'applied', from: await this.#version() } as const;
     this.#look();
-    const { calls, clock } = this.#options;
+    const { calls, clock } = this.#deps;
     return calls.run({
       methods: 'read',
       deadline: Deadline.after(clock, limits.nearReadMs),
@@ -113,7 +113,7 @@ class NearShard {
   }
 
   async #version(): Promise<number> {
-    const { clock, maxStalenessMs } = this.#options;
+    const { clock, maxStalenessMs } = this.#deps;
     const nowMs = clock.monotonicMs();
     this.#proofs = this.#proofs.filter(({ askedMs }) => nowMs - askedMs <= maxStalenessMs);
     const newestMs = this.#proofs.at(-1)?.askedMs ?? Number.NEGATIVE_INFINITY;

@@ -55,11 +55,11 @@ export class NodeDialer {
 /** Reports once whether a frame arrived before the connection ended. */
 class WatchedPort implements FramePort {
   readonly #port: FramePort;
-  #told: ((hasAnswered: boolean) => void) | null;
+  #report: ((hasAnswered: boolean) => void) | null;
 
-  constructor(port: FramePort, told: (hasAnswered: boolean) => void) {
+  constructor(port: FramePort, report: (hasAnswered: boolean) => void) {
     this.#port = port;
-    this.#told = told;
+    this.#report = report;
   }
 
   get listener(): FrameListener {
@@ -69,12 +69,12 @@ class WatchedPort implements FramePort {
   set listener(listener: FrameListener) {
     this.#port.listener = {
       received: (frame) => {
-        this.#tell(true);
+        this.#reportOnce(true);
         listener.received(frame);
       },
       drained: () => listener.drained(),
       ended: (error) => {
-        this.#tell(false);
+        this.#reportOnce(false);
         listener.ended(error);
       },
     };
@@ -93,12 +93,12 @@ class WatchedPort implements FramePort {
   }
 
   end(): void {
-    this.#told = null;
+    this.#report = null;
     this.#port.end();
   }
 
-  #tell(hasAnswered: boolean): void {
-    this.#told?.(hasAnswered);
-    this.#told = null;
+  #reportOnce(hasAnswered: boolean): void {
+    this.#report?.(hasAnswered);
+    this.#report = null;
   }
 }

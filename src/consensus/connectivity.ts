@@ -40,7 +40,7 @@ interface PeerState {
   heard: ReadonlySet<number>;
 }
 
-const nobody: ReadonlySet<number> = new Set();
+const noPeers: ReadonlySet<number> = new Set();
 const noNodes: readonly number[] = [];
 
 type Beat = readonly [to: number, heartbeat: Heartbeat];
@@ -85,7 +85,7 @@ export class Connectivity implements ClusterView {
   heardBy(node: number): ReadonlySet<number> {
     if (node === this.#self) return this.#heardHere;
     const peer = this.#peers.get(node);
-    return peer?.fresh === true ? peer.heard : nobody;
+    return peer?.fresh === true ? peer.heard : noPeers;
   }
 
   isFit(node: number): boolean {
@@ -132,7 +132,7 @@ export class Connectivity implements ClusterView {
         boot: 0,
         sequence: 0,
         fit: false,
-        heard: nobody,
+        heard: noPeers,
       });
       this.#nextBeatMs = Number.NEGATIVE_INFINITY;
     }

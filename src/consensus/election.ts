@@ -43,7 +43,7 @@ export const consensusTiming: ConsensusTiming = {
  * syncs, its own and those of others. Without backoff, on slow disks each election would be ended
  * by the next one, forever.
  */
-export function patienceAfter(elections: number): number {
+export function backoffAfter(elections: number): number {
   const failed = Math.max(0, elections - limits.usualElections);
   return 2 ** Math.min(failed, limits.electionBackoffDoublingsMax);
 }
@@ -55,11 +55,11 @@ export function patienceAfter(elections: number): number {
 export function electionDelay(
   timing: ConsensusTiming,
   random: RandomStream,
-  { leaderless, patience }: { readonly leaderless: number; readonly patience: number },
+  { leaderless, backoff }: { readonly leaderless: number; readonly backoff: number },
 ): number {
   const { electionMinMs, electionMaxMs } = timing;
   const spreadMs = Math.max(0, leaderless - limits.electionsAtOnce);
-  const rangeMs = Math.floor(electionMaxMs - electionMinMs) * patience + spreadMs;
+  const rangeMs = Math.floor(electionMaxMs - electionMinMs) * backoff + spreadMs;
   return electionMinMs + random.below(Math.max(1, rangeMs));
 }
 

@@ -30,9 +30,9 @@ export class FollowerProgress {
   matchIndex = 0;
   nextIndex: number;
   /** The last commit index sent to it, and the last one that it acknowledged. */
-  toldCommit = 0;
+  sentCommit = 0;
   knownCommit = 0;
-  toldAtMs = 0;
+  commitSentAtMs = 0;
   /** When the oldest unanswered message was sent; Infinity for none. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
   /** The newest round that it answered, and the one that it was asked for last. */
@@ -115,7 +115,7 @@ export class FollowerProgress {
   started(boot: number): void {
     if (this.boot !== 0) {
       this.knownCommit = 0;
-      this.toldCommit = 0;
+      this.sentCommit = 0;
       if (this.state !== 'snapshot') this.probe();
     }
     this.boot = boot;

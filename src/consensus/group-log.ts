@@ -151,7 +151,7 @@ export class GroupLog {
   }
 
   /** Discards everything up to and including the named entry. */
-  leaveBehind(name: EntryName): void {
+  discardUpTo(name: EntryName): void {
     const { index } = name;
     if (index <= this.#base.index) return;
     assert(index <= this.lastIndex, 'the log goes on behind its base');

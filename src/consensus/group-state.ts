@@ -8,7 +8,7 @@ import type { RandomStream } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { type Ballot, nodeOf } from './ballot.js';
 import type { ClusterView } from './cluster-view.js';
-import { type ConsensusTiming, consensusTiming, patienceAfter } from './election.js';
+import { backoffAfter, type ConsensusTiming, consensusTiming } from './election.js';
 import { type EntryBlock, type EntryName, entryKinds, joined } from './entry-block.js';
 import type { WindowLimits } from './follower-progress.js';
 import type { GroupEffect } from './group-effect.js';
@@ -88,7 +88,7 @@ export class GroupState {
   #tailKnown: boolean;
   #isDamageNoted: boolean;
   #commitIndex: number;
-  #toldCommit: number;
+  #reportedCommit: number;
   /**
    * Commit index that the driver has consumed; entries up to it are kept for other members only. A
    * node may step a group twice at one instant before its driver consumes anything.
@@ -96,26 +96,26 @@ export class GroupState {
   #takenCommit: number;
   /** Of the base of the log, then those of entries, in order. */
   #memberships: LoggedMembership[];
-  #toldMembership: LoggedMembership | null = null;
+  #reportedMembership: LoggedMembership | null = null;
   #sessions: Uint8Array;
   /** The last entry that the journal's base covers. */
   #journalBase: EntryName;
 
-  constructor(options: GroupDeps) {
-    const { recovered } = options;
-    this.group = options.group;
-    this.self = options.self;
-    this.priority = options.priority;
-    this.view = options.view;
-    this.kernel = options.kernel;
-    this.random = options.random;
-    this.timing = options.timing ?? consensusTiming;
-    this.window = options.window ?? {
+  constructor(deps: GroupDeps) {
+    const { recovered } = deps;
+    this.group = deps.group;
+    this.self = deps.self;
+    this.priority = deps.priority;
+    this.view = deps.view;
+    this.kernel = deps.kernel;
+    this.random = deps.random;
+    this.timing = deps.timing ?? consensusTiming;
+    this.window = deps.window ?? {
       blocksMax: limits.windowBlocksMax,
       bytesMax: limits.windowBytesMax,
     };
-    this.blockBytesMax = options.blockBytesMax ?? limits.acceptBytesMax;
-    this.#keptBytesMax = options.keptBytesMax ?? limits.groupEntriesBytesMax;
+    this.blockBytesMax = deps.blockBytesMax ?? limits.acceptBytesMax;
+    this.#keptBytesMax = deps.keptBytesMax ?? limits.groupEntriesBytesMax;
     const { baseIndex: index, baseBallot: ballot, baseChain: chain } = recovered;
     this.#journalBase = { index, ballot, chain };
     this.log = new GroupLog(this.#journalBase, recovered.blocks);
@@ -127,7 +127,7 @@ export class GroupState {
     this.#tailKnown = recovered.tailKnown;
     this.#isDamageNoted = recovered.tailKnown;
     this.#commitIndex = Math.max(recovered.commitIndex, index);
-    this.#toldCommit = index;
+    this.#reportedCommit = index;
     this.#takenCommit = index;
     this.#sessions = recovered.sessions;
     this.#memberships = [{ index, membership: recovered.membership }];
@@ -135,7 +135,7 @@ export class GroupState {
   }
 
   begin(nowMs: number, effects: GroupEffect[]): void {
-    if (nowMs > this.nowMs) this.#takenCommit = this.#toldCommit;
+    if (nowMs > this.nowMs) this.#takenCommit = this.#reportedCommit;
     this.nowMs = nowMs;
     this.effects = effects;
     if (this.#isDamageNoted) return;
@@ -148,13 +148,13 @@ export class GroupState {
   end(): void {
     if (this.log.bytes > this.#keptBytesMax) this.#evict();
     const whole = this.wholeCommit;
-    if (whole > this.#toldCommit) {
-      this.#toldCommit = whole;
+    if (whole > this.#reportedCommit) {
+      this.#reportedCommit = whole;
       this.effects.push({ type: 'commit', index: whole });
     }
     const newest = this.#memberships.at(-1) as LoggedMembership;
-    if (newest !== this.#toldMembership) {
-      this.#toldMembership = newest;
+    if (newest !== this.#reportedMembership) {
+      this.#reportedMembership = newest;
       const { membership, index } = newest;
       this.effects.push({ type: 'membership', membership, committed: index <= this.#commitIndex });
     }
@@ -203,8 +203,8 @@ export class GroupState {
   }
 
   /** Backoff factor for the timeouts and delays of elections. */
-  get patience(): number {
-    return patienceAfter(this.elections);
+  get backoff(): number {
+    return backoffAfter(this.elections);
   }
 
   /** Journals the promise to reject lower ballots. */
@@ -327,7 +327,7 @@ export class GroupState {
   }
 
   /** Cuts the log at the first hole: later entries were never chosen, the hole's may have been. */
-  giveUpHole(): void {
+  cutAtHole(): void {
     // Slots of the hole may be known to be committed: they come back from other logs.
     this.#cut(this.log.wholeTo);
     this.#tailKnown = false;
@@ -366,7 +366,11 @@ export class GroupState {
     if (index <= this.#commitIndex) return;
     this.#commitIndex = index;
     const newest = this.#memberships.at(-1) as LoggedMembership;
-    if (newest.index <= index && this.#toldMembership === newest && this.#memberships.length > 1) {
+    if (
+      newest.index <= index &&
+      this.#reportedMembership === newest &&
+      this.#memberships.length > 1
+    ) {
       this.#memberships = [newest];
       this.effects.push({ type: 'membership', membership: newest.membership, committed: true });
     }
@@ -382,7 +386,7 @@ export class GroupState {
     this.#journalBase = name;
     this.#sessions = sessions;
     this.#writeBase(false);
-    if (this.log.wholeTo < index) this.log.leaveBehind(name);
+    if (this.log.wholeTo < index) this.log.discardUpTo(name);
     else this.log.evict(index, this.#keptBytesMax * laggingPart);
   }
 
@@ -416,10 +420,10 @@ export class GroupState {
     this.#sessions = sessions;
     const behind = this.#memberships.filter(({ index }) => stays && index > base.index);
     this.#memberships = [{ index: base.index, membership }, ...behind];
-    if (stays) log.leaveBehind(base);
+    if (stays) log.discardUpTo(base);
     else log.reset(base);
     this.#commitIndex = Math.max(this.#commitIndex, base.index);
-    this.#toldCommit = Math.max(this.#toldCommit, base.index);
+    this.#reportedCommit = Math.max(this.#reportedCommit, base.index);
     this.#proveTail(base.ballot);
     this.#writeBase(!stays);
   }

@@ -59,7 +59,7 @@ export interface JournalReplayDeps {
 }
 
 export class JournalReplay {
-  readonly #options: JournalReplayDeps;
+  readonly #deps: JournalReplayDeps;
   readonly #blocks = new ReplayedBlocks();
   #base: RaisedBase | null = null;
   #promised: Ballot = 0;
@@ -74,8 +74,8 @@ export class JournalReplay {
   #firstSequence = 0;
   #sequence = 0;
 
-  constructor(options: JournalReplayDeps) {
-    this.#options = options;
+  constructor(deps: JournalReplayDeps) {
+    this.#deps = deps;
   }
 
   /** The next record that is intact; blocks are kept, so they must not change any more. */
@@ -102,7 +102,7 @@ export class JournalReplay {
         this.#rebase(record);
         break;
     }
-    this.#leaveBehind();
+    this.#discardApplied();
   }
 
   /**
@@ -176,7 +176,7 @@ export class JournalReplay {
   }
 
   #accept({ block: whole, commitIndex, endKnown }: AcceptRecord): void {
-    const block = this.#behindBase(whole);
+    const block = this.#afterBase(whole);
     if (block === null) throw contradiction(`entries up to ${whole.lastIndex} are below its base`);
     this.#settle(block.previous);
     const isKnown = this.#base !== null && !this.#startOpen && !this.#inDoubt;
@@ -193,7 +193,7 @@ export class JournalReplay {
   }
 
   #repair(whole: EntryBlock): void {
-    const block = this.#behindBase(whole);
+    const block = this.#afterBase(whole);
     if (block === null) return;
     this.#settle(block.previous);
     const behind = block.lastIndex + 1;
@@ -223,7 +223,7 @@ export class JournalReplay {
     }
     if (isOther || replaces) this.#blocks.removeFrom(index + 1);
     this.#blocks.removeUpTo(index);
-    const { kernel, sessionsMax } = this.#options;
+    const { kernel, sessionsMax } = this.#deps;
     this.#base = new RaisedBase(record, kernel, sessionsMax);
     if (replaces && endKnown) this.#endIsKnown();
     else if (replaces || (!endKnown && !this.#inDoubt)) this.#endIsOpen();
@@ -231,8 +231,8 @@ export class JournalReplay {
   }
 
   /** Discards the oldest applied entries. Stops at a hole, which may contain session entries. */
-  #leaveBehind(): void {
-    const { appliedIndex, keptBytesMax = limits.groupEntriesBytesMax } = this.#options;
+  #discardApplied(): void {
+    const { appliedIndex, keptBytesMax = limits.groupEntriesBytesMax } = this.#deps;
     const last = Math.min(appliedIndex, this.#commitIndex, this.#doubtFrom - 1);
     while (this.#base !== null && this.#blocks.bytes > keptBytesMax) {
       const { first } = this.#blocks;
@@ -276,7 +276,7 @@ export class JournalReplay {
   }
 
   /** The part of a block that lies after the base, or null. */
-  #behindBase(block: EntryBlock): EntryBlock | null {
+  #afterBase(block: EntryBlock): EntryBlock | null {
     const index = this.#base?.index ?? 0;
     if (block.lastIndex <= index) return null;
     return block.part(Math.max(block.firstIndex, index + 1), block.lastIndex);

@@ -238,9 +238,9 @@ export class Leadership {
   #notice(progress: FollowerProgress): void {
     const { commitIndex, nowMs, timing } = this.#state;
     if (progress.knownCommit >= commitIndex) return;
-    const isTold = progress.toldCommit === commitIndex;
+    const isSent = progress.sentCommit === commitIndex;
     // Under load, the next accept carries it.
-    const dueAtMs = progress.toldAtMs + (isTold ? timing.retryMs : timing.commitNoticeMs);
+    const dueAtMs = progress.commitSentAtMs + (isSent ? timing.retryMs : timing.commitNoticeMs);
     if (nowMs < dueAtMs) {
       this.#noticeAtMs = Math.min(this.#noticeAtMs, dueAtMs);
       return;
@@ -287,8 +287,8 @@ export class Leadership {
       commitIndex,
       round: this.#reads.round,
     });
-    progress.toldCommit = commitIndex;
-    progress.toldAtMs = state.nowMs;
+    progress.sentCommit = commitIndex;
+    progress.commitSentAtMs = state.nowMs;
     progress.sent(
       block?.lastIndex ?? nextIndex - 1,
       block?.bytes ?? 0,

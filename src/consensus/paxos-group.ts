@@ -34,12 +34,12 @@ export class PaxosGroup implements GroupReplica {
   /** Nothing was stepped yet: the first tick is wanted at once. */
   #isNew = true;
   /** Roles change in steps only. */
-  #told: GroupRole;
+  #reportedRole: GroupRole;
 
-  constructor(options: GroupDeps) {
-    this.#state = new GroupState(options);
+  constructor(deps: GroupDeps) {
+    this.#state = new GroupState(deps);
     this.#acceptor = new Acceptor(this.#state);
-    this.#told = this.role;
+    this.#reportedRole = this.role;
   }
 
   get role(): GroupRole {
@@ -142,8 +142,8 @@ export class PaxosGroup implements GroupReplica {
     this.#watch(nowMs);
     this.#state.end();
     const after = this.role;
-    if (isSameRole(this.#told, after)) return;
-    this.#told = after;
+    if (isSameRole(this.#reportedRole, after)) return;
+    this.#reportedRole = after;
     effects.push({ type: 'role', role: after });
   }
 
@@ -286,10 +286,10 @@ export class PaxosGroup implements GroupReplica {
   }
 
   #waitForElection(longerMs: number): void {
-    const { nowMs, timing, random, view, patience } = this.#state;
+    const { nowMs, timing, random, view, backoff } = this.#state;
     const { leaderless } = view;
-    const delayMs = electionDelay(timing, random, { leaderless, patience });
-    this.#electionAtMs = nowMs + longerMs * patience + delayMs;
+    const delayMs = electionDelay(timing, random, { leaderless, backoff });
+    this.#electionAtMs = nowMs + longerMs * backoff + delayMs;
   }
 
   /**

@@ -118,7 +118,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
         break;
       case 'tick':
         this.#connectivity.tick(nowMs);
-        this.#forgetGuests();
+        this.#expireGuests();
         break;
       case 'group': {
         const hosted = this.#hosted.get(event.group);
@@ -297,7 +297,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   /** Removes the guests whose heartbeats have stopped. */
-  #forgetGuests(): void {
+  #expireGuests(): void {
     const before = this.#guests.size;
     for (const node of this.#guests) {
       if (!this.#connectivity.hears(node)) this.#guests.delete(node);

@@ -25,14 +25,14 @@ export class SingleVoter implements ReplicatedLog {
   #committed: number;
   listener: ReplicatedLogListener = { committed: () => undefined, failed: () => undefined };
 
-  constructor(options: SingleVoterDeps) {
-    this.memory = options.storage.memory;
-    this.#storage = options.storage;
-    this.#stream = options.stream;
-    this.ballot = options.ballot;
-    this.#proposed = options.lastIndex;
-    this.#committed = options.lastIndex;
-    options.storage.listener = {
+  constructor(deps: SingleVoterDeps) {
+    this.memory = deps.storage.memory;
+    this.#storage = deps.storage;
+    this.#stream = deps.stream;
+    this.ballot = deps.ballot;
+    this.#proposed = deps.lastIndex;
+    this.#committed = deps.lastIndex;
+    deps.storage.listener = {
       durable: (stream, index, position) => {
         assert(stream === this.#stream && index <= this.#proposed, 'durable means proposed');
         this.#committed = index;

@@ -17,7 +17,7 @@ export class StateHashes {
   /** By index: by node: the hash. */
   readonly #hashes = new Map<number, Map<number, bigint>>();
   /** Divergences that were already reported. */
-  readonly #accused = new Map<number, Set<number>>();
+  readonly #reported = new Map<number, Set<number>>();
 
   /** Adds a member's hash at `index`; returns the members that newly differ from a quorum. */
   add(name: MemberName, index: number, hash: bigint, membership: Membership): Divergence[] {
@@ -27,7 +27,7 @@ export class StateHashes {
       if (!this.#makeRoom(index)) return [];
       hashes = new Map();
       this.#hashes.set(index, hashes);
-      this.#accused.set(index, new Set());
+      this.#reported.set(index, new Set());
     }
     hashes.set(name.node, hash);
     return this.#compare(index, hashes, membership);
@@ -38,7 +38,7 @@ export class StateHashes {
     const oldest = Math.min(...this.#hashes.keys());
     if (index < oldest) return false;
     this.#hashes.delete(oldest);
-    this.#accused.delete(oldest);
+    this.#reported.delete(oldest);
     return true;
   }
 
@@ -48,12 +48,12 @@ export class StateHashes {
     membership: Membership,
   ): Divergence[] {
     const agreed = quorumHash(hashes, membership);
-    const accused = this.#accused.get(index);
-    if (agreed === null || accused === undefined) return [];
+    const reported = this.#reported.get(index);
+    if (agreed === null || reported === undefined) return [];
     const found: Divergence[] = [];
     for (const [node, hash] of hashes) {
-      if (hash === agreed || accused.has(node)) continue;
-      accused.add(node);
+      if (hash === agreed || reported.has(node)) continue;
+      reported.add(node);
       found.push({ node, index });
     }
     return found;

@@ -33,7 +33,7 @@ export class WakeQueue<T> {
   }
 
   /** Returns each due item once, judged by its current wake-up time; reschedules the others. */
-  takeDue(nowMs: number, wishOf: (item: T) => number): T[] {
+  takeDue(nowMs: number, wakeAtOf: (item: T) => number): T[] {
     if (this.nextMs > nowMs) return [];
     const due: T[] = [];
     const later: WakeEntry<T>[] = [];
@@ -41,9 +41,9 @@ export class WakeQueue<T> {
       const { item, atMs } = this.#pop();
       if (this.#planned.get(item) !== atMs) continue;
       this.#planned.delete(item);
-      const wish = wishOf(item);
-      if (wish <= nowMs) due.push(item);
-      else later.push({ item, atMs: wish });
+      const wakeAtMs = wakeAtOf(item);
+      if (wakeAtMs <= nowMs) due.push(item);
+      else later.push({ item, atMs: wakeAtMs });
     }
     for (const { item, atMs } of later) this.plan(item, atMs);
     return due;

@@ -56,7 +56,7 @@ export class Compaction {
   }
 
   /** Starts compacting if it is idle and a volume is worth it. */
-  poke(): void {
+  wake(): void {
     if (this.#run !== null || this.#candidate() === null) return;
     this.#run = this.#work();
   }

@@ -42,19 +42,19 @@ export class DeviceRegister {
 
   /** `table`: the stored table, or an empty one. */
   constructor(
-    parts: DeviceSetDeps,
+    deps: DeviceSetDeps,
     index: FragmentIndex,
     table: DeviceTable,
     listener: DeviceListener,
     locks: DeviceLocks,
   ) {
-    this.#deps = parts;
+    this.#deps = deps;
     this.#index = index;
     this.#table = table;
     this.#replaced = table.rows.filter(({ role }) => role === 'replaced');
     this.#listener = listener;
     this.#locks = locks;
-    this.#random = parts.random.stream('devices');
+    this.#random = deps.random.stream('devices');
   }
 
   get devices(): Iterable<Device> {

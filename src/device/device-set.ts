@@ -88,23 +88,23 @@ export class DeviceSet {
    * is no empty folder), THEMIS_FORMAT_NEWER, and LEVEL_LOCKED when another engine has a device:
    * then all locks are released.
    */
-  static async open(parts: DeviceSetDeps): Promise<DeviceSet> {
-    const { fileSystem, directory, kernel, clusterId, nodeId } = parts;
+  static async open(deps: DeviceSetDeps): Promise<DeviceSet> {
+    const { fileSystem, directory, kernel, clusterId, nodeId } = deps;
     const read = readTable(fileSystem, directory, kernel);
     const found = read.kind === 'valid' ? read.value : null;
-    if (found !== null) checkOwner(`${directory}/${tableName}`, found, parts);
-    const { redundancy } = parts;
+    if (found !== null) checkOwner(`${directory}/${tableName}`, found, deps);
+    const { redundancy } = deps;
     const empty = { clusterId, nodeId, session: 0, nextNumber: 0, redundancy, rows: [] };
     const table = found === null ? empty : { ...found, redundancy };
-    const folders = foldersOf(parts, found);
-    checkFolders(folders, parts);
-    const locks = new DeviceLocks(parts);
+    const folders = foldersOf(deps, found);
+    checkFolders(folders, deps);
+    const locks = new DeviceLocks(deps);
     try {
       const used = folders.filter((folder) => folder.found.kind === 'device');
       await locks.takeEarly(used.map(({ path }) => path));
-      const set = new DeviceSet(parts, table, locks);
+      const set = new DeviceSet(deps, table, locks);
       // Read again under the locks: another engine may have changed them before it unlocked.
-      await set.#open(foldersOf(parts, found), found);
+      await set.#open(foldersOf(deps, found), found);
       return set;
     } catch (error) {
       await locks.close();
@@ -214,7 +214,7 @@ export class DeviceSet {
    */
   reportReadFailure(device: number, code: string, why: string): void {
     const target = this.#register.get(device);
-    if (target?.readFailed(code, why) === true) void this.#watch.lookAt(target);
+    if (target?.readFailed(code, why) === true) void this.#watch.probeOne(target);
   }
 
   /** Reports a device that fails or does not answer; the kind of error determines its new state. */
@@ -254,7 +254,7 @@ export class DeviceSet {
    * another engine has it, THEMIS_DEVICE_FAILED.
    */
   async addDevice(path: string, role: DeviceRole): Promise<DeviceView> {
-    return this.#told(await this.#awaited(this.#register.addEmpty(path, role, null)));
+    return this.#notifyChanged(await this.#awaited(this.#register.addEmpty(path, role, null)));
   }
 
   /**
@@ -263,7 +263,7 @@ export class DeviceSet {
    */
   async replaceDevice(device: number, path: string): Promise<DeviceView> {
     const old = must(this.#register.get(device), 'the device that is replaced');
-    return this.#told(await this.#awaited(this.#register.addEmpty(path, old.role, old)));
+    return this.#notifyChanged(await this.#awaited(this.#register.addEmpty(path, old.role, old)));
   }
 
   /**
@@ -286,7 +286,7 @@ export class DeviceSet {
     if (old === undefined) return;
     const view = must(this.#register.view(old), 'the view of a device');
     await this.#awaited(this.#register.remove(old));
-    this.#told(view);
+    this.#notifyChanged(view);
   }
 
   /** Waits until no write, compaction or probe is running. */
@@ -297,8 +297,8 @@ export class DeviceSet {
   }
 
   /** Probes every device now, as the timer does. */
-  look(): Promise<void> {
-    return this.#watch.look();
+  probe(): Promise<void> {
+    return this.#watch.probe();
   }
 
   /**
@@ -354,14 +354,14 @@ export class DeviceSet {
     }
   }
 
-  #told(view: DeviceView): DeviceView {
+  #notifyChanged(view: DeviceView): DeviceView {
     this.#listener.deviceChanged?.(view);
     return view;
   }
 
   #startWatch(): void {
     if (this.#isClosed) return;
-    this.#timer ??= this.#deps.timers.every(limits.deviceWatchMs, () => void this.look());
+    this.#timer ??= this.#deps.timers.every(limits.deviceWatchMs, () => void this.probe());
   }
 
   #changed(device: Device): void {
@@ -389,13 +389,13 @@ export class DeviceSet {
 }
 
 /** The current state of the configured folders and of those added at run time. */
-function foldersOf(parts: DeviceSetDeps, table: DeviceTable | null): FolderAtPath[] {
-  const { fileSystem, kernel, spares, defaultPaths } = parts;
+function foldersOf(deps: DeviceSetDeps, table: DeviceTable | null): FolderAtPath[] {
+  const { fileSystem, kernel, spares, defaultPaths } = deps;
   const folderAt = (role: DeviceRole) => (path: string) => {
     return { path, role, found: recognizeFolder(fileSystem, path, kernel) };
   };
   const rows = table?.rows ?? [];
-  const paths = parts.paths ?? (rows.length > 0 ? [] : defaultPaths);
+  const paths = deps.paths ?? (rows.length > 0 ? [] : defaultPaths);
   const named = [...paths.map(folderAt('active')), ...spares.map(folderAt('spare'))];
   // Configuring other paths does not drop the devices that were added.
   const unnamed = unnamedRows(rows, named).map(({ role, path }) => folderAt(role)(path));

@@ -104,7 +104,7 @@ export interface DeviceTaskDeps {
 type DeviceTaskTable = {
   readonly [T in keyof DeviceTasks]: (
     argument: DeviceTasks[T]['argument'],
-    around: DeviceTaskDeps,
+    deps: DeviceTaskDeps,
   ) => DeviceTasks[T]['result'];
 };
 
@@ -130,45 +130,45 @@ const tasks: DeviceTaskTable = {
     writeTable(fileSystem, setting.path, kernel, table);
     return null;
   },
-  'list-volumes': ({ setting }, around) => {
-    const listing = filesOf(setting, around).list();
-    return { ...listing, room: around.space.room(setting.path) };
+  'list-volumes': ({ setting }, deps) => {
+    const listing = filesOf(setting, deps).list();
+    return { ...listing, room: deps.space.room(setting.path) };
   },
-  'load-volume': ({ setting, volume }, around) => filesOf(setting, around).load(volume),
-  'create-volume': ({ setting, volume, volumeBytes }, around) => {
-    around.volumes.forget(volumePath(setting.path, volume));
-    filesOf(setting, around).create(volume, volumeBytes);
+  'load-volume': ({ setting, volume }, deps) => filesOf(setting, deps).load(volume),
+  'create-volume': ({ setting, volume, volumeBytes }, deps) => {
+    deps.volumes.forget(volumePath(setting.path, volume));
+    filesOf(setting, deps).create(volume, volumeBytes);
     return null;
   },
-  'reopen-volume': ({ setting, volume }, around) => {
-    around.volumes.forget(volumePath(setting.path, volume));
-    filesOf(setting, around).reopen(volume);
+  'reopen-volume': ({ setting, volume }, deps) => {
+    deps.volumes.forget(volumePath(setting.path, volume));
+    filesOf(setting, deps).reopen(volume);
     return null;
   },
-  'write-index': ({ setting, index }, around) => {
-    filesOf(setting, around).writeIndex(index);
+  'write-index': ({ setting, index }, deps) => {
+    filesOf(setting, deps).writeIndex(index);
     return null;
   },
-  append: ({ setting, group }, around) => {
-    if (!around.space.takes(setting.path, bytesOf(group))) return 'full';
-    new VolumeWriter({ ...around, setting }).append(group);
+  append: ({ setting, group }, deps) => {
+    if (!deps.space.takes(setting.path, bytesOf(group))) return 'full';
+    new VolumeWriter({ ...deps, setting }).append(group);
     return 'written';
   },
-  copy: ({ setting, step }, around) => new VolumeWriter({ ...around, setting }).copy(step),
-  verify: ({ setting, volume, rows }, around) =>
-    new VolumeWriter({ ...around, setting }).verify(volume, rows),
-  'free-volume': ({ setting, volume }, around) => {
-    around.volumes.forget(volumePath(setting.path, volume));
-    filesOf(setting, around).free(volume);
-    return around.space.roomAfterFree(setting.path);
+  copy: ({ setting, step }, deps) => new VolumeWriter({ ...deps, setting }).copy(step),
+  verify: ({ setting, volume, rows }, deps) =>
+    new VolumeWriter({ ...deps, setting }).verify(volume, rows),
+  'free-volume': ({ setting, volume }, deps) => {
+    deps.volumes.forget(volumePath(setting.path, volume));
+    filesOf(setting, deps).free(volume);
+    return deps.space.roomAfterFree(setting.path);
   },
   'close-files': (_, { volumes }) => {
     volumes.close();
     return null;
   },
-  'cut-volume': ({ setting, volume, end }, around) => {
-    filesOf(setting, around).cut(volume, end);
-    return around.space.roomAfterFree(setting.path);
+  'cut-volume': ({ setting, volume, end }, deps) => {
+    filesOf(setting, deps).cut(volume, end);
+    return deps.space.roomAfterFree(setting.path);
   },
 };
 
@@ -185,40 +185,40 @@ function refuseDevice(found: FoundFolder, path: string): void {
   throw new ThemisError('THEMIS_DEVICE_DUPLICATE', message);
 }
 
-function filesOf(setting: DeviceLocation, around: DeviceTaskDeps): VolumeFiles {
-  return new VolumeFiles(around.fileSystem, around.kernel, setting, around.checked);
+function filesOf(setting: DeviceLocation, deps: DeviceTaskDeps): VolumeFiles {
+  return new VolumeFiles(deps.fileSystem, deps.kernel, setting, deps.checked);
 }
 
 /** Runs a task with the given dependencies; never rejects. */
 export function runDeviceTaskOn(
   { task, argument }: DeviceMessage,
-  around: DeviceTaskDeps,
+  deps: DeviceTaskDeps,
 ): Promise<Outcome<unknown>> {
-  if (argument.isMoved === true) around.volumes.close();
-  const implementation = tasks[task] as (argument: unknown, around: DeviceTaskDeps) => unknown;
-  return outcomeOf(() => implementation(argument, around));
+  if (argument.isMoved === true) deps.volumes.close();
+  const implementation = tasks[task] as (argument: unknown, deps: DeviceTaskDeps) => unknown;
+  return outcomeOf(() => implementation(argument, deps));
 }
 
 /** Dependencies for tasks that share this file system and kernel. */
-export function deviceAround(fileSystem: FileSystem, kernel: Kernel): DeviceTaskDeps {
+export function deviceTaskDeps(fileSystem: FileSystem, kernel: Kernel): DeviceTaskDeps {
   const volumes = new OpenVolumes(fileSystem);
   const space = new FreeSpace(fileSystem);
   return { fileSystem, kernel, volumes, space, copies: new Scratch(), checked: new Scratch() };
 }
 
 /** One for each kernel that was asked for in this thread. */
-const arounds = new Map<string | undefined, DeviceTaskDeps>();
+const depsByKernel = new Map<string | undefined, DeviceTaskDeps>();
 
 /** Runs in a device thread: the one function that its entry file exports. */
 export async function runDeviceTask(message: DeviceMessage): Promise<Outcome<unknown>> {
-  const around = await outcomeOf(() => nodeAround(message.argument.setting.kernel));
-  return around.kind === 'ok' ? runDeviceTaskOn(message, around.value) : around;
+  const deps = await outcomeOf(() => nodeTaskDeps(message.argument.setting.kernel));
+  return deps.kind === 'ok' ? runDeviceTaskOn(message, deps.value) : deps;
 }
 
-function nodeAround(force: string | undefined): DeviceTaskDeps {
-  const known = arounds.get(force);
+function nodeTaskDeps(force: string | undefined): DeviceTaskDeps {
+  const known = depsByKernel.get(force);
   if (known !== undefined) return known;
-  const around = deviceAround(loadFileSystem(force), loadKernel({ force }).kernel);
-  arounds.set(force, around);
-  return around;
+  const deps = deviceTaskDeps(loadFileSystem(force), loadKernel({ force }).kernel);
+  depsByKernel.set(force, deps);
+  return deps;
 }

@@ -16,20 +16,20 @@ import { whyNotOwn } from './recognition.js';
 
 export class DeviceWatch {
   readonly #register: DeviceRegister;
-  readonly #looks = new Map<Device, Promise<void>>();
+  readonly #probes = new Map<Device, Promise<void>>();
   #isClosed = false;
 
   constructor(register: DeviceRegister) {
     this.#register = register;
   }
 
-  async look(): Promise<void> {
-    await Promise.all([...this.#register.devices].map((device) => this.lookAt(device)));
+  async probe(): Promise<void> {
+    await Promise.all([...this.#register.devices].map((device) => this.probeOne(device)));
   }
 
   /** Resolves when no probe is running. */
   async idle(): Promise<void> {
-    await Promise.all(this.#looks.values());
+    await Promise.all(this.#probes.values());
   }
 
   /** Running probes have no effect after this. */
@@ -39,15 +39,15 @@ export class DeviceWatch {
   }
 
   /** One probe per device at a time, so that probes of a hung device do not pile up. */
-  lookAt(device: Device): Promise<void> {
-    const running = this.#looks.get(device);
+  probeOne(device: Device): Promise<void> {
+    const running = this.#probes.get(device);
     if (running !== undefined) return running;
-    const look = this.#look(device).finally(() => this.#looks.delete(device));
-    this.#looks.set(device, look);
-    return look;
+    const probe = this.#probe(device).finally(() => this.#probes.delete(device));
+    this.#probes.set(device, probe);
+    return probe;
   }
 
-  async #look(device: Device): Promise<void> {
+  async #probe(device: Device): Promise<void> {
     if (device.id === null) return;
     const probe = await device.call.run('probe', {});
     if (this.#isClosed || this.#register.view(device) === undefined) return;

@@ -71,7 +71,7 @@ export class Device {
   #indexing: Promise<void> = Promise.resolve();
   #freeBytes = 0;
   /** Free bytes at the last probe, ignoring space freed since. */
-  #lookedFreeBytes = 0;
+  #probedFreeBytes = 0;
   /** False when its file system is full, possibly because of other devices. */
   #hasRoom = true;
   #readErrors = 0;
@@ -144,7 +144,7 @@ export class Device {
     if (this.#state.kind === 'failed') this.#queue.refuse(this.#failedError());
     if (event.kind === 'room') this.#book.release();
     // A full device also compacts volumes that are otherwise not worth it.
-    if (event.kind === 'room' || event.kind === 'full') this.#compaction.poke();
+    if (event.kind === 'room' || event.kind === 'full') this.#compaction.wake();
     this.#deps.listener.changed(this);
   }
 
@@ -214,7 +214,7 @@ export class Device {
     }
     for (const name of doubled) await this.#resolve(name);
     for (const volume of scanned) this.#indexLater(volume);
-    this.#compaction.poke();
+    this.#compaction.wake();
   }
 
   /** Drops and reloads all state of the device after its folder has returned. */
@@ -237,19 +237,19 @@ export class Device {
   /** Removes a fragment from this device. */
   forget(name: FragmentName, spot: FragmentSpot): boolean {
     if (this.#drop(name, spot) === null) return false;
-    this.#compaction.poke();
+    this.#compaction.wake();
     return true;
   }
 
   /** Applies the result of a probe. */
   noteRoom(room: DeviceRoom): void {
-    const isMore = room.freeBytes > this.#lookedFreeBytes;
-    this.#lookedFreeBytes = room.freeBytes;
+    const isMore = room.freeBytes > this.#probedFreeBytes;
+    this.#probedFreeBytes = room.freeBytes;
     this.#takeRoom(room);
     if (room.hasRoom) return;
     // Volumes whose copies had no room may be compacted now.
     if (isMore) this.#book.release();
-    this.#compaction.poke();
+    this.#compaction.wake();
   }
 
   /** Waits for writes in flight and writes the indexes of open volumes; safe to call twice. */
@@ -311,7 +311,7 @@ export class Device {
       sealed: (volume) => {
         this.#indexLater(volume);
         // Much of it may be garbage already.
-        compaction.poke();
+        compaction.wake();
       },
     });
     const compaction = new Compaction({

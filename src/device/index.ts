@@ -27,7 +27,7 @@ export {
   type DeviceMessage,
   type DeviceTasks,
   type DeviceThreads,
-  deviceAround,
+  deviceTaskDeps,
   runDeviceTask,
   runDeviceTaskOn,
 } from './device-tasks.js';

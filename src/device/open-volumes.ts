@@ -43,7 +43,7 @@ export class OpenVolumes {
       return work(volume);
     } catch (error) {
       this.#open.delete(key);
-      letGo(volume);
+      closeQuietly(volume);
       throw error;
     } finally {
       this.#shrink();
@@ -85,7 +85,7 @@ export class OpenVolumes {
   #close(key: string): void {
     const volume = this.#open.get(key);
     this.#open.delete(key);
-    if (volume !== undefined) letGo(volume);
+    if (volume !== undefined) closeQuietly(volume);
   }
 }
 
@@ -93,7 +93,7 @@ export class OpenVolumes {
  * Ignores system errors: writes were already durable, reads were verified, and the descriptor is
  * released anyway. A failing disk reports an error at its next read or write.
  */
-function letGo({ handle }: OpenVolume): void {
+function closeQuietly({ handle }: OpenVolume): void {
   try {
     handle.close();
   } catch (error) {

@@ -45,17 +45,17 @@ export interface VolumeScanDeps {
  * Throws THEMIS_FORMAT_NEWER at a fragment that a later version wrote, and the system's errors. A
  * block that cannot be read (EIO) counts as damaged.
  */
-export function scanVolume(options: VolumeScanDeps): ScannedVolume {
-  const { handle } = options;
+export function scanVolume(deps: VolumeScanDeps): ScannedVolume {
+  const { handle } = deps;
   const size = handle.size();
   const list = new FragmentList();
-  const window = new Window(handle, options.scratch.take(windowBytes));
+  const window = new Window(handle, deps.scratch.take(windowBytes));
   let end = volumeDataOffset;
   // A block at a time while long fragments lead from one to the next; else the whole window.
   let ahead: number = limits.blockBytes;
   for (let at = volumeDataOffset; at + limits.blockBytes <= size; ) {
     const start = window.offsetOf(at, ahead);
-    const header = start < 0 ? null : headerAt(window.bytes, start, options);
+    const header = start < 0 ? null : headerAt(window.bytes, start, deps);
     const behind = header === null ? size + 1 : at + fragmentFootprint(header.bytes);
     if (header === null || behind > size) {
       at += limits.blockBytes;
@@ -74,17 +74,17 @@ export function scanVolume(options: VolumeScanDeps): ScannedVolume {
 export function headerAt(
   bytes: Uint8Array,
   start: number,
-  options: Pick<VolumeScanDeps, 'kernel' | 'clusterId' | 'number'>,
+  deps: Pick<VolumeScanDeps, 'kernel' | 'clusterId' | 'number'>,
 ): FragmentHeader | null {
   if (!looksLikeFragment(viewOf(bytes), start)) return null;
-  const decoded = decodeFragment(options.kernel, bytes, start);
+  const decoded = decodeFragment(deps.kernel, bytes, start);
   if (decoded.kind === 'newer') {
-    const message = `Volume ${options.number} has fragments of format ${decoded.version}; open it with a newer Themis.`;
+    const message = `Volume ${deps.number} has fragments of format ${decoded.version}; open it with a newer Themis.`;
     throw new ThemisError('THEMIS_FORMAT_NEWER', message);
   }
-  if (decoded.kind === 'bad' || decoded.header.volume !== options.number) return null;
+  if (decoded.kind === 'bad' || decoded.header.volume !== deps.number) return null;
   const { header } = decoded;
-  return bufferOf(header.clusterId).equals(options.clusterId) ? header : null;
+  return bufferOf(header.clusterId).equals(deps.clusterId) ? header : null;
 }
 
 /** The part of the file that was read last. */

@@ -7,9 +7,9 @@ import { ThemisError } from '../base/index.js';
 import type { TimedOperation } from '../shard/index.js';
 import {
   type Attempt,
+  defaultBudget,
   type TransactionOperation,
   type Transactions,
-  usualBudget,
   type VersionRead,
 } from '../transaction/index.js';
 
@@ -66,7 +66,7 @@ export function writeUnder(
   const run = async (attempt: Attempt): Promise<void> => {
     await Promise.all(conditions.map((condition) => checkHolds(attempt, condition)));
   };
-  return transactions.run({ run, commit: (attempt) => attempt.commit(operations) }, usualBudget);
+  return transactions.run({ run, commit: (attempt) => attempt.commit(operations) }, defaultBudget);
 }
 
 function checkCondition({ ifVersion, ifAbsent }: WriteConditions): void {

@@ -3,7 +3,7 @@ import { type Clock, holdProcess, nodeTimers, systemRandom } from '../io/index.j
 import { type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../saga/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
-import { type Attempt, type TransactionOperation, usualBudget } from '../transaction/index.js';
+import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
 import { runTransaction } from './run-transaction.js';
 import { levelOf, type Sublevel } from './sublevel.js';
 import type { Transaction } from './transaction.js';
@@ -48,7 +48,7 @@ export function sagaDatabase<K, V>(
       };
       const commit = (attempt: Attempt) => attempt.commit(records.operations);
       const { transactions } = await store();
-      return transactions.run({ run, commit }, usualBudget);
+      return transactions.run({ run, commit }, defaultBudget);
     },
     transaction: async (work) => {
       const { transactions } = await store();

@@ -27,8 +27,8 @@ export class Answerer {
   #open = 0;
   #isEnded = false;
 
-  constructor(port: FramePort, options: AnswererDeps) {
-    this.#serve = options.serve;
+  constructor(port: FramePort, deps: AnswererDeps) {
+    this.#serve = deps.serve;
     const isBusy = (): boolean => this.#connection.out.waitingBytes > limits.answersWaitingBytesMax;
     this.#connection = new Connection(
       port,
@@ -40,10 +40,10 @@ export class Answerer {
         ended: () => {
           if (this.#isEnded) return;
           this.#isEnded = true;
-          options.ended();
+          deps.ended();
         },
       },
-      options,
+      deps,
     );
   }
 

@@ -40,16 +40,16 @@ export class Caller {
   #pins = 0;
   #ended: ThemisError | null = null;
 
-  constructor(port: FramePort, options: CallerDeps) {
-    this.#keep = options.keep;
-    this.#timers = options.timers;
+  constructor(port: FramePort, deps: CallerDeps) {
+    this.#keep = deps.keep;
+    this.#timers = deps.timers;
     const listener = {
       isBusy: false,
       received: (kind: number, number: number, body: BodyReader) =>
         this.#received(kind, number, body),
       ended: (error: ThemisError) => this.#end(error),
     };
-    this.#connection = new Connection(port, listener, options);
+    this.#connection = new Connection(port, listener, deps);
   }
 
   /** Cursors and snapshots that would be lost with the connection. */

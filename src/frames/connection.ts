@@ -31,7 +31,7 @@ export interface ConnectionListener {
  * The idle timeout is counted in this many checks, so that time in a suspended process does not
  * count.
  */
-const looks = 4;
+const idleChecks = 4;
 
 interface Parts {
   readonly chunks: Buffer[];
@@ -44,15 +44,15 @@ export class Connection {
   readonly #listener: ConnectionListener;
   readonly #body = bodyReader();
   readonly #parts = new Map<number, Parts>();
-  readonly #looks: TimerHandle;
+  readonly #idleTimer: TimerHandle;
   #partBytes = 0;
   #isPaused = false;
   #isGreeted = false;
-  #silentLooks = 0;
+  #silentChecks = 0;
   #error: ThemisError | null = null;
 
-  constructor(port: FramePort, listener: ConnectionListener, options: ConnectionDeps) {
-    const { timers, idleMs = limits.callerIdleMs } = options;
+  constructor(port: FramePort, listener: ConnectionListener, deps: ConnectionDeps) {
+    const { timers, idleMs = limits.callerIdleMs } = deps;
     this.#port = port;
     this.#listener = listener;
     this.out = new FrameOutbox(port, (task) => timers.defer(task));
@@ -64,7 +64,9 @@ export class Connection {
       },
       ended: (error) => this.#end(this.#error ?? lost(error)),
     };
-    this.#looks = timers.every(Math.max(1, Math.floor(idleMs / looks)), () => this.#look(idleMs));
+    this.#idleTimer = timers.every(Math.max(1, Math.floor(idleMs / idleChecks)), () =>
+      this.#look(idleMs),
+    );
     const hello = this.out.begin(kinds.hello, mark);
     hello.u8(protocols.oldest);
     hello.u8(protocols.newest);
@@ -89,7 +91,7 @@ export class Connection {
   }
 
   #arrived(bytes: Uint8Array): void {
-    this.#silentLooks = 0;
+    this.#silentChecks = 0;
     if (this.#error !== null) return;
     this.#take(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
     if (!this.#isPaused && this.#listener.isBusy) this.#pause(true);
@@ -175,8 +177,8 @@ export class Connection {
   }
 
   #look(idleMs: number): void {
-    if (!this.#isPaused) this.#silentLooks++;
-    if (this.#silentLooks > looks) {
+    if (!this.#isPaused) this.#silentChecks++;
+    if (this.#silentChecks > idleChecks) {
       const message = `The other end gave no sign of life for ${idleMs} ms.`;
       this.fail(new ThemisError('THEMIS_CLOSED', message));
       return;
@@ -187,7 +189,7 @@ export class Connection {
 
   #end(error: ThemisError): void {
     this.#error = error;
-    this.#looks.cancel();
+    this.#idleTimer.cancel();
     this.#parts.clear();
     this.#listener.ended(error);
   }

@@ -30,7 +30,7 @@ export interface FollowedSlotsDeps {
 }
 
 /** Interval between two reads of the map, in milliseconds. */
-const lookMs = 5;
+const pollMs = 5;
 
 export class FollowedSlots {
   readonly #deps: FollowedSlotsDeps;
@@ -91,7 +91,7 @@ export class FollowedSlots {
     const writer = this.#deps.writerOf(shard);
     if (writer?.isOver !== true) return;
     await writer.settled();
-    this.#writeAgain(writer.leave());
+    this.#rewrite(writer.leave());
   }
 
   /** Callers that wait for a later map get THEMIS_CLOSED. */
@@ -111,7 +111,7 @@ export class FollowedSlots {
       await Promise.all(gone.map((writer) => writer.settled()));
       assert(this.#current === former, 'one switch of the slot map runs at a time');
       this.#current = next;
-      this.#writeAgain(gone.flatMap((writer) => writer.leave()));
+      this.#rewrite(gone.flatMap((writer) => writer.leave()));
     } catch (error) {
       for (const writer of writersOf(former.shards)) {
         if (writer.isOver) for (const { reject } of writer.leave()) reject(error);
@@ -130,7 +130,7 @@ export class FollowedSlots {
         const { slots } = source;
         if (slots.version > former.version) return slots;
         if (deadline.isPassed) throw stillMoving();
-        await pause(timers, lookMs);
+        await pause(timers, pollMs);
       }
     } finally {
       deadline.cancel();
@@ -138,7 +138,7 @@ export class FollowedSlots {
   }
 
   /** Repeats the writes within one tick, so that later calls are ordered after them. */
-  #writeAgain(left: readonly LeftWrite[]): void {
+  #rewrite(left: readonly LeftWrite[]): void {
     const written: Promise<unknown>[] = [];
     for (const { operations, resolve, reject } of left) {
       // A write without operations is answered after those before it.

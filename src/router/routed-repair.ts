@@ -19,7 +19,7 @@ export interface RoutedRepairDeps {
   readonly leaderOf: (key: Uint8Array) => ShardLeader;
 }
 
-type Tell = (step: RepairStepReport) => void;
+type StepListener = (step: RepairStepReport) => void;
 
 export class RoutedRepair {
   readonly #deps: RoutedRepairDeps;
@@ -37,7 +37,7 @@ export class RoutedRepair {
     const id = this.#jobs.submit({ shardId: '', documentId, isFullScan }, onChange);
     const sum = { documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0, bytes: 0 };
     let why: string | null = null;
-    const tell: Tell = (step) => {
+    const onStep: StepListener = (step) => {
       sum.documentsScanned += step.values;
       sum.documentsRepaired += step.repaired;
       sum.documentsFailed += step.failed;
@@ -46,8 +46,8 @@ export class RoutedRepair {
       this.#jobs.update(id, sum);
     };
     try {
-      if (request.kind === 'key') await this.#repairKey(request.key, tell);
-      else await this.#repairAll(id, request.kind, tell);
+      if (request.kind === 'key') await this.#repairKey(request.key, onStep);
+      else await this.#repairAll(id, request.kind, onStep);
       this.#jobs.end(id, null, why);
     } catch (error) {
       if (!isThemisError(error)) throw error;
@@ -56,33 +56,33 @@ export class RoutedRepair {
     return must(this.#jobs.get(id), 'it has just ended');
   }
 
-  async #repairAll(id: string, step: RepairStep, tell: Tell): Promise<void> {
+  async #repairAll(id: string, step: RepairStep, onStep: StepListener): Promise<void> {
     let [documentsTotal, bytes] = [0, 0];
-    await this.#goThrough('count', (counted) => {
+    await this.#runOnAll('count', (counted) => {
       documentsTotal += counted.values;
       bytes += counted.bytes;
     });
     this.#jobs.update(id, { documentsTotal, bytesTotal: step === 'scrub' ? bytes : 0 });
-    await this.#goThrough(step, tell);
+    await this.#runOnAll(step, onStep);
   }
 
-  async #repairKey(key: Uint8Array, tell: Tell): Promise<void> {
+  async #repairKey(key: Uint8Array, onStep: StepListener): Promise<void> {
     const leader = this.#deps.leaderOf(key);
     const stat = await leader.call((service) => service.stat(key));
     const value = stat?.large?.blob;
     if (value === undefined) return;
     let at: RepairPlace | null = { ...repairStart, after: value - 1 };
-    while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, tell);
+    while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, onStep);
   }
 
   /** Runs a step on all shards, some at a time. */
-  async #goThrough(step: RepairStep, tell: Tell): Promise<void> {
+  async #runOnAll(step: RepairStep, onStep: StepListener): Promise<void> {
     const waiting = [...this.#deps.leaders()];
     let hasFailed = false;
     const work = async (): Promise<void> => {
       for (let leader = waiting.shift(); leader !== undefined; leader = waiting.shift()) {
         let at: RepairPlace | null = repairStart;
-        while (at !== null && !hasFailed) at = await stepAt(leader, step, at, tell);
+        while (at !== null && !hasFailed) at = await stepAt(leader, step, at, onStep);
       }
     };
     const works = Array.from({ length: limits.shardsRepairedAtOnce }, work);
@@ -98,9 +98,9 @@ async function stepAt(
   leader: ShardLeader,
   step: RepairStep,
   at: RepairPlace,
-  tell: Tell,
+  onStep: StepListener,
 ): Promise<RepairPlace | null> {
   const report = await leader.call((service) => service.repairValues(step, at));
-  tell(report);
+  onStep(report);
   return report.next;
 }

@@ -10,11 +10,11 @@ import {
 import type { KeyRange } from '../state/index.js';
 import {
   type Attempt,
+  defaultBudget,
   type TransactionOperation,
   TransactionRunner,
   type TransactionShards,
   type Transactions,
-  usualBudget,
   type WriteCheck,
 } from '../transaction/index.js';
 import { holdMomentSoon } from './moment.js';
@@ -106,5 +106,5 @@ export async function writeOver(
   // Earlier writes must reach the logs first, because a commit bypasses the write queues.
   await Promise.all(writers.map((writer) => writer.written()));
   const commit = (attempt: Attempt) => attempt.commit(operations as TransactionOperation[]);
-  await transactions.run({ run: async () => undefined, commit }, usualBudget);
+  await transactions.run({ run: async () => undefined, commit }, defaultBudget);
 }

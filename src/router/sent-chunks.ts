@@ -24,7 +24,7 @@ export class SentChunks implements AsyncIterable<Uint8Array> {
   }
 
   /** The bytes from `start` on. */
-  behind(start: number): Buffer {
+  bytesFrom(start: number): Buffer {
     return start === this.#bytes ? Buffer.alloc(0) : Buffer.concat(this.#chunks).subarray(start);
   }
 

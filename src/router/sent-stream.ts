@@ -37,7 +37,7 @@ export class SentStream implements ValueStream {
   finish(): Promise<WrittenValue> {
     const chunks = this.#chunks;
     chunks.end('whole');
-    return orInline(this.#staged, () => (this.#begun === null ? chunks.behind(0) : null));
+    return orInline(this.#staged, () => (this.#begun === null ? chunks.bytesFrom(0) : null));
   }
 
   abort(): void {
@@ -55,7 +55,7 @@ export class SentStream implements ValueStream {
     this.#begun = begun;
     this.#chunks = new SentChunks();
     this.#staged = this.#stage();
-    await this.#send(part.behind(lengthOf(begun.manifest) - before));
+    await this.#send(part.bytesFrom(lengthOf(begun.manifest) - before));
   }
 
   #stage(): Promise<BlobDraft> {

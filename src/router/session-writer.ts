@@ -53,7 +53,7 @@ export interface SessionWriterDeps {
 }
 
 /** Minimum number of answered writes that are removed at once. */
-const forgottenMin = 256;
+const trimmedMin = 256;
 
 export class SessionWriter {
   readonly #leader: ShardLeader;
@@ -83,11 +83,11 @@ export class SessionWriter {
   /** Woken when it is known which writes are in the shard's log. */
   readonly #onSettled = new Waiters();
 
-  constructor(leader: ShardLeader, options: SessionWriterDeps) {
+  constructor(leader: ShardLeader, deps: SessionWriterDeps) {
     this.#leader = leader;
-    this.#moved = options.moved;
-    this.#bytesMax = options.bytesMax ?? limits.writersWaitingBytesMax;
-    this.#sequenceMax = options.sequenceMax ?? limits.sessionWritesMax;
+    this.#moved = deps.moved;
+    this.#bytesMax = deps.bytesMax ?? limits.writersWaitingBytesMax;
+    this.#sequenceMax = deps.sequenceMax ?? limits.sessionWritesMax;
   }
 
   /** Writes an atomic batch once. Its bytes may change when the call has returned. */
@@ -153,7 +153,7 @@ export class SessionWriter {
   close(): void {
     this.#closed = new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
     this.#attached = null;
-    this.#giveUp(this.#unanswered(), this.#closed);
+    this.#rejectAll(this.#unanswered(), this.#closed);
   }
 
   #unanswered(): UnansweredWrite[] {
@@ -211,7 +211,7 @@ export class SessionWriter {
     write.isAnswered = true;
     this.#open--;
     this.#bytes -= write.bytes;
-    this.#forget();
+    this.#trimAnswered();
     this.#leader.answered();
     if (write.sequence !== 0) this.#sent--;
     assert(this.#sent >= 0 && this.#sent <= this.#open, 'sent writes are among the open ones');
@@ -222,9 +222,9 @@ export class SessionWriter {
   }
 
   /** Removes the answered prefix; answers mostly come in order. */
-  #forget(): void {
+  #trimAnswered(): void {
     while (this.#writes[this.#from]?.isAnswered === true) this.#from++;
-    if (this.#from < forgottenMin || this.#from * 2 < this.#writes.length) return;
+    if (this.#from < trimmedMin || this.#from * 2 < this.#writes.length) return;
     this.#writes.splice(0, this.#from);
     this.#from = 0;
   }
@@ -267,7 +267,7 @@ export class SessionWriter {
     } catch (error) {
       if (isThemisError(error, 'THEMIS_SESSION_GAP')) return;
       if (!isThemisError(error, 'THEMIS_SESSION_EXPIRED')) {
-        this.#giveUp(waiting, error);
+        this.#rejectAll(waiting, error);
         return;
       }
       this.#expire(error);
@@ -313,7 +313,7 @@ export class SessionWriter {
     }
   }
 
-  #giveUp(writes: readonly UnansweredWrite[], error: unknown): void {
+  #rejectAll(writes: readonly UnansweredWrite[], error: unknown): void {
     for (const write of writes) {
       if (!this.#end(write)) continue;
       write.reject(write.sentTo === null ? error : outcomeUnknown(error));

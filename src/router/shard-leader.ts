@@ -37,7 +37,7 @@ export class ShardLeader {
   #isNamed = false;
   #isSearching = false;
   /** Why a node did not answer the last search. */
-  #silence: ThemisError | null = null;
+  #probeFailure: ThemisError | null = null;
   #calls = 0;
   #isClosed = false;
 
@@ -191,7 +191,7 @@ export class ShardLeader {
           },
           (error: unknown) => {
             asked.delete(service);
-            if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#silence = error;
+            if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#probeFailure = error;
           },
         );
       }
@@ -204,7 +204,7 @@ export class ShardLeader {
   #leads(service: ShardService): void {
     this.#leader = service;
     this.#isNamed = false;
-    this.#silence = null;
+    this.#probeFailure = null;
     for (const { resolve, deadline } of this.#waiters) {
       deadline.cancel();
       resolve(service);
@@ -212,9 +212,9 @@ export class ShardLeader {
     this.#waiters.clear();
   }
 
-  #unavailable(cause: unknown = this.#silence): ThemisError {
+  #unavailable(cause: unknown = this.#probeFailure): ThemisError {
     const nodes = this.services.map(({ node }) => node).join(', ');
-    const why = this.#silence === null ? '' : ` ${this.#silence.message}`;
+    const why = this.#probeFailure === null ? '' : ` ${this.#probeFailure.message}`;
     return new ThemisError(
       'THEMIS_UNAVAILABLE',
       `Group ${this.group} has no leader that answers (asked: nodes ${nodes}); a majority that ` +

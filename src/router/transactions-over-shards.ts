@@ -2,9 +2,9 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { pause, type Timers } from '../io/index.js';
 import {
+  attemptsExhausted,
   commitProtocols,
   defaultProtocol,
-  gaveUp,
   RunningCallbacks,
   type TransactionBudget,
   type Transactions,
@@ -23,7 +23,7 @@ interface OverShardsDeps {
 /** Longest pause between two attempts, in milliseconds. */
 const pauseMsMax = 50;
 /** Upper bound of the score, so that a few transactions can change the prediction. */
-const habitMax = 3;
+const crossShardScoreMax = 3;
 
 type Ended<T> =
   | { readonly kind: 'committed'; readonly result: T }
@@ -33,7 +33,7 @@ export class TransactionsOverShards implements Transactions {
   readonly #deps: OverShardsDeps;
   readonly #callbacks: RunningCallbacks;
   /** Grows with each transaction over several shards, and shrinks with each within one. */
-  #habit = 0;
+  #crossShardScore = 0;
 
   constructor(deps: OverShardsDeps) {
     this.#deps = deps;
@@ -45,7 +45,7 @@ export class TransactionsOverShards implements Transactions {
    * conflict within one shard is left to the queue of that shard.
    */
   async run<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
-    if (this.#habit > habitMax / 2) {
+    if (this.#crossShardScore > crossShardScoreMax / 2) {
       const ended = await this.#runOnce(work, budget);
       if (ended.kind === 'committed') return ended.result;
       if (ended.isOverShards) return this.#runOverShards(work, budget);
@@ -67,15 +67,15 @@ export class TransactionsOverShards implements Transactions {
   }
 
   #committed(isOverShards: boolean): void {
-    const habit = this.#habit + (isOverShards ? 1 : -1);
-    this.#habit = Math.max(0, Math.min(habitMax, habit));
+    const score = this.#crossShardScore + (isOverShards ? 1 : -1);
+    this.#crossShardScore = Math.max(0, Math.min(crossShardScoreMax, score));
   }
 
   async #runOverShards<T>(work: TransactionWork<T>, budget: TransactionBudget): Promise<T> {
     for (let number = 1; ; number++) {
       const ended = await this.#runOnce(work, budget);
       if (ended.kind === 'committed') return ended.result;
-      if (number >= budget.attemptsMax) throw gaveUp(number, ended.error);
+      if (number >= budget.attemptsMax) throw attemptsExhausted(number, ended.error);
       await pause(this.#deps.timers, Math.min(number, pauseMsMax));
     }
   }

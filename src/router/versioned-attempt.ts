@@ -86,7 +86,7 @@ export class VersionedAttempt implements Attempt {
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     this.#checkOpen();
-    await this.#learn(keys.filter((key) => this.#writes.get(nameOf(key)) === undefined));
+    await this.#fetch(keys.filter((key) => this.#writes.get(nameOf(key)) === undefined));
     return keys.map((key) => {
       const own = this.#writes.get(nameOf(key));
       if (own !== undefined) return own ?? undefined;
@@ -97,7 +97,7 @@ export class VersionedAttempt implements Attempt {
 
   async versionOf(key: Uint8Array): Promise<number> {
     this.#checkOpen();
-    await this.#learn([key]);
+    await this.#fetch([key]);
     return must(this.#known.get(nameOf(key)), 'it was read').version;
   }
 
@@ -187,10 +187,10 @@ export class VersionedAttempt implements Attempt {
       lock: (name) => commits.prepare(name, { home: null, reads, operations }),
       prepare: (name, home) => commits.prepare(name, { home, reads, operations }),
       decide: (name, others) => {
-        return certain(commits.decide(name, others), () => commits.areCommitted([name]));
+        return confirmed(commits.decide(name, others), () => commits.areCommitted([name]));
       },
       stage: (name, home, others) => {
-        return certain(commits.stage(name, home, others), () => commits.areStaged([name]));
+        return confirmed(commits.stage(name, home, others), () => commits.areStaged([name]));
       },
       finish: (name, isCommitted) => commits.finishAll([{ transaction: name, isCommitted }]),
       forget: (name) => commits.forget(name),
@@ -241,7 +241,7 @@ export class VersionedAttempt implements Attempt {
     return this.conflict;
   }
 
-  async #learn(keys: readonly Uint8Array[]): Promise<void> {
+  async #fetch(keys: readonly Uint8Array[]): Promise<void> {
     const unknown = keys.filter((key) => !this.#known.has(nameOf(key)));
     const wanted = this.#byShard(unknown.map((key) => ({ key })));
     const reads = Array.from(wanted, ([shard, keysThere]) => {
@@ -280,7 +280,7 @@ export class VersionedAttempt implements Attempt {
 }
 
 /** When a call has no answer, asks the shard whether it was done. */
-async function certain(
+async function confirmed(
   call: Promise<void>,
   areDone: () => Promise<readonly boolean[]>,
 ): Promise<void> {

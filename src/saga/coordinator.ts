@@ -50,7 +50,7 @@ export class Coordinator<Tx> {
   readonly #deps: CoordinatorDeps<Tx>;
   readonly #steps: readonly AnyStep<Tx>[];
   #record: SagaRecord;
-  #shownTurn = 0;
+  #beatenTurn = 0;
 
   /** `record` names this process as the one that runs it. */
   constructor(deps: CoordinatorDeps<Tx>, steps: readonly AnyStep<Tx>[], record: SagaRecord) {
@@ -80,8 +80,8 @@ export class Coordinator<Tx> {
   /** Writes a heartbeat for other processes, unless the saga has advanced since the last call. */
   async beat(): Promise<void> {
     const { id, turn } = this.#record;
-    const hasMoved = turn !== this.#shownTurn;
-    this.#shownTurn = turn;
+    const hasMoved = turn !== this.#beatenTurn;
+    this.#beatenTurn = turn;
     if (hasMoved) return;
     await this.#deps.database.update(async (records) => {
       const record = await readOpen(records, id);

@@ -11,7 +11,7 @@ export function retryDelayMs(failures: number): number {
 export async function repeat<T>(
   closing: Closing,
   work: () => Promise<T>,
-  isAgain: (error: unknown) => boolean = isPassing,
+  isAgain: (error: unknown) => boolean = isTransient,
 ): Promise<T> {
   for (let failures = 1; ; failures++) {
     try {
@@ -29,6 +29,6 @@ export function isOutcomeLost(error: unknown): boolean {
 }
 
 /** Whether the work may succeed later, or may have succeeded. */
-function isPassing(error: unknown): boolean {
+function isTransient(error: unknown): boolean {
   return isThemisError(error) && (error.retryable || errorCodes[error.code].outcome === 'unknown');
 }

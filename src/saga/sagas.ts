@@ -52,9 +52,9 @@ export class Sagas<Tx> {
   /** Sagas whose first record is being written, or read. */
   readonly #beginning = new Map<string, Promise<SagaRecord>>();
   #seen: ReadonlyMap<string, SeenSaga> = new Map();
-  #lastLook = Promise.resolve();
+  #lastScan = Promise.resolve();
   /** A scan that is queued and has not begun. */
-  #nextLook: Promise<void> | null = null;
+  #nextScan: Promise<void> | null = null;
 
   constructor(deps: SagasDeps<Tx>) {
     this.#deps = deps;
@@ -70,11 +70,11 @@ export class Sagas<Tx> {
     if (isFirst) {
       const timer = this.#deps.timers.every(limits.sagaPollMs, () => {
         if (!this.#deps.isAlone) this.#beat();
-        this.#look();
+        this.#scan();
       });
       this.#closing.listen(() => timer.cancel());
     }
-    this.#look();
+    this.#scan();
   }
 
   /**
@@ -98,7 +98,7 @@ export class Sagas<Tx> {
         throw invalid(`Saga ${id} is one of ${record.name}; give each saga an id of its own.`);
       }
       // Resumes an abandoned saga at once.
-      if (!this.#running.has(id)) await this.#look();
+      if (!this.#running.has(id)) await this.#scan();
       return await this.#outcome(record);
     } finally {
       release();
@@ -125,12 +125,12 @@ export class Sagas<Tx> {
     const record = await this.#deps.database.update(async (records) => {
       const parked = await readOpen(records, id);
       if (parked?.state.kind !== 'parked') return null;
-      const resumed = { ...advance(parked, [], { kind: 'resumed' }), runner: nobody };
+      const resumed = { ...advance(parked, [], { kind: 'resumed' }), runner: noRunner };
       writeRecord(records, resumed, 'notes', this.#deps.clock);
       return resumed;
     });
     if (record === null) throw invalid(`No saga ${id} is parked; see the list of sagas.`);
-    this.#look();
+    this.#scan();
     return statusOf(record);
   }
 
@@ -205,19 +205,19 @@ export class Sagas<Tx> {
   }
 
   /** Resumes abandoned sagas. Resolves after a scan that began after this call. */
-  #look(): Promise<void> {
-    if (this.#nextLook !== null) return this.#nextLook;
-    const look = this.#lastLook.then(() => {
-      this.#nextLook = null;
+  #scan(): Promise<void> {
+    if (this.#nextScan !== null) return this.#nextScan;
+    const scan = this.#lastScan.then(() => {
+      this.#nextScan = null;
       // The next scan retries.
-      return this.#lookOnce().catch(() => undefined);
+      return this.#scanOnce().catch(() => undefined);
     });
-    this.#nextLook = look;
-    this.#lastLook = look;
-    return look;
+    this.#nextScan = scan;
+    this.#lastScan = scan;
+    return scan;
   }
 
-  async #lookOnce(): Promise<void> {
+  async #scanOnce(): Promise<void> {
     const seen = new Map<string, SeenSaga>();
     for await (const bytes of this.#deps.database.list(openPrefix)) {
       if (this.#closing.isClosed) return;
@@ -236,7 +236,7 @@ export class Sagas<Tx> {
 
   #isAbandoned({ id, runner, turn, beats }: SagaRecord, seen: Map<string, SeenSaga>): boolean {
     const { isAlone, runner: own, clock } = this.#deps;
-    if (isAlone || runner === own || runner === nobody) return true;
+    if (isAlone || runner === own || runner === noRunner) return true;
     const mark = `${runner} ${turn} ${beats}`;
     const before = this.#seen.get(id);
     const nowMs = clock.monotonicMs();
@@ -270,6 +270,6 @@ export class Sagas<Tx> {
 }
 
 /** Runner of a resumed saga: the first process that sees it claims it. */
-const nobody = '';
+const noRunner = '';
 
 const nameOf = ({ name }: { readonly name: string }): string => name;

@@ -5,7 +5,7 @@ import { writeUnder } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { TransactionHandlers } from '../rpc/index.js';
-import { type Attempt, usualBudget } from '../transaction/index.js';
+import { type Attempt, defaultBudget } from '../transaction/index.js';
 import { checkedKey, invalid, writesOf } from './requested-writes.js';
 
 /** Keys that a call reads, or has conditions on. */
@@ -23,7 +23,7 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
         return versions.map((version, at) => ({ value: values[at], version }));
       };
       const commit = (attempt: Attempt) => attempt.commit([]);
-      const values = await store().transactions.run({ run, commit }, usualBudget);
+      const values = await store().transactions.run({ run, commit }, defaultBudget);
       const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       if (bytes <= limits.valueBytesMax) return { values };
       const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;

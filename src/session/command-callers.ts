@@ -33,7 +33,7 @@ export async function restCaller(connection: object, ms: number): Promise<null> 
   return null;
 }
 
-export function forgetCaller(connection: object): void {
+export function removeCaller(connection: object): void {
   if (callers.delete(connection) && callers.size === 0) lastEnded();
 }
 

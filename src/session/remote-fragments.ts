@@ -20,7 +20,7 @@ export interface RemoteFragmentsDeps {
 }
 
 export class RemoteFragments implements FragmentNode {
-  readonly #options: RemoteFragmentsDeps;
+  readonly #deps: RemoteFragmentsDeps;
   readonly #calls: FragmentCalls = remoteCalls(fragmentCalls, (work) => this.#call(work));
   readonly find = this.#calls.find;
   readonly verify = this.#calls.verify;
@@ -29,20 +29,20 @@ export class RemoteFragments implements FragmentNode {
   readonly remove = this.#calls.remove;
   #heardMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: RemoteFragmentsDeps) {
-    this.#options = options;
+  constructor(deps: RemoteFragmentsDeps) {
+    this.#deps = deps;
   }
 
   get node(): number {
-    return this.#options.remote.number;
+    return this.#deps.remote.number;
   }
 
   get isLeaving(): boolean {
-    return this.#options.isLeaving;
+    return this.#deps.isLeaving;
   }
 
   get isReachable(): boolean {
-    const { clock, isHeard } = this.#options;
+    const { clock, isHeard } = this.#deps;
     const nowMs = clock.monotonicMs();
     if (isHeard()) this.#heardMs = nowMs;
     return nowMs - this.#heardMs <= limits.fragmentNodeSilentMs;
@@ -74,7 +74,7 @@ export class RemoteFragments implements FragmentNode {
 
   /** Reconnects while the node is reachable; every call is safe to repeat. */
   async #call<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
-    const { remote, clock, timers } = this.#options;
+    const { remote, clock, timers } = this.#deps;
     const beganMs = clock.monotonicMs();
     for (;;) {
       try {

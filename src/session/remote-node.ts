@@ -20,31 +20,31 @@ export interface RemoteNodeDeps {
 }
 
 export class RemoteNode {
-  readonly #options: RemoteNodeDeps;
+  readonly #deps: RemoteNodeDeps;
   #caller: Caller | null = null;
-  #looks: TimerHandle | null = null;
+  #idleChecks: TimerHandle | null = null;
   #wasIdle = false;
 
-  constructor(options: RemoteNodeDeps) {
-    this.#options = options;
+  constructor(deps: RemoteNodeDeps) {
+    this.#deps = deps;
   }
 
   get number(): number {
-    return this.#options.number;
+    return this.#deps.number;
   }
 
   /** The current connection; connects if there is none. */
   caller(): Caller {
     this.#wasIdle = false;
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
-    const caller = callerOver(this.#options.connect(), this.#options);
+    const caller = callerOver(this.#deps.connect(), this.#deps);
     this.#caller = caller;
     caller.onEnd(() => {
       if (this.#caller !== caller) return;
-      this.#forget();
-      this.#options.lost();
+      this.#detach();
+      this.#deps.lost();
     });
-    this.#looks = this.#options.timers.every(limits.clientIdleMs, () => this.#look());
+    this.#idleChecks = this.#deps.timers.every(limits.clientIdleMs, () => this.#checkIdle());
     return caller;
   }
 
@@ -62,17 +62,17 @@ export class RemoteNode {
 
   close(): void {
     const caller = this.#caller;
-    this.#forget();
+    this.#detach();
     caller?.close();
   }
 
-  #forget(): void {
+  #detach(): void {
     this.#caller = null;
-    this.#looks?.cancel();
-    this.#looks = null;
+    this.#idleChecks?.cancel();
+    this.#idleChecks = null;
   }
 
-  #look(): void {
+  #checkIdle(): void {
     const isIdle = this.#caller?.openCalls === 0 && this.#caller.pins === 0;
     if (isIdle && this.#wasIdle) this.close();
     this.#wasIdle = isIdle;

@@ -5,7 +5,7 @@ import { Answerer, type Handlers, jsonBody, type Resource } from '../frames/inde
 import { type FramePort, nodeTimers, packageVersion } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { methods, readOperations, readRange, readRepair } from './calls.js';
-import { forgetCaller, greetCaller, restCaller } from './command-callers.js';
+import { greetCaller, removeCaller, restCaller } from './command-callers.js';
 import { ServedCalls } from './served-calls.js';
 import { versionAt, wholeStoreAsShard } from './served-shard.js';
 import { valueHandlers } from './served-values.js';
@@ -29,7 +29,7 @@ export function serveStore(store: PublicStore, port: FramePort): void {
     serve: (method, body) => (handlers[method] ?? refuse(method))(body),
     ended: () => {
       calls.close();
-      forgetCaller(port);
+      removeCaller(port);
     },
   });
 }

@@ -52,12 +52,12 @@ interface Served {
 }
 
 export class ServedNode {
-  readonly #options: ServedNodeDeps;
+  readonly #deps: ServedNodeDeps;
   readonly #shards = new Map<number, Served>();
   readonly #open = new Set<Answerer>();
 
-  constructor(options: ServedNodeDeps) {
-    this.#options = options;
+  constructor(deps: ServedNodeDeps) {
+    this.#deps = deps;
   }
 
   /** Connections that are served. */
@@ -72,7 +72,7 @@ export class ServedNode {
       check.useShard(group);
       return this.#served(group);
     };
-    const { engine, openPeer } = this.#options;
+    const { engine, openPeer } = this.#deps;
     const shardOf = (group: number): ServedShard => servedAt(group).shard;
     const calls = new ServedCalls({
       shardOf,
@@ -89,7 +89,7 @@ export class ServedNode {
       ...relayHandlers(openPeer, guard, calls),
     };
     const answerer = new Answerer(port, {
-      timers: this.#options.timers,
+      timers: this.#deps.timers,
       serve: (method, body) => {
         const handler = handlers[method] ?? refuse(method);
         check.begin(method);
@@ -107,12 +107,12 @@ export class ServedNode {
    * Resolves when every call has its answer, or after `answersWaitMs`: watches wait indefinitely.
    */
   answered(): Promise<void> {
-    const { timers } = this.#options;
+    const { timers } = this.#deps;
     return new Promise((resolve) => {
-      let looks = 0;
+      let checks = 0;
       const timer = timers.every(limits.answersPollMs, () => {
         const isOpen = [...this.#open].some(({ openCalls }) => openCalls > 0);
-        if (isOpen && ++looks * limits.answersPollMs < limits.answersWaitMs) return;
+        if (isOpen && ++checks * limits.answersPollMs < limits.answersWaitMs) return;
         timer.cancel();
         resolve();
       });
@@ -131,10 +131,10 @@ export class ServedNode {
     return {
       ...commitHandlers((group) => servedAt(group).service.commits),
       ...shardHandlers((group) => servedAt(group).service),
-      [methods.report]: async () => jsonBody(this.#options.report()),
+      [methods.report]: async () => jsonBody(this.#deps.report()),
       [methods.takeSnapshot]: async () => {
         try {
-          await this.#options.engine().takeSnapshot();
+          await this.#deps.engine().takeSnapshot();
           guard.ended('takeSnapshot', null);
         } catch (error) {
           guard.ended('takeSnapshot', error);
@@ -160,14 +160,14 @@ export class ServedNode {
   }
 
   #served(group: number): Served {
-    const service = this.#options.serviceOf(group);
+    const service = this.#deps.serviceOf(group);
     if (service === undefined) {
       const message = `This node has no replica of group ${group}.`;
       throw new ThemisError('THEMIS_NOT_LEADER', message);
     }
     const known = this.#shards.get(group);
     if (known?.service === service) return known;
-    const { timers, hold } = this.#options;
+    const { timers, hold } = this.#deps;
     const transactions = new TransactionRunner({ timers, hold, shards: onlyShard(service) });
     const served = { service, shard: servedShard(service, transactions), transactions };
     this.#shards.set(group, served);

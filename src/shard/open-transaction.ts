@@ -106,7 +106,7 @@ export class OpenTransaction {
    * Resolves when another attempt has begun; otherwise rejects with the error that ended the
    * transaction.
    */
-  async giveUp(attempt: number, error: unknown): Promise<void> {
+  async abort(attempt: number, error: unknown): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     if (this.#opening === null) throw error;
     if (await this.#end(attempt, null)) return;

@@ -55,10 +55,10 @@ export class RemoteTransactions implements Transactions {
         attempt.endCallback();
         if (transaction.isOverShards) {
           // The callback runs again across shards, without waiting for this abort.
-          if (!attempt.isSettled) transaction.giveUp(number, error).catch(() => undefined);
+          if (!attempt.isSettled) transaction.abort(number, error).catch(() => undefined);
           throw error;
         }
-        if (!attempt.isSettled) await transaction.giveUp(number, error);
+        if (!attempt.isSettled) await transaction.abort(number, error);
         else if (attempt.conflict === null) throw error;
         if (work.protocol === 'percolator') this.#places.conflicted?.();
       } finally {

@@ -37,21 +37,21 @@ export interface SnapshotLeasesDeps {
 }
 
 export class SnapshotLeases {
-  readonly #options: SnapshotLeasesDeps;
+  readonly #deps: SnapshotLeasesDeps;
   readonly #held = new Set<SnapshotLease>();
-  #looks: TimerHandle | null = null;
+  #checks: TimerHandle | null = null;
 
-  constructor(options: SnapshotLeasesDeps) {
-    this.#options = options;
+  constructor(deps: SnapshotLeasesDeps) {
+    this.#deps = deps;
   }
 
   /** `release` is called once, unless the lease was closed before it expired. */
   grant(holder: LeaseHolder, release: () => Promise<unknown>): SnapshotLease {
-    const { clock, timers, secondsMax } = this.#options;
+    const { clock, timers, secondsMax } = this.#deps;
     const sinceMs = holder.sinceMs ?? clock.monotonicMs();
     const lease = new SnapshotLease(this.#held, holder, sinceMs, release);
     this.#held.add(lease);
-    if (secondsMax > 0) this.#looks ??= timers.every(limits.leasePollMs, () => this.look());
+    if (secondsMax > 0) this.#checks ??= timers.every(limits.leasePollMs, () => this.expireOld());
     return lease;
   }
 
@@ -63,14 +63,14 @@ export class SnapshotLeases {
     if (oldest === null) return null;
     const { sinceMs, holder } = oldest;
     const { kind, client } = holder;
-    const ageMs = Math.floor(this.#options.clock.monotonicMs() - sinceMs);
+    const ageMs = Math.floor(this.#deps.clock.monotonicMs() - sinceMs);
     return { kind, ...(client === undefined ? {} : { client }), ageMs };
   }
 
   /** Milliseconds for which the oldest of each kind is held; 0 for none. */
   get agesMs(): Readonly<Record<LeaseKind, number>> {
     const ages = { snapshot: 0, iterator: 0, stream: 0, transaction: 0, backup: 0 };
-    const nowMs = this.#options.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     for (const { holder, sinceMs } of this.#held) {
       ages[holder.kind] = Math.max(ages[holder.kind], nowMs - sinceMs);
     }
@@ -78,8 +78,8 @@ export class SnapshotLeases {
   }
 
   /** Expires the leases that are too old; a timer calls it. */
-  look(): void {
-    const { clock, secondsMax, expired } = this.#options;
+  expireOld(): void {
+    const { clock, secondsMax, expired } = this.#deps;
     const nowMs = clock.monotonicMs();
     for (const lease of this.#held) {
       const ageMs = nowMs - lease.sinceMs;
@@ -89,8 +89,8 @@ export class SnapshotLeases {
       expired?.(error);
     }
     if (this.#held.size > 0) return;
-    this.#looks?.cancel();
-    this.#looks = null;
+    this.#checks?.cancel();
+    this.#checks = null;
   }
 }
 

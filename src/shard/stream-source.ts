@@ -34,7 +34,7 @@ export class StreamSource {
   #isEmpty = true;
   /** Ends the pending read; null while there is none. */
   #reject: ((error: ThemisError) => void) | null = null;
-  /** True when `giveUpIfStalled` was called since the read began. */
+  /** True when `failIfStalled` was called since the read began. */
   #isSuspected = false;
 
   /** Throws THEMIS_CONFIG_INVALID for an invalid source or invalid options. */
@@ -98,7 +98,7 @@ export class StreamSource {
   }
 
   /** Called at intervals: fails a read that took a whole interval. */
-  giveUpIfStalled(): void {
+  failIfStalled(): void {
     if (this.#isSuspected) {
       const message =
         'The database closed while the stream of a value gave nothing; write it again.';

@@ -110,7 +110,7 @@ export class ValueWriter {
   /** A value that comes in chunks; it goes to the devices when it turns out to be large. */
   async putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     const ownKey = Uint8Array.from(key);
-    const leave = this.#told(() => {
+    const leave = this.#reporting(() => {
       checkKey(ownKey);
       return this.#waiting.enter(ownKey.length);
     });
@@ -166,7 +166,7 @@ export class ValueWriter {
       giveUp = resolve;
     });
     const ticker = timers?.every(limits.closeStalledMs, () => {
-      for (const source of this.#sources) source.giveUpIfStalled();
+      for (const source of this.#sources) source.failIfStalled();
       if (unanswered > 0 && committer.openWriters === unanswered) giveUp();
       unanswered = committer.openWriters;
     });
@@ -189,12 +189,12 @@ export class ValueWriter {
     const written =
       this.#order.before(keys) === null
         ? this.#toLog(operations, check)
-        : this.#writeSmallBehind(operations, check);
+        : this.#writeSmallInOrder(operations, check);
     this.#streamed.written(keys, written);
     return written;
   }
 
-  #writeSmallBehind(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
+  #writeSmallInOrder(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
     const leave = this.#waiting.enter(bytesOf(operations));
     const own = operations.map(copyOf);
     const keys = own.map(({ key }) => key);
@@ -370,7 +370,7 @@ export class ValueWriter {
     for (const draft of drafts) this.#deps.blobs.settle(draft, 'abandoned');
   }
 
-  #told<T>(work: () => T): T {
+  #reporting<T>(work: () => T): T {
     try {
       return work();
     } catch (error) {

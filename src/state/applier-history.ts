@@ -88,13 +88,13 @@ export class HistoryWriter {
   #blobs: number;
   #dropped: { readonly key: Uint8Array; readonly version: number }[] = [];
 
-  constructor(options: HistoryWriterDeps) {
-    this.#store = options.store;
-    this.#kernel = options.kernel;
-    this.#live = options.liveSnapshots;
-    this.#registry = options.registry;
+  constructor(deps: HistoryWriterDeps) {
+    this.#store = deps.store;
+    this.#kernel = deps.kernel;
+    this.#live = deps.liveSnapshots;
+    this.#registry = deps.registry;
     // An earlier writer, on another LevelDB, may have left some.
-    this.#count = options.liveSnapshots.historyRecords;
+    this.#count = deps.liveSnapshots.historyRecords;
     this.#blobs = this.#count;
   }
 
@@ -234,8 +234,8 @@ export class HistoryWriter {
     let at = 0;
     keys.forEach((key, i) => {
       const end = group.endOfKey(at);
-      const passing = this.#passing(key, records[i], group, at, end);
-      const replaced = this.#replacedOf(key, passing, batch, live);
+      const steps = this.#stepsOf(key, records[i], group, at, end);
+      const replaced = this.#replacedOf(key, steps, batch, live);
       if (replaced.length > 0) histories.push({ key, replaced });
       at = end;
     });
@@ -243,27 +243,27 @@ export class HistoryWriter {
   }
 
   /** The values of one key, oldest first: the stored one, then those of the group. */
-  #passing(
+  #stepsOf(
     key: Uint8Array,
     record: Buffer | undefined,
     group: OperationGroup,
     from: number,
     to: number,
   ): KeyValueStep[] {
-    const passing: KeyValueStep[] = [];
+    const steps: KeyValueStep[] = [];
     if (record !== undefined) {
       checkCurrent(this.#kernel, key, record);
       const version = recordVersion(record);
       const expiresMs = currentExpiry(record);
-      passing.push({ version, value: currentValue(record), expiresMs, isStored: true });
+      steps.push({ version, value: currentValue(record), expiresMs, isStored: true });
     }
     for (let at = from; at < to; at++) {
       const operation = group.order[at] as number;
       const version = group.versions[operation] as number;
       const expiresMs = operationExpiry(group.memory, group.offsets[operation] as number);
-      passing.push({ version, value: valuePut(group, operation), expiresMs, isStored: false });
+      steps.push({ version, value: valuePut(group, operation), expiresMs, isStored: false });
     }
-    return passing;
+    return steps;
   }
 
   /**
@@ -271,13 +271,13 @@ export class HistoryWriter {
    */
   #replacedOf(
     key: Uint8Array,
-    passing: readonly KeyValueStep[],
+    steps: readonly KeyValueStep[],
     batch: KeyValueBatch,
     live: Float64Array,
   ): Replaced[] {
     const replaced: Replaced[] = [];
-    passing.forEach(({ version, value, expiresMs, isStored }, i) => {
-      const next = passing[i + 1];
+    steps.forEach(({ version, value, expiresMs, isStored }, i) => {
+      const next = steps[i + 1];
       if (value === null || next === undefined) return;
       const until = next.version;
       const isKept = someVersionIn(live, version, until);

@@ -232,7 +232,7 @@ export class Applier {
   async prune(): Promise<boolean> {
     await this.#written;
     const more = await this.#history.prune();
-    this.#tellDied();
+    this.#reportUnreferenced();
     return more;
   }
 
@@ -260,7 +260,7 @@ export class Applier {
       throw error;
     }
     if (gathering.index !== 0) this.#applied();
-    this.#tellDied();
+    this.#reportUnreferenced();
     gathering.batch.clear();
     gathering.group.clear();
     gathering.index = 0;
@@ -280,7 +280,7 @@ export class Applier {
     );
   }
 
-  #tellDied(): void {
+  #reportUnreferenced(): void {
     const unreferenced = this.#registry.takeUnreferenced();
     if (unreferenced.length > 0) this.#unreferenced(unreferenced);
   }

@@ -25,7 +25,7 @@ export class KeyHashes {
   }
 
   add(hash: number): void {
-    if (this.#used * 4 >= this.#taken.length * 3) this.#layOut();
+    if (this.#used * 4 >= this.#taken.length * 3) this.#rehash();
     const slot = this.#slotOf(hash);
     if (this.#taken[slot] === 0) {
       this.#taken[slot] = 1;
@@ -53,7 +53,7 @@ export class KeyHashes {
   }
 
   /** Rehashes the table, dropping hashes whose count is zero. */
-  #layOut(): void {
+  #rehash(): void {
     const hashes = this.#hashes;
     const counts = this.#counts;
     let living = 0;

@@ -18,12 +18,12 @@ export interface LogReplayDeps {
 }
 
 export class LogReplay {
-  readonly #options: LogReplayDeps;
+  readonly #deps: LogReplayDeps;
   readonly #staged: StagedRecords;
 
-  constructor(options: LogReplayDeps) {
-    this.#options = options;
-    this.#staged = new StagedRecords(options);
+  constructor(deps: LogReplayDeps) {
+    this.#deps = deps;
+    this.#staged = new StagedRecords(deps);
   }
 
   /**
@@ -31,7 +31,7 @@ export class LogReplay {
    * Throws THEMIS_LOG_CORRUPT when a batch has become corrupt, and the applier's errors.
    */
   async step(): Promise<boolean> {
-    const { reader, limit } = this.#options;
+    const { reader, limit } = this.#deps;
     const staged = this.#staged;
     let more = true;
     while (more && staged.bytes < limits.applyBytesMax) {
@@ -42,7 +42,7 @@ export class LogReplay {
   }
 
   close(): void {
-    this.#options.reader.close();
+    this.#deps.reader.close();
   }
 }
 

@@ -21,7 +21,7 @@ const longPageShare = 1 / 8;
  * Cached entries (about 4 ms) after which a scan reads the state instead: a loop of scans that
  * never yields would starve the event loop.
  */
-const turnEntriesMax = 10_000;
+const yieldEntriesMax = 10_000;
 /** The fixed cost of a read, in entries. */
 const readEntries = 50;
 /**
@@ -44,7 +44,7 @@ export class RangeCache {
   #mark = 0;
   #isPaused = false;
   /** Entries read since the last read of the state, which yielded to the event loop. */
-  #sinceTurn = 0;
+  #sinceYield = 0;
   /** Where the search for pages to evict resumes. */
   #hand = 0;
   #credit = creditMax;
@@ -70,7 +70,7 @@ export class RangeCache {
    */
   read(interval: KeyInterval, isReverse: boolean, version: number, count: number): PageRead | null {
     const page = isReverse ? this.#pageBelow(interval.to) : this.#pageOf(interval.from);
-    const isDue = this.#sinceTurn >= turnEntriesMax;
+    const isDue = this.#sinceYield >= yieldEntriesMax;
     if (isDue || page === undefined || page.version > version) {
       this.#meter?.misses.inc();
       return null;
@@ -79,7 +79,7 @@ export class RangeCache {
     page.isUsed = true;
     this.#credit = Math.min(creditMax, this.#credit + 1);
     const read = page.read(interval, isReverse, count);
-    this.#sinceTurn += readEntries + read.entries.length;
+    this.#sinceYield += readEntries + read.entries.length;
     return read;
   }
 
@@ -94,7 +94,7 @@ export class RangeCache {
     version: number,
     mark: number,
   ): void {
-    this.#sinceTurn = 0;
+    this.#sinceYield = 0;
     if (this.#isPaused || mark !== this.#mark) return;
     this.#credit += addedWithoutCredit;
     if (this.#credit < 1) return;

@@ -49,21 +49,21 @@ export interface WrittenSnapshot {
  * state fails its checks, THEMIS_DISK_FULL, the system's errors; nothing remains but a `.partial`,
  * which the next open removes.
  */
-export async function writeStateSnapshot(options: SnapshotTaskDeps): Promise<WrittenSnapshot> {
-  const { store, fileSystem, kernel, directory } = options;
+export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<WrittenSnapshot> {
+  const { store, fileSystem, kernel, directory } = deps;
   const state = store.snapshot();
-  options.begun?.();
+  deps.begun?.();
   let writer: SnapshotWriter | null = null;
   try {
     const meta = await readMeta(state, kernel);
     const path = snapshotPath(directory, meta.appliedIndex);
     writer = new SnapshotWriter(fileSystem, path, kernel, {
-      clusterId: options.clusterId,
-      nodeId: options.nodeId,
+      clusterId: deps.clusterId,
+      nodeId: deps.nodeId,
       index: meta.appliedIndex,
       ballot: meta.appliedBallot,
-      membershipEpoch: options.membershipEpoch,
-      createdMs: options.wallMs,
+      membershipEpoch: deps.membershipEpoch,
+      createdMs: deps.wallMs,
       mayExpire: meta.format === expiringStateFormat,
     });
     await copyRecords(state, writer, kernel);

@@ -30,13 +30,13 @@ const smallestPart = 1 / 32;
 /** Files that LevelDB opens at once for a compaction, of which most are open already. */
 const neededDescriptors = 8;
 /** How long a measurement is reused; taking one costs a tenth of a millisecond. */
-const lookMs = 50;
+const checkMs = 50;
 /** Interval at which a waiting write checks again. */
 const retryMs = 100;
 /**
  * Failed checks after which a small batch is written, if a trial write of `probeBytes` succeeds.
  */
-const looksMax = 5;
+const checksMax = 5;
 const smallBatchBytes = 64 * KiB;
 const probeBytes = 4 * smallBatchBytes;
 
@@ -49,9 +49,9 @@ export interface SpaceGateDeps {
 }
 
 /** Stores whose writes wait; one that is stopped meanwhile throws the shortage. */
-export function gatedStores(stores: KeyValueStores, options: SpaceGateDeps): KeyValueStores {
+export function gatedStores(stores: KeyValueStores, deps: SpaceGateDeps): KeyValueStores {
   return {
-    open: async (path) => gated(await stores.open(path), new SpaceGate(path, options)),
+    open: async (path) => gated(await stores.open(path), new SpaceGate(path, deps)),
     exists: (path) => stores.exists(path),
     rename: (from, to) => stores.rename(from, to),
     remove: (path) => stores.remove(path),
@@ -107,19 +107,19 @@ class SizedBatch implements KeyValueBatch {
 
 class SpaceGate {
   readonly #path: string;
-  readonly #options: SpaceGateDeps;
-  #lookedMs = Number.NEGATIVE_INFINITY;
+  readonly #deps: SpaceGateDeps;
+  #checkedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(path: string, options: SpaceGateDeps) {
+  constructor(path: string, deps: SpaceGateDeps) {
     this.#path = path;
-    this.#options = options;
+    this.#deps = deps;
   }
 
   isOpen(): boolean {
-    const nowMs = this.#options.clock.monotonicMs();
-    if (nowMs - this.#lookedMs < lookMs) return true;
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (nowMs - this.#checkedMs < checkMs) return true;
     if (this.#shortage() !== null) return false;
-    this.#lookedMs = nowMs;
+    this.#checkedMs = nowMs;
     return true;
   }
 
@@ -130,12 +130,12 @@ class SpaceGate {
   async opened(batchBytes: number, check: () => Promise<void>): Promise<void> {
     const release = holdProcess();
     try {
-      let looks = 0;
+      let checks = 0;
       for (let why = this.#shortage(); why !== null; why = this.#shortage()) {
-        if (this.#options.isStopping()) throw why;
-        if (++looks > looksMax && this.#takes(batchBytes)) return;
-        if (looks % looksMax === 0) await check();
-        await pause(this.#options.timers, retryMs);
+        if (this.#deps.isStopping()) throw why;
+        if (++checks > checksMax && this.#takes(batchBytes)) return;
+        if (checks % checksMax === 0) await check();
+        await pause(this.#deps.timers, retryMs);
       }
     } finally {
       release();
@@ -143,7 +143,7 @@ class SpaceGate {
   }
 
   #takes(batchBytes: number): boolean {
-    const { fileSystem } = this.#options;
+    const { fileSystem } = this.#deps;
     if (batchBytes > smallBatchBytes || !hasDescriptors(fileSystem, neededDescriptors))
       return false;
     const probe = `${this.#path}/probe`;
@@ -154,7 +154,7 @@ class SpaceGate {
   }
 
   #shortage(): ThemisError | null {
-    const { fileSystem } = this.#options;
+    const { fileSystem } = this.#deps;
     const { freeBytes, totalBytes } = fileSystem.space(this.#path);
     if (freeBytes < Math.min(neededBytes, totalBytes * smallestPart)) {
       const message = `No space for the state in ${this.#path}; free space, then open again.`;

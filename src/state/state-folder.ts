@@ -86,17 +86,17 @@ type FolderVerdict =
  * Opens or builds the state. The log's records after `meta.appliedIndex` are then to be applied.
  * Throws LEVEL_LOCKED, THEMIS_FORMAT_NEWER, and the source's errors.
  */
-export async function openState(options: StateFolderDeps): Promise<OpenedState> {
-  const found = await examine(options);
+export async function openState(deps: StateFolderDeps): Promise<OpenedState> {
+  const found = await examine(deps);
   switch (found.kind) {
     case 'usable':
       return { store: found.store, meta: found.meta, rebuilt: null };
     case 'absent':
-      return build(options, options.source.index === 0 ? null : 'its folder was missing');
+      return build(deps, deps.source.index === 0 ? null : 'its folder was missing');
     case 'unusable':
-      options.onUnusable?.(found.why);
-      setAside(options);
-      return build(options, found.why);
+      deps.onUnusable?.(found.why);
+      setAside(deps);
+      return build(deps, found.why);
   }
 }
 
@@ -105,21 +105,21 @@ export function asidePath(path: string): string {
   return `${path}.broken`;
 }
 
-async function examine(options: StateFolderDeps): Promise<FolderVerdict> {
-  if (options.isNew === true || !options.stores.exists(options.path)) return { kind: 'absent' };
-  if (options.damage !== null) return { kind: 'unusable', why: options.damage };
+async function examine(deps: StateFolderDeps): Promise<FolderVerdict> {
+  if (deps.isNew === true || !deps.stores.exists(deps.path)) return { kind: 'absent' };
+  if (deps.damage !== null) return { kind: 'unusable', why: deps.damage };
   let store: KeyValueStore;
   try {
-    store = await options.stores.open(options.path);
+    store = await deps.stores.open(deps.path);
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
     return { kind: 'unusable', why: messageOf(error) };
   }
   try {
-    const meta = await readStateMeta(store, options.kernel);
-    const why = typeof meta === 'string' ? meta : objectionTo(meta, options);
+    const meta = await readStateMeta(store, deps.kernel);
+    const why = typeof meta === 'string' ? meta : objectionTo(meta, deps);
     if (why === null && typeof meta !== 'string') {
-      await clearHistory(store, options.kernel);
+      await clearHistory(store, deps.kernel);
       return { kind: 'usable', store, meta };
     }
     await store.close();
@@ -145,21 +145,21 @@ export async function readStateMeta(
   }
 }
 
-function objectionTo(meta: StateMeta, options: StateFolderDeps): string | null {
+function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
   if (meta.format > expiringStateFormat) {
     throw new ThemisError(
       'THEMIS_FORMAT_NEWER',
-      `The state in ${options.path} has format ${meta.format}, this Themis knows ` +
+      `The state in ${deps.path} has format ${meta.format}, this Themis knows ` +
         `${expiringStateFormat}; upgrade Themis to open it.`,
     );
   }
   if (meta.format < stateFormat) return `its format ${meta.format} is older than ${stateFormat}`;
-  if (compareBytes(meta.clusterId, options.clusterId) !== 0) return "it is another cluster's";
-  if (meta.appliedIndex < options.logStart) {
-    return `it ends at ${meta.appliedIndex}, and the log starts after ${options.logStart}`;
+  if (compareBytes(meta.clusterId, deps.clusterId) !== 0) return "it is another cluster's";
+  if (meta.appliedIndex < deps.logStart) {
+    return `it ends at ${meta.appliedIndex}, and the log starts after ${deps.logStart}`;
   }
-  if (meta.appliedIndex > options.logEnd) {
-    return `it ends at ${meta.appliedIndex}, after the log's end at ${options.logEnd}`;
+  if (meta.appliedIndex > deps.logEnd) {
+    return `it ends at ${meta.appliedIndex}, after the log's end at ${deps.logEnd}`;
   }
   return null;
 }
@@ -169,15 +169,15 @@ function setAside({ stores, path }: StateFolderDeps): void {
   stores.rename(path, asidePath(path));
 }
 
-async function build(options: StateFolderDeps, rebuilt: string | null): Promise<OpenedState> {
-  const { source, clusterId } = options;
-  const store = await options.stores.open(options.path);
+async function build(deps: StateFolderDeps, rebuilt: string | null): Promise<OpenedState> {
+  const { source, clusterId } = deps;
+  const store = await deps.stores.open(deps.path);
   try {
-    const format = await fill(store, options);
+    const format = await fill(store, deps);
     const { index: appliedIndex, ballot: appliedBallot } = source;
     const meta = { format, clusterId, appliedIndex, appliedBallot };
     const batch = store.batch();
-    batch.put(metaKey, encodeMeta(options.kernel, meta));
+    batch.put(metaKey, encodeMeta(deps.kernel, meta));
     await store.write(batch, { sync: true });
     return { store, meta, rebuilt };
   } catch (error) {
@@ -190,8 +190,8 @@ async function build(options: StateFolderDeps, rebuilt: string | null): Promise<
  * Writes the source's entries; while one batch is written the next one fills. Returns the format
  * that these entries require.
  */
-async function fill(store: KeyValueStore, options: StateFolderDeps): Promise<number> {
-  const { kernel, source, onProgress } = options;
+async function fill(store: KeyValueStore, deps: StateFolderDeps): Promise<number> {
+  const { kernel, source, onProgress } = deps;
   let [filling, other] = [store.batch(), store.batch()];
   let written: Promise<void> = Promise.resolve();
   let operations = 0;

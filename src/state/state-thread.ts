@@ -32,7 +32,7 @@ interface Flight {
 }
 
 export class StateLoop {
-  readonly #options: StateLoopDeps;
+  readonly #deps: StateLoopDeps;
   /** Everything before it was appended to the applier. */
   #position: number;
   #flight: Flight | null = null;
@@ -40,11 +40,11 @@ export class StateLoop {
   #prunedAt: number;
   #pruning = false;
 
-  constructor(options: StateLoopDeps) {
-    this.#options = options;
-    this.#position = options.control.appliedPosition;
-    this.#prunedAt = options.liveSnapshots.released;
-    this.#replay = options.replay ?? null;
+  constructor(deps: StateLoopDeps) {
+    this.#deps = deps;
+    this.#position = deps.control.appliedPosition;
+    this.#prunedAt = deps.liveSnapshots.released;
+    this.#replay = deps.replay ?? null;
   }
 
   /**
@@ -53,7 +53,7 @@ export class StateLoop {
    * states have the thread.
    */
   async run(_isShared?: true): Promise<void> {
-    const { control } = this.#options;
+    const { control } = this.#deps;
     try {
       while (await this.turn()) {
         if (this.#hasWork()) continue;
@@ -68,7 +68,7 @@ export class StateLoop {
 
   /** Does the pending work; false when the loop is to end. */
   async turn(): Promise<boolean> {
-    const { control } = this.#options;
+    const { control } = this.#deps;
     if (control.failed) {
       throw new ThemisError('THEMIS_STATE_CORRUPT', 'A read found damage; the state is rebuilt.');
     }
@@ -87,7 +87,7 @@ export class StateLoop {
   }
 
   async #stepReplay(replay: LogReplay, stopping: boolean): Promise<void> {
-    const { control, applier } = this.#options;
+    const { control, applier } = this.#deps;
     const more = !stopping && (await replay.step());
     control.publishApplied(control.appliedPosition, applier.appliedIndex);
     if (more) return;
@@ -96,7 +96,7 @@ export class StateLoop {
   }
 
   async #applyCommitted(): Promise<void> {
-    const { applier } = this.#options;
+    const { applier } = this.#deps;
     for (;;) {
       this.#gather();
       if (!applier.hasGathered) break;
@@ -104,7 +104,7 @@ export class StateLoop {
     }
     await this.#land();
     // Records that carry nothing for the state still free their room in the ring.
-    const { control } = this.#options;
+    const { control } = this.#deps;
     if (control.appliedPosition !== this.#position) {
       control.publishApplied(this.#position, applier.appliedIndex);
     }
@@ -112,7 +112,7 @@ export class StateLoop {
 
   /** Appends committed records until there are no more or the batch is full. */
   #gather(): void {
-    const { control, ring, applier } = this.#options;
+    const { control, ring, applier } = this.#deps;
     const committed = control.committedPosition;
     while (this.#position !== committed) {
       const at = ring.settle(this.#position);
@@ -133,7 +133,7 @@ export class StateLoop {
 
   /** Starts the next batch, then waits for the one before it. */
   async #flush(): Promise<void> {
-    const { applier } = this.#options;
+    const { applier } = this.#deps;
     const position = this.#position;
     const before = this.#flight;
     const written = applier.flush({ sync: false });
@@ -151,31 +151,31 @@ export class StateLoop {
 
   async #publish(flight: Flight): Promise<void> {
     await flight.written;
-    this.#options.control.publishApplied(flight.position, flight.index);
+    this.#deps.control.publishApplied(flight.position, flight.index);
   }
 
   async #sync(request: number): Promise<void> {
-    const { applier, control } = this.#options;
+    const { applier, control } = this.#deps;
     await applier.flush({ sync: true });
     control.publishSynced(request, applier.syncedIndex);
   }
 
   /** One part of the history, when snapshots were closed since the last pass. */
   async #prune(): Promise<void> {
-    const { applier, liveSnapshots } = this.#options;
+    const { applier, liveSnapshots } = this.#deps;
     if (!this.#pruneWanted()) return;
     if (!this.#pruning) this.#prunedAt = liveSnapshots.released;
     this.#pruning = await applier.prune();
   }
 
   #pruneWanted(): boolean {
-    const { liveSnapshots } = this.#options;
+    const { liveSnapshots } = this.#deps;
     if (liveSnapshots.historyRecords === 0) return false;
     return this.#pruning || liveSnapshots.released !== this.#prunedAt;
   }
 
   #hasWork(): boolean {
-    const { control } = this.#options;
+    const { control } = this.#deps;
     return (
       this.#replay !== null ||
       control.failed ||

@@ -39,17 +39,17 @@ function closing(at: CountedStore, inner: { close(): Promise<void> }): () => Pro
 }
 
 export class SwitchedStore implements KeyValueStore {
-  #shown: CountedStore;
+  #current: CountedStore;
   readonly #closing = new Set<CountedStore>();
 
   constructor(store: KeyValueStore) {
-    this.#shown = counted(store);
+    this.#current = counted(store);
   }
 
   /** Reads use this store from now on; resolves when the one before is closed. */
   async switchTo(store: KeyValueStore): Promise<void> {
-    const before = this.#shown;
-    this.#shown = counted(store);
+    const before = this.#current;
+    this.#current = counted(store);
     this.#closing.add(before);
     if (before.users > 0) {
       await new Promise<void>((resolve) => {
@@ -60,11 +60,11 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   batch(): KeyValueBatch {
-    return this.#shown.store.batch();
+    return this.#current.store.batch();
   }
 
   write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void> {
-    return this.#shown.store.write(batch, options);
+    return this.#current.store.write(batch, options);
   }
 
   get(key: Uint8Array): Promise<Buffer | undefined> {
@@ -72,7 +72,7 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
-    return this.#shown.store.getSync(key);
+    return this.#current.store.getSync(key);
   }
 
   getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
@@ -80,13 +80,13 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   iterate(range: KeyRange): KeyValueIterator {
-    const at = this.#shown;
+    const at = this.#current;
     const inner = at.store.iterate(range);
     return { ...this.#reading(at, inner), close: closing(at, inner) };
   }
 
   snapshot(): KeyValueSnapshot {
-    const at = this.#shown;
+    const at = this.#current;
     const inner = at.store.snapshot();
     const iterate = (range: KeyRange): KeyValueIterator => {
       const iterator = inner.iterate(range);
@@ -96,23 +96,23 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   clear(range: KeyRange): Promise<void> {
-    return this.#shown.store.clear(range);
+    return this.#current.store.clear(range);
   }
 
   approximateBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
-    return this.#shown.store.approximateBytes(from, to);
+    return this.#current.store.approximateBytes(from, to);
   }
 
   compact(from: Uint8Array, to: Uint8Array): Promise<void> {
-    return this.#shown.store.compact(from, to);
+    return this.#current.store.compact(from, to);
   }
 
   countKeys(range: KeyRange, most: number): Promise<KeyCount> {
-    return this.#shown.store.countKeys(range, most);
+    return this.#current.store.countKeys(range, most);
   }
 
   async close(): Promise<void> {
-    const all = [this.#shown, ...this.#closing];
+    const all = [this.#current, ...this.#closing];
     this.#closing.clear();
     for (const { store, unused } of all) {
       await store.close();
@@ -121,12 +121,12 @@ export class SwitchedStore implements KeyValueStore {
   }
 
   async #ask<T>(question: (store: KeyValueStore) => Promise<T>): Promise<T> {
-    const at = this.#shown;
+    const at = this.#current;
     try {
       return await question(at.store);
     } catch (error) {
-      if (at === this.#shown || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-      return question(this.#shown.store);
+      if (at === this.#current || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
+      return question(this.#current.store);
     }
   }
 
@@ -135,7 +135,7 @@ export class SwitchedStore implements KeyValueStore {
       try {
         return await iterator.nextv(count);
       } catch (error) {
-        if (at === this.#shown || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
+        if (at === this.#current || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
         const message = `${error.message} It was built anew meanwhile; begin the scan anew.`;
         throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message, error);
       }

@@ -41,7 +41,7 @@ export interface VersionedCursorDeps {
 }
 
 export class VersionedCursor {
-  readonly #options: VersionedCursorDeps;
+  readonly #deps: VersionedCursorDeps;
   readonly #isReverse: boolean;
   readonly #range: KeyInterval | null;
   readonly #snapshot: KeyValueSnapshot;
@@ -57,9 +57,9 @@ export class VersionedCursor {
   #cacheable: number = cachedEntriesMax;
   #closed = false;
 
-  constructor(options: VersionedCursorDeps) {
-    const { store, live, range, cache } = options;
-    this.#options = options;
+  constructor(deps: VersionedCursorDeps) {
+    const { store, live, range, cache } = deps;
+    this.#deps = deps;
     this.#isReverse = range.reverse === true;
     this.#range = intervalOf(range);
     this.#rest = this.#range;
@@ -74,7 +74,7 @@ export class VersionedCursor {
     try {
       return await this.#next(count);
     } catch (error) {
-      this.#options.failed(error);
+      this.#deps.failed(error);
       throw error;
     }
   }
@@ -112,7 +112,7 @@ export class VersionedCursor {
   }
 
   #cached(interval: KeyInterval, count: number): VersionedEntry[] | null {
-    const { cache, version, hasExpired } = this.#options;
+    const { cache, version, hasExpired } = this.#deps;
     if (cache === null || this.#cacheable <= 0) return null;
     const read = cache.read(interval, this.#isReverse, version, count);
     if (read === null) return null;
@@ -122,7 +122,7 @@ export class VersionedCursor {
   }
 
   #open(interval: KeyInterval): VersionedRecords {
-    const { kernel, version, hasExpired } = this.#options;
+    const { kernel, version, hasExpired } = this.#deps;
     return new VersionedRecords({
       snapshot: this.#snapshot,
       kernel,
@@ -137,7 +137,7 @@ export class VersionedCursor {
 
   /** Records follow each other without a gap; none means that there are no more. */
   #verified(records: readonly KeyValueEntry[]): void {
-    const { cache, newest } = this.#options;
+    const { cache, newest } = this.#deps;
     if (cache === null || this.#cacheable <= 0 || this.#rest === null) return;
     this.#cacheable -= Math.max(1, records.length);
     const { from, to } = this.#rest;

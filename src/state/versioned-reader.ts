@@ -58,7 +58,7 @@ export interface VersionedReaderDeps {
  * Values served from memory (about 3 ms) after which a read uses the store instead: a loop of reads
  * that never yields would starve the event loop.
  */
-const turnValuesMax = 1_000;
+const yieldValuesMax = 1_000;
 /** Stands for a value that has to be read from the store. */
 export const far = Symbol('far');
 
@@ -73,22 +73,22 @@ export class VersionedReader {
   readonly #ranges: RangeCache | null;
   readonly #failed: (error: unknown) => void;
   readonly #wallMs: () => number;
-  #sinceTurn = 0;
+  #sinceYield = 0;
   /** Forces the next asynchronous read to use the store. */
-  #isTurnOwed = false;
+  #isYieldOwed = false;
 
-  constructor(options: VersionedReaderDeps) {
-    this.#store = options.store;
-    this.#kernel = options.kernel;
-    this.#pending = options.pending;
-    this.#memory = options.memory;
-    this.#live = options.liveSnapshots;
-    this.#batch = new ReadBatch(options);
-    this.#cache = options.cache?.values ?? null;
-    this.#ranges = options.cache?.ranges ?? null;
-    options.pending.cache = options.cache ?? null;
-    this.#failed = options.failed ?? (() => undefined);
-    this.#wallMs = options.wallMs ?? (() => 0);
+  constructor(deps: VersionedReaderDeps) {
+    this.#store = deps.store;
+    this.#kernel = deps.kernel;
+    this.#pending = deps.pending;
+    this.#memory = deps.memory;
+    this.#live = deps.liveSnapshots;
+    this.#batch = new ReadBatch(deps);
+    this.#cache = deps.cache?.values ?? null;
+    this.#ranges = deps.cache?.ranges ?? null;
+    deps.pending.cache = deps.cache ?? null;
+    this.#failed = deps.failed ?? (() => undefined);
+    this.#wallMs = deps.wallMs ?? (() => 0);
   }
 
   /** The value at a version: the latest committed one, or one that a live snapshot holds. */
@@ -109,9 +109,9 @@ export class VersionedReader {
     version: number,
     hasExpired: HasExpired,
   ): StoredValue | undefined | typeof far {
-    if (++this.#sinceTurn >= turnValuesMax) {
-      this.#sinceTurn = 0;
-      this.#isTurnOwed = true;
+    if (++this.#sinceYield >= yieldValuesMax) {
+      this.#sinceYield = 0;
+      this.#isYieldOwed = true;
       return far;
     }
     return this.#near(key, hashBytes(key, 0, key.length), version, hasExpired);
@@ -126,7 +126,7 @@ export class VersionedReader {
       const hash = hashBytes(key, 0, key.length);
       const near = this.#near(key, hash, version, hasExpired);
       if (near !== far) {
-        if (this.#isTurnDue(1)) await this.#batch.get(toStoredKey(key));
+        if (this.#isYieldDue(1)) await this.#batch.get(toStoredKey(key));
         return near;
       }
       if (this.#live.holds(version)) {
@@ -210,11 +210,11 @@ export class VersionedReader {
     return this.#wallMs();
   }
 
-  #isTurnDue(values: number): boolean {
-    this.#sinceTurn += values;
-    if (this.#sinceTurn < turnValuesMax && !this.#isTurnOwed) return false;
-    this.#sinceTurn = 0;
-    this.#isTurnOwed = false;
+  #isYieldDue(values: number): boolean {
+    this.#sinceYield += values;
+    if (this.#sinceYield < yieldValuesMax && !this.#isYieldOwed) return false;
+    this.#sinceYield = 0;
+    this.#isYieldOwed = false;
     return true;
   }
 
@@ -281,7 +281,7 @@ export class VersionedReader {
     const [first] = keys;
     if (first === undefined) return values;
     if (places.length === 0) {
-      if (this.#isTurnDue(keys.length)) await this.#batch.get(toStoredKey(first));
+      if (this.#isYieldDue(keys.length)) await this.#batch.get(toStoredKey(first));
       return values;
     }
     const begun = this.#cache?.begin() ?? 0;

@@ -46,7 +46,7 @@ export interface VersionedRecordsDeps {
 }
 
 export class VersionedRecords {
-  readonly #options: VersionedRecordsDeps;
+  readonly #deps: VersionedRecordsDeps;
   readonly #current: KeyValueIterator;
   readonly #history: KeyValueIterator | null;
   /** Entries that were read from each side and not yet returned, and whether more may come. */
@@ -55,10 +55,10 @@ export class VersionedRecords {
   #historyAhead: VersionedEntry[] = [];
   #historyDone = false;
 
-  constructor(options: VersionedRecordsDeps) {
-    const { snapshot, interval, isReverse: reverse, hasHistory } = options;
+  constructor(deps: VersionedRecordsDeps) {
+    const { snapshot, interval, isReverse: reverse, hasHistory } = deps;
     const { from, to } = interval;
-    this.#options = options;
+    this.#deps = deps;
     this.#current = snapshot.iterate({
       gte: toStoredKey(from),
       // User keys end where reserved ones begin.
@@ -136,12 +136,12 @@ export class VersionedRecords {
   }
 
   #isBefore([a]: VersionedEntry, [b]: VersionedEntry): boolean {
-    return this.#options.isReverse ? compareBytes(b, a) < 0 : compareBytes(a, b) < 0;
+    return this.#deps.isReverse ? compareBytes(b, a) < 0 : compareBytes(a, b) < 0;
   }
 
   /** In place: the store's entries become the cursor's, without an array for each. */
   #decodeCurrent(read: KeyValueEntry[]): VersionedEntry[] {
-    const { kernel, version, hasExpired, verified } = this.#options;
+    const { kernel, version, hasExpired, verified } = this.#deps;
     for (const entry of read) {
       entry[0] = toUserKey(entry[0]);
       checkCurrent(kernel, entry[0], entry[1]);
@@ -169,9 +169,9 @@ export class VersionedRecords {
     for (const [stored, record] of read) {
       const key = userKeyOfReserved(stored);
       if (key === null) throw corrupt('the key of a history record', stored);
-      const found = decodeHistory(this.#options.kernel, key, record);
-      const isValid = found.version <= this.#options.version && this.#options.version < found.until;
-      if (!isValid || this.#options.hasExpired(found.expiresMs, key)) continue;
+      const found = decodeHistory(this.#deps.kernel, key, record);
+      const isValid = found.version <= this.#deps.version && this.#deps.version < found.until;
+      if (!isValid || this.#deps.hasExpired(found.expiresMs, key)) continue;
       const { value, expiresMs } = found;
       entries.push(expiresMs === 0 ? [key, value] : [key, value, expiresMs]);
     }

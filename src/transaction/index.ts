@@ -42,14 +42,14 @@ export { votingAnswer, votingMessage } from './three-phase/voting-wire.js';
 export { endedError, TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';
 export { defineTransactionMetrics, type TransactionMeter } from './transaction-metrics.js';
-export { gaveUp, TransactionRunner } from './transaction-runner.js';
+export { attemptsExhausted, TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';
 export {
   type Attempt,
+  defaultBudget,
   type TransactionBudget,
   type Transactions,
   type TransactionWork,
-  usualBudget,
 } from './transactions.js';
 export { committedWrites } from './two-phase/committed-writes.js';
 export { type CommittingShard, isRefused } from './two-phase/coordinator.js';

@@ -40,7 +40,7 @@ import {
 import { keyName, keySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
 import type { ParticipantPosition, Vote } from './three-phase/messages.js';
-import { seat, vote } from './three-phase/voting-wire.js';
+import { position, vote } from './three-phase/voting-wire.js';
 
 type Operations = readonly CommandOperation[];
 
@@ -70,12 +70,12 @@ export type DecidedRecord =
 /** Records of transactions that end by majority. */
 export type VotingRecord =
   | {
-      readonly kind: 'seated';
-      readonly seat: ParticipantPosition;
+      readonly kind: 'enlisted';
+      readonly position: ParticipantPosition;
       readonly reads: Reads;
       readonly operations: Operations;
     }
-  | { readonly kind: 'finished'; readonly seat: ParticipantPosition }
+  | { readonly kind: 'finished'; readonly position: ParticipantPosition }
   | { readonly kind: 'vote'; readonly vote: Vote };
 
 export type TransactionRecord = DecidedRecord | VotingRecord;
@@ -108,7 +108,7 @@ export function transactionOf(key: Uint8Array): string {
 }
 
 export function isVotingRecord(record: TransactionRecord): record is VotingRecord {
-  return 'seat' in record || 'vote' in record;
+  return 'position' in record || 'vote' in record;
 }
 
 const names = listOf(keyName);
@@ -129,8 +129,8 @@ const records = kindsOf<TransactionRecord>(
     committed: { others: listOf(varint), operations },
     staged: { home: varint, others: listOf(varint), operations },
     written: { home: varint },
-    seated: { seat, reads, operations },
-    finished: { seat },
+    enlisted: { position, reads, operations },
+    finished: { position },
     vote: { vote },
   },
   1,

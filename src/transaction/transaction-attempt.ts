@@ -47,7 +47,7 @@ export interface AttemptDeps {
 
 export class TransactionAttempt implements Attempt {
   readonly #shards: TransactionShards;
-  readonly #options: AttemptDeps;
+  readonly #deps: AttemptDeps;
   #readBytes = 0;
   /** When values that were read expire, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
@@ -65,7 +65,7 @@ export class TransactionAttempt implements Attempt {
 
   constructor(shards: TransactionShards, options: AttemptDeps) {
     this.#shards = shards;
-    this.#options = options;
+    this.#deps = options;
   }
 
   get isOpen(): boolean {
@@ -265,10 +265,10 @@ export class TransactionAttempt implements Attempt {
     try {
       const check = () => {
         this.#checkUnchanged(reads, guarded);
-        this.#options.proposed();
+        this.#deps.proposed();
         isProposed = true;
       };
-      const place = this.#options.places.get(number) ?? null;
+      const place = this.#deps.places.get(number) ?? null;
       await this.#shards.write(number, reads.shard, operations, { check, place });
     } catch (error) {
       const isRefused =
@@ -285,7 +285,7 @@ export class TransactionAttempt implements Attempt {
     const check = (): void => {
       isDecided = true;
       // Waiters propose at once, so release them only after this commit is proposed.
-      if (this.#options.hasTurn) queueMicrotask(this.#options.proposed);
+      if (this.#deps.hasTurn) queueMicrotask(this.#deps.proposed);
     };
     const several = this.#several;
     const deps = { several, options: { check, place: null }, check: this.#checkGuarded };
@@ -301,7 +301,7 @@ export class TransactionAttempt implements Attempt {
       const named = several.nameAt(home.number, home.shard);
       const name = typeof named === 'string' ? named : await named;
       const confirmReads = readOnly.length === 0 ? null : () => this.#confirmReadOnly(readOnly);
-      await this.#options.protocol.commit({ name, home, others, confirmReads });
+      await this.#deps.protocol.commit({ name, home, others, confirmReads });
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isDecided && this.#isLeaderLost(error));
       this.#unlocked ??= Promise.all(parts.map((part) => part.whenFree()));
@@ -319,7 +319,7 @@ export class TransactionAttempt implements Attempt {
   };
 
   get #isSerializable(): boolean {
-    return this.#options.protocol.isolation === 'serializable';
+    return this.#deps.protocol.isolation === 'serializable';
   }
 
   /** The keys and ranges of a shard that must be unchanged when these writes commit. */
@@ -353,7 +353,7 @@ export class TransactionAttempt implements Attempt {
       this.#checkUnchanged(begun, { keys: names, spans: [] });
       return values;
     } catch (error) {
-      throw this.#told(error);
+      throw this.#asConflict(error);
     }
   }
 
@@ -424,12 +424,12 @@ export class TransactionAttempt implements Attempt {
       this.#checkOpen();
       return result;
     } catch (error) {
-      throw this.#told(error);
+      throw this.#asConflict(error);
     }
   }
 
   /** Leadership lost during a read ends the attempt like a conflicting write. */
-  #told(error: unknown): unknown {
+  #asConflict(error: unknown): unknown {
     const isLeaderLost =
       isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN') || this.#isLeaderLost(error);
     return isLeaderLost ? this.#conflicted(error) : error;

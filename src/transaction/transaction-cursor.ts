@@ -25,7 +25,7 @@ export interface TransactionCursorDeps {
 export class TransactionCursor implements StoreCursor {
   /** The end of the transaction closes the cursor, too. */
   onClose: () => void = () => undefined;
-  readonly #options: TransactionCursorDeps;
+  readonly #deps: TransactionCursorDeps;
   readonly #isReverse: boolean;
   /** Where the next read begins; null stands for the end of all keys. */
   #from: string | null;
@@ -38,10 +38,10 @@ export class TransactionCursor implements StoreCursor {
   #isDone = false;
   #ownAt = 0;
 
-  constructor(options: TransactionCursorDeps) {
-    this.#options = options;
-    this.#isReverse = options.range.reverse === true;
-    const { low, high } = spanOf(options.range);
+  constructor(deps: TransactionCursorDeps) {
+    this.#deps = deps;
+    this.#isReverse = deps.range.reverse === true;
+    const { low, high } = spanOf(deps.range);
     this.#from = this.#isReverse ? high : low;
   }
 
@@ -52,7 +52,7 @@ export class TransactionCursor implements StoreCursor {
         await this.#fetch(count - entries.length);
       }
       const stored = this.#stored[this.#storedAt];
-      const own = this.#options.own[this.#ownAt];
+      const own = this.#deps.own[this.#ownAt];
       if (stored === undefined && own === undefined) break;
       if (stored !== undefined && (own === undefined || this.#isBefore(stored.name, own.name))) {
         entries.push(stored.entry);
@@ -68,7 +68,7 @@ export class TransactionCursor implements StoreCursor {
   }
 
   seek(target: Uint8Array): void {
-    const { own, range } = this.#options;
+    const { own, range } = this.#deps;
     const name = nameOf(target);
     this.#target = Uint8Array.from(target);
     this.#stored = [];
@@ -84,7 +84,7 @@ export class TransactionCursor implements StoreCursor {
     this.#isClosed = true;
     const cursor = this.#cursor;
     this.#cursor = null;
-    this.#options.closed();
+    this.#deps.closed();
     this.onClose();
     await cursor?.close();
   }
@@ -98,7 +98,7 @@ export class TransactionCursor implements StoreCursor {
   }
 
   async #opened(): Promise<StoreCursor> {
-    const { checkOpen, open } = this.#options;
+    const { checkOpen, open } = this.#deps;
     checkOpen();
     const cursor = this.#cursor ?? (await open());
     this.#cursor = cursor;
@@ -111,7 +111,7 @@ export class TransactionCursor implements StoreCursor {
 
   /** Everything up to the last entry was read; without one, everything up to the end. */
   #extendSpan(last: string | undefined): void {
-    const { range, track, check } = this.#options;
+    const { range, track, check } = this.#deps;
     const { low, high } = spanOf(range);
     const from = this.#from;
     this.#from = last ?? (this.#isReverse ? low : high);

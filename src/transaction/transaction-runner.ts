@@ -46,7 +46,7 @@ const noPlaces: Turn['places'] = new Map();
 const noTurn: Turn = { places: noPlaces, leave: () => undefined };
 
 export class TransactionRunner implements Transactions {
-  readonly #options: TransactionRunnerDeps;
+  readonly #deps: TransactionRunnerDeps;
   readonly #turns: TransactionTurns;
   /** Transactions that wait for a free slot, in order. */
   readonly #waiting = new Set<() => void>();
@@ -56,14 +56,14 @@ export class TransactionRunner implements Transactions {
   #closed: ThemisError | null = null;
 
   constructor(options: TransactionRunnerDeps) {
-    this.#options = options;
+    this.#deps = options;
     this.#turns = new TransactionTurns(options.timers);
     this.#callbacks = new RunningCallbacks(options.timers);
   }
 
   async run<T>(work: Work<T>, budget: TransactionBudget): Promise<T> {
     if (!this.#enter()) await this.#wait();
-    const { shards } = this.#options;
+    const { shards } = this.#deps;
     const pace = { mayHoldOthers: true };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
     let before: TransactionAttempt | null = null;
@@ -81,8 +81,8 @@ export class TransactionRunner implements Transactions {
           return result;
         } catch (error) {
           if (attempt.conflict === null) throw error;
-          if (protocol.isolation === 'snapshot') this.#options.conflicted?.();
-          if (number >= budget.attemptsMax) throw gaveUp(number, attempt.conflict);
+          if (protocol.isolation === 'snapshot') this.#deps.conflicted?.();
+          if (number >= budget.attemptsMax) throw attemptsExhausted(number, attempt.conflict);
         } finally {
           attempt.end();
           turn.leave();
@@ -104,7 +104,7 @@ export class TransactionRunner implements Transactions {
   /** False when too many transactions run already. */
   #enter(): boolean {
     if (this.#running >= limits.transactionsAtOnce) return false;
-    if (this.#running === 0) this.#release = this.#options.hold();
+    if (this.#running === 0) this.#release = this.#deps.hold();
     this.#running++;
     return true;
   }
@@ -144,7 +144,7 @@ export class TransactionRunner implements Transactions {
       const leavePlaces = (): void => {
         for (const place of places.values()) place.leave();
       };
-      const timer = this.#options.timers.after(limits.transactionTurnMs, () => {
+      const timer = this.#deps.timers.after(limits.transactionTurnMs, () => {
         pace.mayHoldOthers = false;
         leavePlaces();
       });
@@ -161,7 +161,7 @@ export class TransactionRunner implements Transactions {
   }
 }
 
-export function gaveUp(attempts: number, cause: ThemisError): ThemisError {
+export function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
   const message =
     `Other writes came between in each of ${attempts} attempts; nothing was written. Retry, or ` +
     'let the transaction read less and end sooner. Inside of it, write through it only.';

@@ -31,7 +31,7 @@ export interface TransactionBudget {
   readonly attemptsMax: number;
 }
 
-export const usualBudget: TransactionBudget = {
+export const defaultBudget: TransactionBudget = {
   timeoutMs: limits.transactionTimeoutMs,
   attemptsMax: limits.transactionAttemptsMax,
 };

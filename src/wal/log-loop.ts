@@ -74,13 +74,13 @@ export class LogLoop {
   /** When free space is measured again. */
   #spaceDueMs = Number.NEGATIVE_INFINITY;
 
-  constructor(options: LogLoopDeps) {
-    this.#ring = new RingReader(options.memory);
-    this.#control = options.control;
-    this.#writer = options.writer;
-    this.#monotonicMs = options.monotonicMs;
-    this.#meter = options.meter;
-    this.#unitsMax = Math.min(limits.batchBytesMax, options.writer.batchBytesMax) / unitBytes;
+  constructor(deps: LogLoopDeps) {
+    this.#ring = new RingReader(deps.memory);
+    this.#control = deps.control;
+    this.#writer = deps.writer;
+    this.#monotonicMs = deps.monotonicMs;
+    this.#meter = deps.meter;
+    this.#unitsMax = Math.min(limits.batchBytesMax, deps.writer.batchBytesMax) / unitBytes;
   }
 
   /** Whether the producer published something that is not written yet. */

@@ -62,7 +62,7 @@ export function positionOf(
 }
 
 export class LogReader {
-  readonly #options: LogReaderDeps;
+  readonly #deps: LogReaderDeps;
   readonly #segmentBytes: number;
   readonly #window: SegmentWindow;
   readonly #checker: BatchChecker;
@@ -73,11 +73,11 @@ export class LogReader {
   #expected: { readonly number: number; readonly chain: number } | null = null;
 
   /** `position`: a batch's (LogRecord.batchPosition), or one that positionOf gave. */
-  constructor(options: LogReaderDeps, position: number) {
-    this.#options = options;
-    this.#segmentBytes = options.segmentBytes ?? limits.segmentBytes;
-    this.#window = new SegmentWindow(options.staging);
-    this.#checker = new BatchChecker(options.kernel, this.#window.bytes.length);
+  constructor(deps: LogReaderDeps, position: number) {
+    this.#deps = deps;
+    this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
+    this.#window = new SegmentWindow(deps.staging);
+    this.#checker = new BatchChecker(deps.kernel, this.#window.bytes.length);
     this.#record = new LogRecord(this.#window.bytes);
     this.#position = position;
   }
@@ -130,7 +130,7 @@ export class LogReader {
   #openSegment(sequence: number): OpenSegment {
     if (this.#segment?.sequence === sequence) return this.#segment;
     this.close();
-    const { fileSystem, directory, kernel } = this.#options;
+    const { fileSystem, directory, kernel } = this.#deps;
     const path = `${logDirectory(directory)}/${segmentName(sequence)}`;
     const handle = fileSystem.open(path, { access: 'read' });
     this.#window.attach(handle);
@@ -152,9 +152,8 @@ export class LogReader {
     if (offset >= end) return null;
     const window = this.#window;
     let at = window.load(offset, limits.blockBytes, end);
-    const header = readBatchHeader(window.bytes, window.view, at, this.#options.kernel);
-    if (header === null && (isEmpty(window, at) || this.#isBehindData(segment, offset)))
-      return null;
+    const header = readBatchHeader(window.bytes, window.view, at, this.#deps.kernel);
+    if (header === null && (isEmpty(window, at) || this.#isAfterData(segment, offset))) return null;
     if (header === null || header.segmentTag !== segment.tag) throw damaged(segment, offset);
     const { number, chain } = this.#expected ?? header;
     const follows = header.number === number && header.chain === chain;
@@ -174,8 +173,8 @@ export class LogReader {
    * The next segment's header records where this segment's data ends. Later bytes were never
    * written, so damage to them is harmless.
    */
-  #isBehindData({ sequence }: OpenSegment, offset: number): boolean {
-    const { fileSystem, directory, kernel } = this.#options;
+  #isAfterData({ sequence }: OpenSegment, offset: number): boolean {
+    const { fileSystem, directory, kernel } = this.#deps;
     const path = `${logDirectory(directory)}/${segmentName(sequence + 1)}`;
     if (fileSystem.stat(path) === null) return false;
     const bytes = new Uint8Array(limits.blockBytes);

@@ -47,7 +47,7 @@ export class LogThreadDriver implements LogDriver {
 
   wake(): void {
     // A woken thread checks all published records before it sleeps again.
-    if (Atomics.compareExchange(this.#words, logWords.sleeping, 1, 0) === 1) this.#rouse();
+    if (Atomics.compareExchange(this.#words, logWords.sleeping, 1, 0) === 1) this.#wakeThread();
   }
 
   watch(seen: number, changed: () => void): void {
@@ -76,7 +76,7 @@ export class LogThreadDriver implements LogDriver {
   request<T>(task: string, argument: unknown): Promise<T> {
     const answer = this.#thread.request<T>(task, argument);
     Atomics.add(this.#words, logWords.requests, 1);
-    this.#rouse();
+    this.#wakeThread();
     return answer;
   }
 
@@ -101,7 +101,7 @@ export class LogThreadDriver implements LogDriver {
     await outcomeOf(() => this.request('prepared', outcome));
   }
 
-  #rouse(): void {
+  #wakeThread(): void {
     Atomics.add(this.#words, logWords.wake, 1);
     Atomics.notify(this.#words, logWords.wake);
   }

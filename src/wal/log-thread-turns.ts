@@ -42,17 +42,17 @@ export interface ServeLogsDeps<L extends LogInThread> {
 }
 
 /** Serves the logs until none is left. A log may add another one during its step. */
-export function serveLogs<L extends LogInThread>(logs: Set<L>, options: ServeLogsDeps<L>): void {
-  const { words } = options;
+export function serveLogs<L extends LogInThread>(logs: Set<L>, deps: ServeLogsDeps<L>): void {
+  const { words } = deps;
   const spin = new AdaptiveSpin();
   while (logs.size > 0) {
-    if (each(logs, options, (log) => log.step() || (logs.size > 1 && log.tend()))) {
-      spinForMore(logs, spin, options);
+    if (each(logs, deps, (log) => log.step() || (logs.size > 1 && log.tend()))) {
+      spinForMore(logs, spin, deps);
       continue;
     }
     const wake = Atomics.load(words, logWords.wake);
     Atomics.store(words, logWords.sleeping, 1);
-    if (!each(logs, options, (log) => log.isWaiting || log.rest())) sleep(logs, wake, options);
+    if (!each(logs, deps, (log) => log.isWaiting || log.rest())) sleep(logs, wake, deps);
     Atomics.store(words, logWords.sleeping, 0);
   }
 }
@@ -78,11 +78,11 @@ function each<L extends LogInThread>(
   return isBusy;
 }
 
-function sleep<L extends LogInThread>(logs: Set<L>, wake: number, options: ServeLogsDeps<L>): void {
+function sleep<L extends LogInThread>(logs: Set<L>, wake: number, deps: ServeLogsDeps<L>): void {
   let sleepMs = Number.POSITIVE_INFINITY;
   for (const log of logs) sleepMs = Math.min(sleepMs, log.sleepMs);
-  if (Atomics.wait(options.words, logWords.wake, wake, sleepMs) !== 'timed-out') return;
-  each(logs, options, (log) => {
+  if (Atomics.wait(deps.words, logWords.wake, wake, sleepMs) !== 'timed-out') return;
+  each(logs, deps, (log) => {
     if (!log.isWaiting) log.fallIdle();
     return false;
   });

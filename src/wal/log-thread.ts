@@ -53,7 +53,7 @@ interface Shortage {
 }
 
 export class LogThread implements LogInThread {
-  readonly #options: LogThreadDeps;
+  readonly #deps: LogThreadDeps;
   readonly #words: Int32Array;
   #shortage: Shortage | null = null;
   /** A batch waits for the shortage to end. */
@@ -75,11 +75,11 @@ export class LogThread implements LogInThread {
   #bytesSinceSpare = 0;
   #requestsSeen = 0;
 
-  constructor(options: LogThreadDeps) {
-    this.#options = options;
-    this.#words = options.words ?? options.control;
-    this.#preparer = options.prepares ? 'ready' : 'self';
-    this.#sequence = options.writer.sequence;
+  constructor(deps: LogThreadDeps) {
+    this.#deps = deps;
+    this.#words = deps.words ?? deps.control;
+    this.#preparer = deps.prepares ? 'ready' : 'self';
+    this.#sequence = deps.writer.sequence;
   }
 
   /** Serves this log alone until a `stop` request; publishes and throws a failure. */
@@ -87,7 +87,7 @@ export class LogThread implements LogInThread {
     const left = (_log: LogThread, failure: { readonly error: unknown } | null) => {
       if (failure !== null) throw failure.error;
     };
-    serveLogs(new Set([this]), { words: this.#words, clock: this.#options.clock, left });
+    serveLogs(new Set([this]), { words: this.#words, clock: this.#deps.clock, left });
   }
 
   get isStopped(): boolean {
@@ -95,11 +95,11 @@ export class LogThread implements LogInThread {
   }
 
   get isWaiting(): boolean {
-    return !this.#isBlocked && this.#options.loop.waiting;
+    return !this.#isBlocked && this.#deps.loop.waiting;
   }
 
   fail(): void {
-    this.#options.loop.fail();
+    this.#deps.loop.fail();
   }
 
   step(): boolean {
@@ -123,15 +123,15 @@ export class LogThread implements LogInThread {
   /** Writes a batch; false when there is none, or when the system refuses it. */
   #write(): boolean {
     const wasBlocked = this.#isBlocked;
-    const result = this.#options.loop.step();
+    const result = this.#deps.loop.step();
     this.#isBlocked = result.kind === 'blocked';
-    if (result.kind === 'blocked') this.#fallShort(result.failure);
+    if (result.kind === 'blocked') this.#noteShortage(result.failure);
     if (result.kind !== 'worked') return false;
     if (wasBlocked) this.#unblocked();
     this.#marked = false;
     this.#idleSinceMs = null;
-    if (this.#options.buffered) this.#syncIfDue();
-    if (result.isSpaceLow && this.#shortage === null) this.#fallShort(lowSpace());
+    if (this.#deps.buffered) this.#syncIfDue();
+    if (result.isSpaceLow && this.#shortage === null) this.#noteShortage(lowSpace());
     this.#keepSpares(result.bytes);
     if (this.#hasRequests()) this.#serveRequests();
     return true;
@@ -142,7 +142,7 @@ export class LogThread implements LogInThread {
   }
 
   #serveRequests(): boolean {
-    const { port } = this.#options;
+    const { port } = this.#deps;
     this.#requestsSeen = Atomics.load(this.#words, logWords.requests);
     let request = port.receive();
     if (request === null) return false;
@@ -154,14 +154,14 @@ export class LogThread implements LogInThread {
   }
 
   #serve(request: ThreadRequest): void {
-    const { port } = this.#options;
+    const { port } = this.#deps;
     try {
       port.answer(request, this.#perform(request));
     } catch (error) {
       const next = afterError(request.task, error);
       if (next === 'repeat') {
         this.#postponed.push(request);
-        this.#fallShort(error);
+        this.#noteShortage(error);
         return;
       }
       port.refuse(request, error);
@@ -178,7 +178,7 @@ export class LogThread implements LogInThread {
         this.#stop();
         return null;
       default: {
-        const answer = answerRequest(this.#options.writer, task, argument);
+        const answer = answerRequest(this.#deps.writer, task, argument);
         if (task === 'truncate') this.#wantSpare();
         return answer;
       }
@@ -186,20 +186,20 @@ export class LogThread implements LogInThread {
   }
 
   #stop(): void {
-    const { writer, loop } = this.#options;
+    const { writer, loop } = this.#deps;
     while (!this.#stopped && this.#write());
     this.fallIdle();
     writer.close();
     this.#stopped = true;
     loop.stop();
-    for (const request of this.#postponed) this.#options.port.refuse(request, closedError());
+    for (const request of this.#postponed) this.#deps.port.refuse(request, closedError());
   }
 
   /** One bounded piece of work; true when it did something. */
   #background(): boolean {
     if (this.#stopped) return false;
-    if (this.#options.buffered && this.#dirty) return this.#syncIfDue();
-    if (this.#shortage === null && this.#options.loop.isRefusing) this.#fallShort(lowSpace());
+    if (this.#deps.buffered && this.#dirty) return this.#syncIfDue();
+    if (this.#shortage === null && this.#deps.loop.isRefusing) this.#noteShortage(lowSpace());
     if (!this.#isRetryDue) return false;
     const postponed = this.#postponed.splice(0);
     for (const request of postponed) this.#serve(request);
@@ -209,7 +209,7 @@ export class LogThread implements LogInThread {
   }
 
   get #now(): number {
-    return this.#options.clock.monotonicMs();
+    return this.#deps.clock.monotonicMs();
   }
 
   get #isRetryDue(): boolean {
@@ -228,10 +228,10 @@ export class LogThread implements LogInThread {
   /** Under load, spares are made at the pace at which the log uses them up. */
   #keepSpares(bytes: number): void {
     this.#bytesSinceSpare += bytes;
-    const { sequence } = this.#options.writer;
+    const { sequence } = this.#deps.writer;
     if (this.#preparer === 'busy' && sequence !== this.#lentSequence) this.#hurry(1);
     if (this.#bytesSinceSpare < spareStepBytes && sequence === this.#sequence) return;
-    if (!this.#options.writer.isSpareDue) return;
+    if (!this.#deps.writer.isSpareDue) return;
     if (this.#isPreparer) {
       for (; this.#bytesSinceSpare >= spareStepBytes; this.#bytesSinceSpare -= spareStepBytes) {
         this.#prepareSpare();
@@ -253,18 +253,18 @@ export class LogThread implements LogInThread {
   /** Asks the other thread to prepare the next file; false when none is needed or possible now. */
   #lendSpare(): boolean {
     try {
-      const preparation = this.#options.writer.lendPreparation();
+      const preparation = this.#deps.writer.lendPreparation();
       this.#spareWanted = preparation !== null;
       if (preparation === null) {
         this.#resourcesReturned();
         return false;
       }
       this.#preparer = 'busy';
-      this.#lentSequence = this.#options.writer.sequence;
-      this.#options.port.report({ preparation });
+      this.#lentSequence = this.#deps.writer.sequence;
+      this.#deps.port.report({ preparation });
       return true;
     } catch (error) {
-      this.#fallShort(error);
+      this.#noteShortage(error);
       return false;
     }
   }
@@ -281,28 +281,28 @@ export class LogThread implements LogInThread {
       else this.#preparer = 'self';
     }
     try {
-      this.#options.writer.preparationReturned(failure);
+      this.#deps.writer.preparationReturned(failure);
       this.#resourcesReturned();
     } catch (error) {
-      this.#fallShort(error);
+      this.#noteShortage(error);
     }
     this.#wantSpare();
   }
 
   /** Asks the preparing thread to stop pacing, because the file is needed soon. */
   #hurry(value: 0 | 1): void {
-    const { control } = this.#options;
+    const { control } = this.#deps;
     if (Atomics.exchange(control, logWords.hurry, value) === value) return;
     Atomics.notify(control, logWords.hurry);
   }
 
   /** One step; false when nothing can be done now. */
   #prepareSpare(): boolean {
-    const { writer, loop } = this.#options;
+    const { writer, loop } = this.#deps;
     try {
       this.#spareWanted = writer.prepareSpare();
     } catch (error) {
-      this.#fallShort(error);
+      this.#noteShortage(error);
       return false;
     }
     this.#resourcesReturned();
@@ -316,22 +316,22 @@ export class LogThread implements LogInThread {
   fallIdle(): void {
     if (this.#shortage !== null) return;
     if (this.#dirty) {
-      this.#options.writer.sync();
+      this.#deps.writer.sync();
       this.#dirty = false;
     }
     if (this.#marked) return;
     try {
-      this.#options.writer.mark();
+      this.#deps.writer.mark();
       this.#marked = true;
     } catch (error) {
-      this.#fallShort(error);
+      this.#noteShortage(error);
     }
   }
 
   /** Records a transient failure and rethrows any other error. */
-  #fallShort(error: unknown): void {
+  #noteShortage(error: unknown): void {
     if (!isTransient(error)) throw error;
-    const { loop } = this.#options;
+    const { loop } = this.#deps;
     const { code } = error;
     const triedMs = this.#now;
     const sinceMs = this.#shortage?.code === code ? this.#shortage.sinceMs : triedMs;
@@ -344,24 +344,24 @@ export class LogThread implements LogInThread {
 
   /** Deletes can continue, and puts, too, if only descriptors or memory were missing. */
   #unblocked(): void {
-    if (this.#isFull) this.#options.loop.refuse('growth');
+    if (this.#isFull) this.#deps.loop.refuse('growth');
     this.#resourcesReturned();
   }
 
   #resourcesReturned(): void {
     if (this.#shortage?.code !== 'THEMIS_RESOURCES_EXHAUSTED') return;
     this.#shortage = null;
-    this.#options.loop.refuse('none');
+    this.#deps.loop.refuse('none');
   }
 
   #syncIfDue(): boolean {
-    const now = this.#options.clock.monotonicMs();
+    const now = this.#deps.clock.monotonicMs();
     if (!this.#dirty) {
       this.#dirty = true;
       this.#dirtySinceMs = now;
     }
     if (now - this.#dirtySinceMs < limits.bufferedSyncMs) return false;
-    this.#options.writer.sync();
+    this.#deps.writer.sync();
     this.#dirty = false;
     return true;
   }

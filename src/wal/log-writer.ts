@@ -59,7 +59,7 @@ type WriterState =
   | { readonly kind: 'closed' };
 
 export class LogWriter {
-  readonly #options: LogWriterDeps;
+  readonly #deps: LogWriterDeps;
   readonly #store: SegmentStore;
   readonly #sealer: BatchSealer;
   readonly #streams: StreamIndexes;
@@ -82,9 +82,9 @@ export class LogWriter {
   #isRotating = false;
 
   /** `tail` comes from recoverLog. Throws THEMIS_IO when the segment cannot be opened. */
-  constructor(options: LogWriterDeps, tail: LogTail) {
-    this.#options = options;
-    this.#sealer = new BatchSealer(options.kernel, options.staging);
+  constructor(deps: LogWriterDeps, tail: LogTail) {
+    this.#deps = deps;
+    this.#sealer = new BatchSealer(deps.kernel, deps.staging);
     this.#streams = new StreamIndexes(tail.lastIndexes, tail.current);
     this.#sealed = new SealedSegments(tail.sealed);
     this.#sequence = tail.sequence;
@@ -94,9 +94,9 @@ export class LogWriter {
     this.#number = tail.batchNumber;
     this.#syncedPosition = tail.syncedPosition;
     try {
-      this.#store = new SegmentStore(options);
+      this.#store = new SegmentStore(deps);
       const path = this.#store.path(tail.sequence);
-      const file = openSynced(options.fileSystem, path, options.syncMode);
+      const file = openSynced(deps.fileSystem, path, deps.syncMode);
       this.#handle = file.handle;
       this.#mode = file.mode;
       this.#fileBytes = file.handle.size();
@@ -108,7 +108,7 @@ export class LogWriter {
   /** Maximum bytes of records in one batch. */
   get batchBytesMax(): number {
     const segment = this.#store.segmentBytes - segmentDataOffset;
-    return Math.min(this.#options.staging.length & ~4095, segment) - batchHeaderBytes;
+    return Math.min(this.#deps.staging.length & ~4095, segment) - batchHeaderBytes;
   }
 
   /** Log position after the last write. */
@@ -139,7 +139,7 @@ export class LogWriter {
   /** Bytes of records that the open batch can still take. */
   get room(): number {
     const segment = this.#fileBytes - this.#offset;
-    return Math.min(this.#options.staging.length & ~4095, segment) - this.#sealer.byteLength;
+    return Math.min(this.#deps.staging.length & ~4095, segment) - this.#sealer.byteLength;
   }
 
   /**
@@ -197,7 +197,7 @@ export class LogWriter {
    * Writes a mark even when nothing was written since the last one, so that an older copy of the
    * log ends earlier. Skipped on a transient failure.
    */
-  markAnew(): void {
+  forceMark(): void {
     this.#marked = false;
     this.#ifPossible(() => this.mark());
   }
@@ -232,7 +232,7 @@ export class LogWriter {
    * returned a restart might find either, so nothing may be promised above the old one.
    */
   raiseBallotCeiling(ballotCeiling: number): number {
-    const { fileSystem, directory, kernel } = this.#options;
+    const { fileSystem, directory, kernel } = this.#deps;
     return this.#attempt(() => raiseBallotCeiling(fileSystem, directory, kernel, ballotCeiling));
   }
 
@@ -276,7 +276,7 @@ export class LogWriter {
   status(): LogWriterStatus {
     return {
       state: this.#state.kind,
-      requestedMode: this.#options.syncMode,
+      requestedMode: this.#deps.syncMode,
       mode: this.#mode,
       sequence: this.#sequence,
       position: this.position,
@@ -352,7 +352,7 @@ export class LogWriter {
 
   #writeSealed(): void {
     const bytes = this.#unwrittenBytes;
-    writeWhole(this.#handle, this.#options.staging, bytes, this.#offset);
+    writeWhole(this.#handle, this.#deps.staging, bytes, this.#offset);
     if (this.#mode === 'fdatasync') this.#handle.sync();
     this.#unwrittenBytes = 0;
     this.#offset += bytes;
@@ -363,7 +363,7 @@ export class LogWriter {
 
   /** Starts a new segment. After a transient failure the next batch repeats the missing steps. */
   #rotate(bytes: number): void {
-    const { identity } = this.#options;
+    const { identity } = this.#deps;
     const sequence = this.#sequence + 1;
     if (!this.#isRotating) {
       this.#syncFile();
@@ -395,7 +395,7 @@ export class LogWriter {
   }
 
   #openNext(sequence: number): SyncedFile {
-    const { fileSystem, syncMode, reached } = this.#options;
+    const { fileSystem, syncMode, reached } = this.#deps;
     const file = openSynced(fileSystem, this.#store.path(sequence), syncMode);
     try {
       reached?.(sequence * this.#store.segmentBytes + segmentDataOffset);

@@ -329,10 +329,10 @@ export class Log {
   #fail(): void {
     if (this.#ended) return;
     this.#ended = true;
-    this.#failing = this.#tellFailure();
+    this.#failing = this.#reportFailure();
   }
 
-  async #tellFailure(): Promise<void> {
+  async #reportFailure(): Promise<void> {
     const error = await this.#driver.failure();
     this.#failing = null;
     this.#listener.failed(error);

@@ -91,7 +91,7 @@ export class RecoveryScan {
   /** Chain and number after the last batch. */
   chain = 0;
   number = 0;
-  readonly #options: RecoveryScanDeps;
+  readonly #deps: RecoveryScanDeps;
   readonly #window: SegmentWindow;
   readonly #checker: BatchChecker;
   readonly #marks: MarkMaker;
@@ -101,11 +101,11 @@ export class RecoveryScan {
   #lastIndexes = new Map<number, number>();
   #survey: SegmentSurvey | null = null;
 
-  constructor(options: RecoveryScanDeps) {
-    this.#options = options;
-    this.#window = new SegmentWindow(options.memory);
-    this.#checker = new BatchChecker(options.kernel, this.#window.bytes.length);
-    this.#marks = new MarkMaker(options.kernel);
+  constructor(deps: RecoveryScanDeps) {
+    this.#deps = deps;
+    this.#window = new SegmentWindow(deps.memory);
+    this.#checker = new BatchChecker(deps.kernel, this.#window.bytes.length);
+    this.#marks = new MarkMaker(deps.kernel);
     this.#record = new LogRecord(this.#window.bytes);
   }
 
@@ -125,7 +125,7 @@ export class RecoveryScan {
         offset += batchBlockBytes(loaded.header.byteLength);
         continue;
       }
-      const verdict = this.#judge({ segment, handle, next, offset, limit }, loaded);
+      const verdict = this.#classify({ segment, handle, next, offset, limit }, loaded);
       if ('stop' in verdict) stop = verdict.stop;
       else offset = verdict.next;
     }
@@ -134,7 +134,7 @@ export class RecoveryScan {
     if (stop === null && this.#survey === null && this.#window.isUnreadable(0, limit)) {
       // The segment is full but its last padding is missing, so later segments may be missing too.
       this.#addDamage('unknown', segment.path, limit, 0, 'the file is shorter than a segment');
-      if (this.#options.acceptLoss) stop = { kind: 'cut', dataEnd: limit, salvage: null };
+      if (this.#deps.acceptLoss) stop = { kind: 'cut', dataEnd: limit, salvage: null };
     }
     return { segment, offset, end: stop ?? { kind: 'clean' } };
   }
@@ -146,14 +146,14 @@ export class RecoveryScan {
       'corrupt',
       folder,
       0,
-      this.#options.segmentBytes,
+      this.#deps.segmentBytes,
       `segment ${sequence} is missing`,
     );
   }
 
   /** Returns the upper bound for the end of the segment's batches. */
   #begin(segment: FoundSegment, handle: FileHandle, next: FoundSegment | null): number {
-    const { segmentBytes } = this.#options;
+    const { segmentBytes } = this.#deps;
     const { fileBytes } = segment;
     this.#window.attach(handle);
     this.#survey = null;
@@ -182,7 +182,7 @@ export class RecoveryScan {
 
   #load(segment: FoundSegment, offset: number, limit: number): LoadedBatch {
     const window = this.#window;
-    const { kernel } = this.#options;
+    const { kernel } = this.#deps;
     let at = window.load(offset, limits.blockBytes, limit);
     const first = { at, header: null, bad: 'batch header' } as const;
     if (window.isUnreadable(offset, limits.sectorBytes)) {
@@ -209,9 +209,9 @@ export class RecoveryScan {
   }
 
   /** Classifies and records the bad batch at `offset`; returns where to continue. */
-  #judge(place: ScanPlace, loaded: LoadedBatch): ScanVerdict {
+  #classify(place: ScanPlace, loaded: LoadedBatch): ScanVerdict {
     const { segment, offset, limit, handle } = place;
-    const { kernel } = this.#options;
+    const { kernel } = this.#deps;
     this.#survey ??= new SegmentSurvey(handle, offset, limit, segment.tag, kernel);
     const survey = this.#survey;
     const inputs = this.#inputs(place, loaded, survey);
@@ -235,9 +235,9 @@ export class RecoveryScan {
 
   #inputs(place: ScanPlace, loaded: LoadedBatch, survey: SegmentSurvey): RecoveryInputs {
     const { segment, offset } = place;
-    const position = segment.sequence * this.#options.segmentBytes + offset;
+    const position = segment.sequence * this.#deps.segmentBytes + offset;
     const number = loaded.header?.number ?? this.number;
-    const synced = Math.max(this.syncedPosition, survey.syncedBehind(offset, number));
+    const synced = Math.max(this.syncedPosition, survey.syncedAfter(offset, number));
     const last = place.next === null;
     const unreadable = loaded.unreadable || (last && survey.unreadableFrom(offset));
     const isMark = !loaded.unreadable && this.#isMark(segment, loaded, position);
@@ -269,7 +269,7 @@ export class RecoveryScan {
   }
 
   #repairMark(segment: FoundSegment, offset: number): ScanVerdict {
-    const position = segment.sequence * this.#options.segmentBytes + offset;
+    const position = segment.sequence * this.#deps.segmentBytes + offset;
     const bytes = this.#marks.make(this.#markPlace(segment, position)).slice();
     this.repairs.push({ path: segment.path, offset, bytes });
     this.chain = this.#marks.chain;
@@ -286,7 +286,7 @@ export class RecoveryScan {
   ): ScanVerdict {
     const { segment, offset, limit } = place;
     const { header, bad } = loaded;
-    if (this.#options.acceptLoss) return { stop: this.#cut(place, loaded, survey) };
+    if (this.#deps.acceptLoss) return { stop: this.#cut(place, loaded, survey) };
     const what = loaded.unreadable ? 'cannot be read' : `the ${bad ?? 'batch'} is damaged`;
     if (header === null) {
       const beyond = place.next === null ? alignUp(survey.dataEnd, limits.blockBytes) : limit;
@@ -322,7 +322,7 @@ export class RecoveryScan {
       const { intact } = this.#checker;
       const byteLength = this.#checker.lengthOf(this.#window, at, intact);
       salvage = this.#window.bytes.slice(at, at + batchBlockBytes(byteLength));
-      shortenBatch(salvage, header, intact, byteLength, this.#options.kernel);
+      shortenBatch(salvage, header, intact, byteLength, this.#deps.kernel);
       this.#showBatch(place.segment, place.offset, header, intact);
     }
     const bytes = Math.max(0, dataEnd - place.offset);
@@ -360,7 +360,7 @@ export class RecoveryScan {
       this.#addDamage('corrupt', segment.path, offset, 0, 'batches before this one are missing');
     }
     const { starts, sound, known } = this.#checker;
-    const batchPosition = segment.sequence * this.#options.segmentBytes + offset;
+    const batchPosition = segment.sequence * this.#deps.segmentBytes + offset;
     const record = this.#record;
     record.batchPosition = batchPosition;
     const filePosition = batchPosition + batchHeaderBytes - (starts[0] as number);
@@ -379,7 +379,7 @@ export class RecoveryScan {
       this.ledger.see(stream, index);
       if (sound[i] !== 1) continue;
       this.records += 1;
-      this.#options.onRecord(record);
+      this.#deps.onRecord(record);
     }
     if (stream !== markStream) this.#lastIndexes.set(stream, index);
     const next = count < known ? ((starts[count] as number) + recordOffsets.chain) >>> 2 : -1;

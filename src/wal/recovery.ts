@@ -68,49 +68,49 @@ export interface RecoveredLog {
  * THEMIS_FORMAT_NEWER, THEMIS_INCARNATION_STALE, THEMIS_CONFIG_INVALID (other segment size),
  * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord.
  */
-export function recoverLog(options: RecoverLogDeps): RecoveredLog {
+export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
   try {
-    return recover(options);
+    return recover(deps);
   } catch (error) {
-    throw systemFailure(`Recovery of the log in ${logDirectory(options.directory)}`, error);
+    throw systemFailure(`Recovery of the log in ${logDirectory(deps.directory)}`, error);
   }
 }
 
-function recover(options: RecoverLogDeps): RecoveredLog {
-  const store = new SegmentStore(options);
+function recover(deps: RecoverLogDeps): RecoveredLog {
+  const store = new SegmentStore(deps);
   try {
-    return recoverFrom(store, options);
+    return recoverFrom(store, deps);
   } finally {
     store.close();
   }
 }
 
-function recoverFrom(store: SegmentStore, options: RecoverLogDeps): RecoveredLog {
+function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   // A killed process may have left names unsynced, and later writes depend on them.
-  options.fileSystem.syncDirectory(logDirectory(options.directory));
-  const segments = findSegments(store, options);
-  if (segments.length === 0) return newLog(store, options);
+  deps.fileSystem.syncDirectory(logDirectory(deps.directory));
+  const segments = findSegments(store, deps);
+  if (segments.length === 0) return newLog(store, deps);
   const scan = new RecoveryScan({
-    kernel: options.kernel,
+    kernel: deps.kernel,
     segmentBytes: store.segmentBytes,
-    memory: options.staging,
-    acceptLoss: options.acceptLoss === true,
-    onRecord: options.onRecord,
+    memory: deps.staging,
+    acceptLoss: deps.acceptLoss === true,
+    onRecord: deps.onRecord,
   });
-  const stop = scanAll(scan, segments, options);
-  return repairAll(scan, stop, segments, store, options);
+  const stop = scanAll(scan, segments, deps);
+  return repairAll(scan, stop, segments, store, deps);
 }
 
-function newLog(store: SegmentStore, options: RecoverLogDeps): RecoveredLog {
-  const { identity } = options;
+function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
+  const { identity } = deps;
   const { segmentBytes } = store;
-  const isLost = isShort(0, options);
-  const sequence = isLost ? sequenceBehind(store, options) : 1;
+  const isLost = isShort(0, deps);
+  const sequence = isLost ? sequenceAfter(store, deps) : 1;
   const place = { chain: 0, batchNumber: 1 };
   store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
   const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
   const ledger = new DamageLedger();
-  if (isLost) ledger.add(lostEnd(logDirectory(options.directory), 0));
+  if (isLost) ledger.add(lostEnd(logDirectory(deps.directory), 0));
   const damages = ledger.finish();
   const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [] };
   return { tail, ...nothing, records: 0, bytes: 0 };
@@ -129,7 +129,7 @@ function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) 
 }
 
 /** The sequence of the first segment after the position that the log had reached. */
-function sequenceBehind(store: SegmentStore, { reachedPosition = 0 }: RecoverLogDeps): number {
+function sequenceAfter(store: SegmentStore, { reachedPosition = 0 }: RecoverLogDeps): number {
   return Math.floor(reachedPosition / store.segmentBytes) + 1;
 }
 
@@ -146,26 +146,26 @@ function lostEnd(file: string, offset: number): Omit<Damage, 'lost'> {
 function scanAll(
   scan: RecoveryScan,
   segments: readonly FoundSegment[],
-  options: RecoverLogDeps,
+  deps: RecoverLogDeps,
 ): ScanStop {
   for (const [i, segment] of segments.entries()) {
     const previous = segments[i - 1];
     const next = segments[i + 1] ?? null;
     if (previous !== undefined && previous.sequence + 1 !== segment.sequence) {
-      scan.missSegments(logDirectory(options.directory), previous.sequence + 1);
+      scan.missSegments(logDirectory(deps.directory), previous.sequence + 1);
     }
-    const stop = withReader(options, segment, (handle) => scan.scanSegment(segment, handle, next));
+    const stop = withReader(deps, segment, (handle) => scan.scanSegment(segment, handle, next));
     if (stop !== null) return stop;
   }
   throw new ThemisError('THEMIS_ASSERTION', 'The scan of the last segment ends the log.');
 }
 
 function withReader<T>(
-  options: RecoverLogDeps,
+  deps: RecoverLogDeps,
   segment: FoundSegment,
   read: (handle: FileHandle) => T,
 ): T {
-  const handle = options.fileSystem.open(segment.path, { access: 'read' });
+  const handle = deps.fileSystem.open(segment.path, { access: 'read' });
   try {
     return read(handle);
   } finally {
@@ -178,24 +178,24 @@ function repairAll(
   stop: ScanStop,
   segments: readonly FoundSegment[],
   store: SegmentStore,
-  options: RecoverLogDeps,
+  deps: RecoverLogDeps,
 ): RecoveredLog {
-  const { fileSystem } = options;
+  const { fileSystem } = deps;
   const { segment } = stop;
   const repairs = [...scan.repairs];
   for (const { path, headerRepair } of segments) {
     if (headerRepair !== null) repairs.push({ path, offset: 0, bytes: headerRepair });
   }
   for (const repair of repairs) repairBlock(fileSystem, repair);
-  const removed = removeTail(stop, segments, options);
+  const removed = removeTail(stop, segments, deps);
   const salvaged = stop.end.kind === 'cut' ? (stop.end.salvage?.length ?? 0) : 0;
   const offset = stop.offset + salvaged;
   const start = segment.sequence * store.segmentBytes;
   const from = Math.max(segmentDataOffset, scan.syncedPosition - start);
   if (from < offset) rewriteRegion(fileSystem, segment.path, from, offset);
-  const isLost = isShort(start + offset, options);
+  const isLost = isShort(start + offset, deps);
   if (isLost) scan.ledger.add(lostEnd(segment.path, offset));
-  const behind = isLost ? goOnBehind(scan, store, options) : null;
+  const behind = isLost ? continueAfterLoss(scan, store, deps) : null;
   const damages = scan.ledger.finish();
   const streams = scan.ledger.streams();
   const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);
@@ -226,10 +226,10 @@ function repairAll(
  * Continues the log in a segment after any that it ever had, so that every later start also detects
  * the gap.
  */
-function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLogDeps): LogTail {
-  const { identity, reachedPosition = 0 } = options;
+function continueAfterLoss(scan: RecoveryScan, store: SegmentStore, deps: RecoverLogDeps): LogTail {
+  const { identity, reachedPosition = 0 } = deps;
   const { segmentBytes } = store;
-  const sequence = sequenceBehind(store, options);
+  const sequence = sequenceAfter(store, deps);
   const place = { chain: scan.chain, batchNumber: scan.number + 1 };
   store.take({ identity, sequence, syncedPosition: reachedPosition, segmentBytes, ...place });
   return { ...startOf(sequence, segmentBytes, identity), ...place, sealed: scan.extents };
@@ -239,9 +239,9 @@ function goOnBehind(scan: RecoveryScan, store: SegmentStore, options: RecoverLog
 function removeTail(
   stop: ScanStop,
   segments: readonly FoundSegment[],
-  options: RecoverLogDeps,
+  deps: RecoverLogDeps,
 ): RemovedTail | null {
-  const { fileSystem, directory } = options;
+  const { fileSystem, directory } = deps;
   const { segment, offset, end } = stop;
   if (end.kind === 'clean') return null;
   const aside = [saveAside(fileSystem, directory, segment, offset, end.dataEnd)];

@@ -52,7 +52,7 @@ const quickBytes = 4 * MiB;
 /** Free space for a state that is hardly larger than LevelDB's memtables. */
 const smallStateBytes = 32 * MiB;
 /** Maximum space checks (ten a second) between two attempts to create the ballast. */
-const looksBetweenMax = 64;
+const checksBetweenMax = 64;
 /** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
 const openBytes = 2 * limits.stateWriteBufferBytes;
 
@@ -108,17 +108,17 @@ export class SegmentStore {
   /** Less can be written than the system reports as free. */
   #isLimited = false;
   /** Backoff for the ballast: space checks until the next attempt, and the next interval. */
-  #looksLeft = 0;
-  #looksBetween = 1;
+  #checksLeft = 0;
+  #checksBetween = 1;
 
-  constructor(options: SegmentStoreDeps) {
-    const { fileSystem, directory, kernel } = options;
+  constructor(deps: SegmentStoreDeps) {
+    const { fileSystem, directory, kernel } = deps;
     this.#fileSystem = fileSystem;
     this.#kernel = kernel;
     this.#folder = logDirectory(directory);
-    this.#segmentBytes = options.segmentBytes ?? limits.segmentBytes;
-    this.#sparesWanted = options.spareSegments ?? limits.spareSegments;
-    this.#ballastBytes = options.ballastBytes ?? limits.ballastBytes;
+    this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
+    this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
+    this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
     if (fileSystem.stat(this.#folder) === null) {
       fileSystem.makeDirectory(this.#folder);
       fileSystem.syncDirectory(directory);
@@ -127,13 +127,13 @@ export class SegmentStore {
     this.#nextBytes =
       this.#newest === 0
         ? Math.min(firstBytes, this.#segmentBytes)
-        : this.#behind(fileSystem.stat(this.path(this.#newest))?.bytes ?? this.#segmentBytes);
+        : this.#sizeAfter(fileSystem.stat(this.path(this.#newest))?.bytes ?? this.#segmentBytes);
     this.#spares = new SpareMaker({
       fileSystem,
       directory: this.#folder,
       segmentBytes: this.#nextBytes,
     });
-    this.#lookForBallast();
+    this.#detectBallast();
   }
 
   get segmentBytes(): number {
@@ -215,7 +215,7 @@ export class SegmentStore {
       handle.close();
     }
     this.#fileSystem.rename(spare, this.path(header.sequence));
-    this.#nextBytes = this.#behind(fileBytes);
+    this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
   }
 
@@ -263,7 +263,7 @@ export class SegmentStore {
     }
     if (this.#wantsBallast()) {
       makeBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
-      this.#lookForBallast();
+      this.#detectBallast();
     }
     return false;
   }
@@ -297,7 +297,7 @@ export class SegmentStore {
   /** Ends the loan, whether or not the other thread did the work. */
   returned(): void {
     this.#spares.returned();
-    this.#lookForBallast();
+    this.#detectBallast();
     const isUnwanted = this.#lentBallast === 'unwanted';
     this.#lentBallast = 'none';
     if (isUnwanted) this.releaseBallast();
@@ -341,14 +341,14 @@ export class SegmentStore {
   }
 
   /** Size of the segment after one of this size. */
-  #behind(bytes: number): number {
+  #sizeAfter(bytes: number): number {
     return Math.min(growth * Math.max(bytes, firstBytes), this.#segmentBytes);
   }
 
   /** A segment size from `bytes` on that holds a batch of so many bytes. */
   #fitting(bytes: number, roomBytes: number): number {
     let fitting = bytes;
-    while (fitting - segmentDataOffset < roomBytes) fitting = this.#behind(fitting);
+    while (fitting - segmentDataOffset < roomBytes) fitting = this.#sizeAfter(fitting);
     return fitting;
   }
 
@@ -396,11 +396,13 @@ export class SegmentStore {
 
   /** Probes for space by allocating it; rarely, because the state may need it meanwhile. */
   #tryBallast(): void {
-    if (--this.#looksLeft > 0) return;
+    if (--this.#checksLeft > 0) return;
     makeBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
-    this.#lookForBallast();
-    this.#looksBetween = this.#isBallastDue ? Math.min(2 * this.#looksBetween, looksBetweenMax) : 1;
-    this.#looksLeft = this.#looksBetween;
+    this.#detectBallast();
+    this.#checksBetween = this.#isBallastDue
+      ? Math.min(2 * this.#checksBetween, checksBetweenMax)
+      : 1;
+    this.#checksLeft = this.#checksBetween;
   }
 
   /** A small state needs little space to open, and on a small disk its compactions need more. */
@@ -441,7 +443,7 @@ export class SegmentStore {
     return this.#hasRoomFor(this.#ballastWanted);
   }
 
-  #lookForBallast(): void {
+  #detectBallast(): void {
     const bytes = this.#fileSystem.stat(this.#ballastPath)?.bytes ?? 0;
     this.#ballast = bytes > 0 && bytes >= this.#ballastWanted ? 'kept' : 'released';
   }

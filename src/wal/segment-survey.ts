@@ -62,7 +62,7 @@ export class SegmentSurvey {
   }
 
   /** The highest log position that a later batch proves synced; 0 when there is none. */
-  syncedBehind(offset: number, number: number): number {
+  syncedAfter(offset: number, number: number): number {
     let synced = 0;
     for (const candidate of this.#candidates) {
       if (candidate.offset <= offset || candidate.header.number <= number) continue;

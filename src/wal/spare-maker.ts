@@ -48,14 +48,14 @@ interface Filling {
 }
 
 export class SpareMaker {
-  readonly #options: SpareMakerDeps;
+  readonly #deps: SpareMakerDeps;
   #segmentBytes: number;
   #filling: Filling | null = null;
   #lent: number | null = null;
 
-  constructor(options: SpareMakerDeps) {
-    this.#options = options;
-    this.#segmentBytes = options.segmentBytes;
+  constructor(deps: SpareMakerDeps) {
+    this.#deps = deps;
+    this.#segmentBytes = deps.segmentBytes;
   }
 
   /** Spares have at least this size from now on, also one that is being filled. */
@@ -63,15 +63,15 @@ export class SpareMaker {
     this.#segmentBytes = segmentBytes;
     for (const number of this.numbers('zero')) {
       const path = this.path(number, 'zero');
-      const isShort = (this.#options.fileSystem.stat(path)?.bytes ?? 0) < segmentBytes;
-      if (isShort) this.#options.fileSystem.rename(path, this.path(number, 'raw'));
+      const isShort = (this.#deps.fileSystem.stat(path)?.bytes ?? 0) < segmentBytes;
+      if (isShort) this.#deps.fileSystem.rename(path, this.path(number, 'raw'));
     }
   }
 
   /** Numbers of the files with this ending, ascending. */
   numbers(ending: 'raw' | 'zero'): number[] {
     const numbers: number[] = [];
-    for (const name of this.#options.fileSystem.list(this.#options.directory)) {
+    for (const name of this.#deps.fileSystem.list(this.#deps.directory)) {
       // Most files are segments.
       if (!name.startsWith('spare-')) continue;
       const match = /^spare-(\d+)\.(raw|zero)$/.exec(name);
@@ -81,7 +81,7 @@ export class SpareMaker {
   }
 
   path(number: number, ending: 'raw' | 'zero'): string {
-    return `${this.#options.directory}/spare-${String(number).padStart(8, '0')}.${ending}`;
+    return `${this.#deps.directory}/spare-${String(number).padStart(8, '0')}.${ending}`;
   }
 
   /** An unused path for a new spare. */
@@ -103,7 +103,7 @@ export class SpareMaker {
   /** Deletes all files except the lent one; false when there is none. */
   discard(): boolean {
     this.close();
-    const { fileSystem } = this.#options;
+    const { fileSystem } = this.#deps;
     const raw = this.numbers('raw').filter((number) => number !== this.#lent);
     const zero = this.numbers('zero');
     for (const number of raw) fileSystem.unlink(this.path(number, 'raw'));
@@ -130,9 +130,9 @@ export class SpareMaker {
       this.#filling ??= this.#begin(number);
       return this.#fill(this.#filling);
     } catch (error) {
-      const failure = systemFailure(`Making a log segment in ${this.#options.directory}`, error);
+      const failure = systemFailure(`Making a log segment in ${this.#deps.directory}`, error);
       const isFull = isThemisError(failure, 'THEMIS_DISK_FULL');
-      if (isFull && number === undefined && this.#giveWay()) return false;
+      if (isFull && number === undefined && this.#deletePartial()) return false;
       throw isTransient(failure) ? failure : error;
     }
   }
@@ -144,7 +144,7 @@ export class SpareMaker {
   }
 
   #begin(wanted: number | undefined): Filling {
-    const { fileSystem } = this.#options;
+    const { fileSystem } = this.#deps;
     const retired = this.numbers('raw').find((number) => number !== this.#lent);
     const number = wanted ?? retired ?? this.#freeNumber();
     const path = this.path(number, 'raw');
@@ -157,7 +157,7 @@ export class SpareMaker {
   }
 
   #fill(filling: Filling): boolean {
-    const { fileSystem, directory } = this.#options;
+    const { fileSystem, directory } = this.#deps;
     const segmentBytes = this.#segmentBytes;
     if (filling.offset === 0 && spaceOf(fileSystem, directory)?.copiesOnWrite === true) {
       filling.handle.truncate(0);
@@ -166,7 +166,7 @@ export class SpareMaker {
       filling.offset = segmentBytes;
     }
     // A file that is already longer than the target needs no filling.
-    const most = this.#options.stepBytes ?? stepBytes;
+    const most = this.#deps.stepBytes ?? stepBytes;
     const length = Math.max(0, Math.min(most, segmentBytes - filling.offset));
     writeWhole(filling.handle, zeros, length, filling.offset);
     if (!filling.isDirect) filling.handle.sync();
@@ -183,13 +183,13 @@ export class SpareMaker {
   }
 
   /** Deletes another incomplete file; false when there is none. */
-  #giveWay(): boolean {
+  #deletePartial(): boolean {
     const filling = this.#filling;
     if (filling === null) return false;
     const raw = this.numbers('raw');
     const other = raw.find((one) => one !== this.#lent && one !== filling.number);
     if (other === undefined) return false;
-    this.#options.fileSystem.unlink(this.path(other, 'raw'));
+    this.#deps.fileSystem.unlink(this.path(other, 'raw'));
     return true;
   }
 

@@ -96,7 +96,7 @@ test('a leader is lost that restarted, is not fit, or is no voter', () => {
   assert.ok(isLost(leaderOf(4), viewOf(['*']), three));
 });
 
-const usual = { leaderless: 0, patience: 1 };
+const usual = { leaderless: 0, backoff: 1 };
 
 test('delays are within their bounds, and differ', () => {
   const random = seededRandom(1).stream('delays');

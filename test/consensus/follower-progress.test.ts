@@ -93,10 +93,10 @@ test('a member that started again may have forgotten what was committed', () => 
   const progress = progressAt(5);
   progress.accepted(4, 1, 0);
   progress.knownCommit = 4;
-  progress.toldCommit = 4;
+  progress.sentCommit = 4;
   progress.started(8);
   assert.equal([progress.boot, progress.state, progress.nextIndex], [8, 'probe', 5]);
-  assert.equal([progress.knownCommit, progress.toldCommit, progress.matchIndex], [0, 0, 4]);
+  assert.equal([progress.knownCommit, progress.sentCommit, progress.matchIndex], [0, 0, 4]);
 });
 
 test('rounds and matches never fall, and the window is never overrun', () => {

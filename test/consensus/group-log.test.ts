@@ -45,7 +45,7 @@ function randomStep(log: GroupLog, model: Model, random: RandomStream, ballot: n
   } else if (dice < 9 && log.lastIndex > log.base.index) {
     const index = log.base.index + 1 + random.below(log.lastIndex - log.base.index);
     const name = log.nameAt(index);
-    if (name !== null) log.leaveBehind(name);
+    if (name !== null) log.discardUpTo(name);
   } else log.evict(log.lastIndex, 200);
 }
 

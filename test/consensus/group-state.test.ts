@@ -145,7 +145,7 @@ test('a membership that takes a removed replica back proves its end, an older on
 test('a hole that was given up leaves an unknown end, until an entry of the own ballot', () => {
   const { state } = stateOf({ blocks: [blocks[0], blocks[2]] });
   state.promise(4);
-  state.giveUpHole();
+  state.cutAtHole();
   assert.equal([state.log.lastIndex, state.tailKnown], [2, false]);
   const [noop] = blocksBehind(state.log.last, 4, [1]);
   state.accept(noop as EntryBlock);

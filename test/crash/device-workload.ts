@@ -105,7 +105,7 @@ export class DeviceWorkload {
     below.removeTree(path);
     below.makeDirectory(path);
     below.syncDirectory('/dev');
-    await set.look();
+    await set.probe();
     await set.replaceDevice(number, path);
     await set.idle();
   }

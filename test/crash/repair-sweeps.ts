@@ -103,7 +103,7 @@ export async function sweepRepairCrashes(options: RepairSweepOptions): Promise<S
   const world = await openWorld(files, named, { ...worldOf(kind), through });
   if (kind === 'replaced-while-open') {
     damages.replaced(files, '/dev/b');
-    await world.devices.look();
+    await world.devices.probe();
     await replaceEmptied(world.devices);
   }
   await healed(files, world, named);

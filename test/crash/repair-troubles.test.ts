@@ -57,11 +57,11 @@ test('devices that were away and come back lose nothing, whatever spares did', a
   world.repair.start();
   await becomes(world, 'HEALTHY');
   for (const path of ['/dev/a', '/dev/b', '/dev/c']) away(files, path);
-  await world.devices.look();
+  await world.devices.probe();
   await becomes(world, 'FAILED');
   await until(world, () => false, 300);
   for (const path of ['/dev/a', '/dev/b', '/dev/c']) back(files, path);
-  await world.devices.look();
+  await world.devices.probe();
   await assertReadable(world, named);
   await becomes(world, 'HEALTHY', 5_000);
   assert.is(whyNotWhole(files, world, named), null);
@@ -78,7 +78,7 @@ test('a spare that took over leaves a store that opens, come what may', async ()
     if (files.stat(`/dev/b/${name}`) !== null) files.unlink(`/dev/b/${name}`);
   }
   files.syncDirectory('/dev/b');
-  await first.devices.look();
+  await first.devices.probe();
   assert.is(first.report().status === 'HEALTHY', false, 'a missing device is not healthy');
   await until(first, () => whyNotWhole(files, first, named) === null, 300);
   assert.is(whyNotWhole(files, first, named), null);
@@ -174,10 +174,10 @@ test('copies that came back with their device are let go', async () => {
   world.repair.start();
   await becomes(world, 'HEALTHY');
   away(files, '/dev/b');
-  await world.devices.look();
+  await world.devices.probe();
   assert.ok(await until(world, () => whyNotWhole(files, world, named) === null, 300));
   back(files, '/dev/b');
-  await world.devices.look();
+  await world.devices.probe();
   await becomes(world, 'HEALTHY', 1_000);
   assert.is(whyNotWhole(files, world, named), null);
   assert.ok(await until(world, () => surplusPlaces(world, named) === 0, 2_000));
@@ -206,7 +206,7 @@ test('with too few devices as much as can be is made again, the rest waits', asy
     lengths.map(() => 5),
   );
   back(files, '/dev/a');
-  await world.devices.look();
+  await world.devices.probe();
   await becomes(world, 'HEALTHY', 300);
   assert.is(whyNotWhole(files, world, named), null);
   await world.close();
@@ -240,7 +240,7 @@ test('a device that fails while nothing is stored is not healthy', async () => {
   await becomes(world, 'HEALTHY');
   assert.is(world.report().documentsScanned, 0);
   away(files, '/dev/f');
-  await world.devices.look();
+  await world.devices.probe();
   await until(world, () => false, 400);
   assert.is(world.report().status, 'DEGRADED');
   await world.close();
@@ -252,7 +252,7 @@ test('a spare waits, then is rebuilt, and is healthy only when all is there', as
   const whole = 'active healthy';
   const seen: string[] = [];
   let opened: OpenedWorld | null = null;
-  const look = (): void => {
+  const probe = (): void => {
     const spare = opened?.devices.devices.find(({ path }) => path === '/dev/s');
     if (spare === undefined) return;
     const state = `${spare.role} ${spare.state}`;
@@ -261,17 +261,17 @@ test('a spare waits, then is rebuilt, and is healthy only when all is there', as
       assert.is(whyNotWhole(files, opened, named), null);
     }
   };
-  const world = await openWorld(files, named, { ...options, spares, beforeList: look });
+  const world = await openWorld(files, named, { ...options, spares, beforeList: probe });
   opened = world;
   world.repair.start();
   await becomes(world, 'HEALTHY');
-  look();
+  probe();
   away(files, '/dev/c');
-  await world.devices.look();
+  await world.devices.probe();
   for (let i = 0; i < 2_000 && seen.at(-1) !== whole; i++) {
     await new Promise((resolve) => setImmediate(resolve));
     world.clock.advance(50);
-    look();
+    probe();
   }
   assert.equal(seen, ['spare healthy', 'active rebuilding', whole]);
   opened = null;

@@ -6,7 +6,7 @@ import {
   DeviceSet,
   type DeviceSetDeps,
   type DeviceThreads,
-  deviceAround,
+  deviceTaskDeps,
   type FragmentName,
   FragmentReader,
   fragmentFootprint,
@@ -61,14 +61,14 @@ export interface InlineThreads extends DeviceThreads {
 
 /** Runs tasks in this thread, in the order of the calls; errors cross as they do from a thread. */
 export function inlineThreads(fileSystem: FileSystem): InlineThreads {
-  const around = deviceAround(fileSystem, kernel);
+  const deps = deviceTaskDeps(fileSystem, kernel);
   const threads: InlineThreads = {
     ran: [],
     before: () => undefined,
     run: async (task, argument) => {
       threads.ran.push(task);
       threads.before({ task, argument });
-      return outcomeValue(await runDeviceTaskOn({ task, argument }, around), task) as never;
+      return outcomeValue(await runDeviceTaskOn({ task, argument }, deps), task) as never;
     },
   };
   return threads;

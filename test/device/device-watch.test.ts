@@ -42,11 +42,11 @@ test('a device that vanished and came back is rebuilt, with what it holds', asyn
   const fs = disk();
   const opened = await running(fs);
   fs.rename('/dev/a', '/away');
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 failed', '1 healthy']);
   assert.is(await append(opened.set, 0, nameOf(2), bytes), 'THEMIS_DEVICE_FAILED');
   fs.rename('/away', '/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 rebuilding', '1 healthy']);
   assert.is(readBack(fs, opened.set, nameOf(0), bytes), 'right');
   assert.is(await append(opened.set, 0, nameOf(2), bytes), null);
@@ -60,19 +60,19 @@ test('an empty folder in its place is a drive that is not mounted, and stays emp
   const opened = await running(fs);
   fs.rename('/dev/a', '/drive');
   fs.makeDirectory('/dev/a');
-  await opened.set.look();
-  await opened.set.look();
+  await opened.set.probe();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 failed', '1 healthy']);
   assert.match(opened.set.devices[0]?.why ?? '', 'its folder is empty; mount its drive');
   await opened.set.close();
   const again = await openSet(fs);
   await again.set.startSession(0);
-  await again.set.look();
+  await again.set.probe();
   assert.equal(states(again), ['0 failed', '1 healthy']);
   assert.equal(fs.list('/dev/a'), []);
   fs.removeTree('/dev/a');
   fs.rename('/drive', '/dev/a');
-  await again.set.look();
+  await again.set.probe();
   assert.equal(states(again), ['0 rebuilding', '1 healthy']);
   assert.is(readBack(fs, again.set, nameOf(0), bytes), 'right');
   await again.set.close();
@@ -82,9 +82,9 @@ test('an empty folder becomes another device when somebody says so', async () =>
   const fs = disk();
   const opened = await running(fs);
   fs.removeTree('/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   fs.makeDirectory('/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   assert.match(opened.set.devices[0]?.why ?? '', 'its folder is empty', 'the newest reason');
   await opened.set.replaceDevice(0, '/dev/a');
   assert.equal(states(opened), ['2 rebuilding', '1 healthy']);
@@ -104,7 +104,7 @@ test('two devices that changed places while open are both noticed', async () => 
   fs.rename('/dev/a', '/x');
   fs.rename('/dev/b', '/dev/a');
   fs.rename('/x', '/dev/b');
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 failed', '1 failed']);
   await opened.set.close();
   const again = await openSet(fs);
@@ -121,7 +121,7 @@ test('a device that was missing at the open, and comes back, is taken in', async
   assert.equal(states(opened), ['0 failed', '1 healthy']);
   const { session } = await opened.set.startSession(0);
   fs.rename('/away', '/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 rebuilding', '1 healthy']);
   assert.is(readBack(fs, opened.set, nameOf(0), bytes), 'right');
   const name = { blob: session * 2 ** 32, stripe: 0, number: 1 };
@@ -152,7 +152,7 @@ test('a device that is broken does not come back by itself', async () => {
   const fs = disk();
   const opened = await running(fs);
   opened.set.reportFault(0, Object.assign(new RangeError('x'), { code: 'EIO' }));
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 failed', '1 healthy']);
   assert.is(readBack(fs, opened.set, nameOf(0), bytes), 'right', 'a last resort for reads');
   await opened.set.close();
@@ -166,12 +166,12 @@ test('one that comes back while another engine has it is failed until that lets 
   const opened = await openSet(fs, { lockFolder: locks.lock });
   locks.elsewhere.add('/dev/a');
   fs.rename('/away', '/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 failed', '1 healthy']);
   assert.match(opened.set.devices[0]?.why ?? '', 'The device /dev/a is in use');
   assert.is(readBack(fs, opened.set, nameOf(0), bytes), 'nowhere', 'nothing of it is known');
   locks.elsewhere.clear();
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 rebuilding', '1 healthy']);
   assert.is(readBack(fs, opened.set, nameOf(0), bytes), 'right');
   assert.ok(locks.taken.has('/dev/a'), 'it is locked again');
@@ -192,9 +192,9 @@ test('a device that comes back is locked anew: its folder may be another', async
   await opened.set.startSession(0);
   assert.is(taken, 1);
   fs.rename('/dev/a', '/away');
-  await opened.set.look();
+  await opened.set.probe();
   fs.rename('/away', '/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(states(opened), ['0 rebuilding', '1 healthy']);
   assert.is(taken, 2);
   await opened.set.close();
@@ -206,7 +206,7 @@ test('a folder is made anew by the store itself only where there is none', async
   const opened = await running(fs);
   fs.removeTree('/dev/a');
   fs.makeDirectory('/dev/a');
-  await opened.set.look();
+  await opened.set.probe();
   assert.is(await opened.set.remakeDevice(0), null);
   assert.equal(fs.list('/dev/a'), []);
   fs.removeTree('/dev/a');
@@ -255,7 +255,7 @@ test('one look at a time; closing waits for it, and nothing is changed by then',
   fs.removeTree('/dev/a');
   isHeld = true;
   probes = 0;
-  const looks = [set.look(), set.look()];
+  const looks = [set.probe(), set.probe()];
   let isClosed = false;
   const close = set.close().then(() => {
     isClosed = true;
@@ -277,11 +277,11 @@ test('a look that fails is a fault of its device, and the others are looked at',
   });
   await opened.set.startSession(0);
   fs.rename('/dev/a', '/away');
-  await opened.set.look();
+  await opened.set.probe();
   fs.rename('/away', '/dev/a');
   fs.rename('/dev/b', '/away');
   fails = true;
-  await opened.set.look();
+  await opened.set.probe();
   assert.equal(
     opened.set.devices.map(({ state, why }) => `${state}: ${why}`),
     ['failed: a defect', 'failed: its folder is missing'],

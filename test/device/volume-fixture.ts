@@ -1,6 +1,6 @@
 /** One device in memory, for what device threads do with its volumes. */
 
-import { deviceAround } from '../../src/device/device-tasks.js';
+import { deviceTaskDeps } from '../../src/device/device-tasks.js';
 import { FragmentList, type ListedFragment } from '../../src/device/fragment-list.js';
 import { initializeFolder } from '../../src/device/recognition.js';
 import { Scratch } from '../../src/device/scratch.js';
@@ -29,7 +29,7 @@ export function filesOn(fs: FileSystem): VolumeFiles {
 }
 
 export function writerOn(fs: FileSystem): VolumeWriter {
-  return new VolumeWriter({ ...deviceAround(fs, kernel), setting });
+  return new VolumeWriter({ ...deviceTaskDeps(fs, kernel), setting });
 }
 
 /** Appends fragments of these sizes one behind the other; blobs are 1, 2, ... */

@@ -60,7 +60,7 @@ const places: Readonly<Record<string, () => Promise<Place>>> = {
     const store = await openOnDisk(newDisk(), options, undefined, false, clockOf);
     const pass = (seconds: number): void => {
       passedMs += seconds * 1_000;
-      store.leases.look();
+      store.leases.expireOld();
     };
     return { db: new Themis('/cluster', {}, async () => store), pass };
   },

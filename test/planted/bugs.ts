@@ -82,7 +82,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'names left by a killed process are not synced',
     file: 'src/wal/recovery.js',
-    find: `options.fileSystem.syncDirectory(logDirectory(options.directory));`,
+    find: `deps.fileSystem.syncDirectory(logDirectory(deps.directory));`,
     replace: '',
     test: powerCuts,
     expects: 'a power cut at a call loses nothing acknowledged',
@@ -313,7 +313,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'the volume that a fragment was written to is not compared',
     file: 'src/device/volume-scan.js',
-    find: `|| decoded.header.volume !== options.number`,
+    find: `|| decoded.header.volume !== deps.number`,
     replace: '',
     test: 'test/device/volume-scan.test.js',
     expects: 'fragments of another volume or cluster do not count',

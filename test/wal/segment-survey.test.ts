@@ -48,9 +48,9 @@ test('it finds the end of the data and the next batch with a higher number', () 
 
 test('proof is the highest synced position behind the place, of higher numbers only', () => {
   const found = survey(threeBatches());
-  assert.is(found.syncedBehind(start, 1), segmentBytes + start + 8192);
-  assert.is(found.syncedBehind(start + 8192, 1), 0);
-  assert.is(found.syncedBehind(start, 3), 0);
+  assert.is(found.syncedAfter(start, 1), segmentBytes + start + 8192);
+  assert.is(found.syncedAfter(start + 8192, 1), 0);
+  assert.is(found.syncedAfter(start, 3), 0);
 });
 
 test('an empty rest has no data and no batches', () => {
@@ -76,7 +76,7 @@ test('a value that holds a copy of an older batch proves nothing', () => {
   fs.overwrite(path, copy, start + 5 * 4096);
   const found = survey(fs, start + 4 * 4096);
   assert.is(found.batchFrom(start, 3), null);
-  assert.is(found.syncedBehind(start + 4 * 4096, 3), 0);
+  assert.is(found.syncedAfter(start + 4 * 4096, 3), 0);
 });
 
 test.run();

@@ -9,7 +9,7 @@
 import { KiB, ThemisError } from '../../base/index.js';
 import { type BlobCompute, inlineCompute, TaskSetting } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
-import { type DeviceTasks, deviceAround, runDeviceTaskOn } from '../../device/index.js';
+import { type DeviceTasks, deviceTaskDeps, runDeviceTaskOn } from '../../device/index.js';
 import {
   alignedBytes,
   type Clock,
@@ -148,7 +148,7 @@ function blobPartsOf(
 ): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
   const { fileSystem, volumeBytes = limits.volumeBytes } = options;
   const { kernel } = options.kernel;
-  const around = deviceAround(fileSystem, kernel);
+  const around = deviceTaskDeps(fileSystem, kernel);
   let loaded = options.coding ?? null;
   let tasks: BlobCompute | null = null;
   const coding = (): LoadedCodingKernel => {

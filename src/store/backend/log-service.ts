@@ -203,7 +203,7 @@ function beginRun(
 ): Promises {
   try {
     // Damage is judged first: what is written now would only hide how little is left.
-    if (!isDamaged) writer.markAnew();
+    if (!isDamaged) writer.forceMark();
     return typed(start, () => raiseBallot(start, around, writer.position));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.

@@ -11,11 +11,11 @@
  * record of a transaction never will log a part, and needs no abort record.
  */
 import {
+  abortAll,
   type CrossShardCommit,
   finishAll,
-  giveUp,
+  ignoreThemisError,
   isRefused,
-  leave,
   nothingWritten,
 } from '../two-phase/coordinator.js';
 
@@ -30,7 +30,7 @@ export async function commitInOneRound(commit: CrossShardCommit): Promise<void> 
     }
     if (confirmReads !== null) await confirmReads();
   } catch (error) {
-    giveUp(commit);
+    abortAll(commit);
     throw nothingWritten(error);
   }
   const numbers = others.map(({ number }) => number);
@@ -42,12 +42,12 @@ export async function commitInOneRound(commit: CrossShardCommit): Promise<void> 
   );
   const refusal = failures.find(isRefused);
   if (refusal !== undefined) {
-    giveUp(commit);
+    abortAll(commit);
     throw refusal;
   }
   // The outcome is unknown, because a part may be logged. Orphan recovery resolves it.
   if (failures.length > 0) throw failures[0];
   finishAll(shards, name, () => {
-    for (const shard of shards) shard.forget(name).catch(leave);
+    for (const shard of shards) shard.forget(name).catch(ignoreThemisError);
   });
 }

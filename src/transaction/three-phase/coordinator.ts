@@ -16,7 +16,7 @@ import {
   type CommittingShard,
   type CrossShardCommit,
   commitOverShards,
-  leave,
+  ignoreThemisError,
   nothingWritten,
 } from '../two-phase/coordinator.js';
 import { coordinatorNumber, type VotingMessage } from './messages.js';
@@ -42,15 +42,15 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
   try {
     await prepare(commit, voters);
   } catch (error) {
-    tellAll(shards, name, { kind: 'finish', verdict: 'abort' }).catch(leave);
+    sendToAll(shards, name, { kind: 'finish', verdict: 'abort' }).catch(ignoreThemisError);
     throw nothingWritten(error);
   }
   const preCommit = { kind: 'attempt', number: coordinatorNumber, verdict: 'commit' } as const;
   const answers = await answersOf(voters, preCommit, (some) => isLogged(some, shards.length));
-  if (!isLogged(answers, shards.length)) await findOut(voters);
-  tellAll(shards, name, { kind: 'finish', verdict: 'commit' })
-    .then(() => tellAll(shards, name, { kind: 'forget' }))
-    .catch(leave);
+  if (!isLogged(answers, shards.length)) await resolveOutcome(voters);
+  sendToAll(shards, name, { kind: 'finish', verdict: 'commit' })
+    .then(() => sendToAll(shards, name, { kind: 'forget' }))
+    .catch(ignoreThemisError);
 }
 
 async function prepare({ name, home, others, confirmReads }: CrossShardCommit, { shards }: Voters) {
@@ -58,15 +58,15 @@ async function prepare({ name, home, others, confirmReads }: CrossShardCommit, {
   await home.lock(name);
   await allEnded(others.map(async (shard) => shard.lock(name)));
   const prepared = [home, ...others].map((shard, place) => {
-    return shard.ask(name, { kind: 'prepare', seat: { shards, place } });
+    return shard.ask(name, { kind: 'prepare', position: { shards, place } });
   });
   const answers = await allEnded(prepared);
-  if (answers.some(({ kind }) => kind !== 'done')) throw givenUp();
+  if (answers.some(({ kind }) => kind !== 'done')) throw abortedByShards();
   await confirmReads?.();
 }
 
 /** Learns the outcome through elections; resolves when it is a commit. */
-async function findOut(voters: Voters): Promise<void> {
+async function resolveOutcome(voters: Voters): Promise<void> {
   let number = coordinatorNumber;
   for (let elections = 0; elections < electionsMax; elections++) {
     const ending = await elect(voters, ++number);
@@ -75,7 +75,7 @@ async function findOut(voters: Voters): Promise<void> {
     if (ending.kind === 'absent') break;
     if (ending.kind === 'open') number = Math.max(number, ending.elected);
     else if (ending.verdict === 'commit') return;
-    else throw givenUp();
+    else throw abortedByShards();
   }
   const message =
     'Too few shards answered whether the transaction is committed; all of it is written, or ' +
@@ -83,11 +83,11 @@ async function findOut(voters: Voters): Promise<void> {
   throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message);
 }
 
-function tellAll(shards: readonly CommittingShard[], name: string, message: VotingMessage) {
+function sendToAll(shards: readonly CommittingShard[], name: string, message: VotingMessage) {
   return Promise.all(shards.map((shard) => shard.ask(name, message)));
 }
 
-function givenUp(): ThemisError {
+function abortedByShards(): ThemisError {
   const message = 'Shards gave the transaction up because it took so long; nothing was written.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }

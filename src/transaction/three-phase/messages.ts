@@ -38,7 +38,7 @@ export type VotingState =
 
 export type VotingMessage =
   /** Sent when all shards have locked their keys. */
-  | { readonly kind: 'prepare'; readonly seat: ParticipantPosition }
+  | { readonly kind: 'prepare'; readonly position: ParticipantPosition }
   | { readonly kind: 'elect'; readonly number: number }
   /** The coordinator's pre-commit, or the verdict of an election. */
   | { readonly kind: 'attempt'; readonly number: number; readonly verdict: CommitVerdict }

@@ -20,7 +20,7 @@ export class VotedCommits {
     const seen = this.#seen.get(transaction) ?? { shards: 0, isWritten: false, attempts: [] };
     this.#seen.set(transaction, seen);
     if (record.kind !== 'vote') {
-      seen.shards = record.seat.shards.length;
+      seen.shards = record.position.shards.length;
       if (record.kind === 'finished') seen.isWritten = true;
     } else if (record.vote.attempt?.verdict === 'commit') {
       seen.attempts.push(record.vote.attempt.number);

@@ -38,7 +38,7 @@ export interface LockedParts {
   get(transaction: string): LockedPart | undefined;
   /** Transfers the part to three-phase commit; its keys stay locked. */
   handOver(transaction: string): void;
-  giveUp(transaction: string): void;
+  abort(transaction: string): void;
 }
 
 export interface LockedPart {
@@ -67,27 +67,27 @@ export interface VotingPartsDeps {
 
 interface VotingPart {
   readonly number: number;
-  readonly seat: ParticipantPosition;
+  readonly position: ParticipantPosition;
   state: VotingState;
   /** Not written yet. */
   operations: readonly CommandOperation[];
   /** Its shards end it one by one, not in one tick. */
   isOrphan: boolean;
   /** Sweeps until this shard takes over. */
-  looksLeft: number;
+  sweepsLeft: number;
   /** Highest election number seen. */
   elected: number;
   readonly sinceMs: number;
 }
 
 /** Interval of the sweep for abandoned transactions, in milliseconds. */
-const lookMs = 500;
+const sweepMs = 500;
 /** Sweeps before the first shard takes over a transaction. */
-const looksMax = 4;
+const sweepsMax = 4;
 /** The same for a restored transaction, or after a failed takeover. */
-const looksLeftBehind = 1;
+const sweepsRestored = 1;
 /** The same while another shard has no leader and has not written. */
-const looksAway = 20;
+const sweepsLeaderless = 20;
 /** Maximum transactions ended concurrently. */
 const endedAtOnce = 256;
 /** Maximum elections of `resolve`, and the pause between them per place, in milliseconds. */
@@ -104,7 +104,7 @@ export class VotingParts {
   readonly #deps: VotingPartsDeps;
   readonly #parts = new Map<string, VotingPart>();
   #ask: AskShard | null = null;
-  #looks: TimerHandle | null = null;
+  #sweeps: TimerHandle | null = null;
   /** The states for which a sweep is running. */
   #ending = new Set<VotingState['kind']>();
 
@@ -134,23 +134,23 @@ export class VotingParts {
       part.state = { kind: 'prepared', vote: record.vote };
       return;
     }
-    const { seat } = record;
-    const isPrepared = record.kind === 'seated';
+    const { position } = record;
+    const isPrepared = record.kind === 'enlisted';
     const operations = isPrepared ? record.operations : [];
     if (isPrepared) {
       const writes = operations.map((operation) => nameOf(operation.key));
       this.#deps.locks.restore(transaction, { writes, reads: record.reads });
     }
     const state: VotingState = isPrepared ? firstState : { kind: 'written' };
-    const part = this.#add(transaction, seat, state, operations);
+    const part = this.#add(transaction, position, state, operations);
     part.isOrphan = true;
-    part.looksLeft = looksLeftBehind + seat.place;
+    part.sweepsLeft = sweepsRestored + position.place;
   }
 
   /** Called when this replica starts serving as leader. */
   start(ask: AskShard): void {
     this.#ask = ask;
-    if (this.#parts.size > 0) this.#keepLooking();
+    if (this.#parts.size > 0) this.#keepSweeping();
   }
 
   /** Called when this replica loses leadership. */
@@ -159,8 +159,8 @@ export class VotingParts {
     this.#ending = new Set();
     this.#deps.active(-this.#parts.size);
     this.#parts.clear();
-    this.#looks?.cancel();
-    this.#looks = null;
+    this.#sweeps?.cancel();
+    this.#sweeps = null;
   }
 
   /**
@@ -185,20 +185,20 @@ export class VotingParts {
   }
 
   /** Up to `count` parts with numbers greater than `after`. */
-  shown(after: number, count: number): TransactionPart[] {
+  statusPage(after: number, count: number): TransactionPart[] {
     const page: TransactionPart[] = [];
     for (const [transaction, { number }] of this.#parts) {
       if (page.length === count) break;
-      if (number > after) page.push(...this.shownPart(transaction));
+      if (number > after) page.push(...this.statusOf(transaction));
     }
     return page;
   }
 
   /** The part of one transaction, or nothing. */
-  shownPart(id: string): TransactionPart[] {
+  statusOf(id: string): TransactionPart[] {
     const part = this.#parts.get(id);
     if (part === undefined) return [];
-    const { number, seat, state, sinceMs } = part;
+    const { number, position, state, sinceMs } = part;
     const { locks, nowMs } = this.#deps;
     return [
       {
@@ -206,8 +206,8 @@ export class VotingParts {
         number,
         protocol: 'three-phase',
         state: state.kind === 'written' ? 'committed' : 'preparing',
-        home: seat.place === 0 ? null : (seat.shards[0] ?? null),
-        others: seat.shards,
+        home: position.place === 0 ? null : (position.shards[0] ?? null),
+        others: position.shards,
         ageMs: Math.floor(nowMs() - sinceMs),
         waiting: locks.waitingFor(id),
       },
@@ -228,7 +228,7 @@ export class VotingParts {
       const verdict = await this.#takeOver(transaction, part);
       if (verdict !== null) return verdict === 'commit';
       // Staggers competing shards; the first one retries at once.
-      await pause(this.#deps.timers, part.seat.place * electionPauseMs);
+      await pause(this.#deps.timers, part.position.place * electionPauseMs);
     }
     const message = 'Too few shards of the transaction answer to end it; it goes on when they do.';
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
@@ -242,16 +242,16 @@ export class VotingParts {
   async #changeLocked(transaction: string, message: VotingMessage): Promise<boolean> {
     const part = must(this.#deps.locked.get(transaction), 'an absent part does not change');
     if (message.kind !== 'prepare') {
-      this.#deps.locked.giveUp(transaction);
+      this.#deps.locked.abort(transaction);
       await this.#deps.confirm();
       return true;
     }
-    const { seat } = message;
-    const value = encodeRecord({ kind: 'seated', seat, ...part });
+    const { position } = message;
+    const value = encodeRecord({ kind: 'enlisted', position, ...part });
     return this.#write([{ type: 'put', key: recordKey(transaction), value }], () => {
       if (this.#deps.locked.get(transaction) !== part) return false;
       this.#deps.locked.handOver(transaction);
-      this.#add(transaction, seat, firstState, part.operations);
+      this.#add(transaction, position, firstState, part.operations);
       return true;
     });
   }
@@ -273,7 +273,7 @@ export class VotingParts {
 
   async #end(transaction: string, part: VotingPart, state: VotingState): Promise<boolean> {
     const { locks, meter, nowMs, nextIndex } = this.#deps;
-    const { state: before, operations, seat } = part;
+    const { state: before, operations, position } = part;
     if (before.kind === 'written') {
       this.#drop(transaction);
       this.#deps.forget(transaction);
@@ -283,7 +283,7 @@ export class VotingParts {
     const isWritten = state.kind === 'written';
     const key = recordKey(transaction);
     const record: CommandOperation = isWritten
-      ? { type: 'put', key, value: encodeRecord({ kind: 'finished', seat }) }
+      ? { type: 'put', key, value: encodeRecord({ kind: 'finished', position }) }
       : { type: 'del', key };
     const vote = { type: 'del', key: voteKey(transaction) } as const;
     let endsAt = 0;
@@ -307,7 +307,7 @@ export class VotingParts {
         endsAt,
       );
     }
-    if (seat.place > 0) return true;
+    if (position.place > 0) return true;
     if (isWritten) meter.committed((nowMs() - part.sinceMs) / 1000);
     else meter.aborted();
     return true;
@@ -317,7 +317,7 @@ export class VotingParts {
   async #write(
     operations: readonly CommandOperation[],
     propose: () => boolean,
-    told: Pick<TickWrite, 'proposed' | 'delayed'> = {},
+    callbacks: Pick<TickWrite, 'proposed' | 'delayed'> = {},
   ): Promise<boolean> {
     let isStale = false;
     const check = (): void => {
@@ -325,7 +325,7 @@ export class VotingParts {
       if (isStale) throw keysLocked();
     };
     try {
-      await this.#deps.write({ ...told, operations, check });
+      await this.#deps.write({ ...callbacks, operations, check });
     } catch (error) {
       if (!isStale) throw error;
     }
@@ -334,23 +334,23 @@ export class VotingParts {
 
   #add(
     transaction: string,
-    seat: ParticipantPosition,
+    position: ParticipantPosition,
     state: VotingState,
     operations: readonly CommandOperation[],
   ): VotingPart {
     const part: VotingPart = {
       number: this.#deps.nextNumber(),
-      seat,
+      position,
       state,
       operations,
       isOrphan: false,
-      looksLeft: looksMax + seat.place,
+      sweepsLeft: sweepsMax + position.place,
       elected: 0,
       sinceMs: this.#deps.nowMs(),
     };
     this.#parts.set(transaction, part);
     this.#deps.active(1);
-    if (this.#ask !== null) this.#keepLooking();
+    if (this.#ask !== null) this.#keepSweeping();
     return part;
   }
 
@@ -358,17 +358,17 @@ export class VotingParts {
     if (this.#parts.delete(transaction)) this.#deps.active(-1);
   }
 
-  #keepLooking(): void {
-    this.#looks ??= this.#deps.timers.every(lookMs, () => this.#look());
+  #keepSweeping(): void {
+    this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
   }
 
   /** Ends abandoned transactions; stops the timer when no parts are left. */
-  #look(): void {
+  #sweep(): void {
     if (this.#parts.size === 0) {
-      this.#looks?.cancel();
-      this.#looks = null;
+      this.#sweeps?.cancel();
+      this.#sweeps = null;
     }
-    for (const part of this.#parts.values()) part.looksLeft--;
+    for (const part of this.#parts.values()) part.sweepsLeft--;
     // Separately, so that parts with locks do not wait behind those that need a leaderless shard.
     void this.#endAll('prepared', (transaction, part) => this.#takeOver(transaction, part));
     void this.#endAll('written', (transaction, part) => this.#forget(transaction, part));
@@ -381,8 +381,8 @@ export class VotingParts {
     const ending = this.#ending;
     if (ending.has(kind)) return;
     ending.add(kind);
-    const due = [...this.#parts].filter(([, { state, looksLeft }]) => {
-      return state.kind === kind && looksLeft < 0;
+    const due = [...this.#parts].filter(([, { state, sweepsLeft }]) => {
+      return state.kind === kind && sweepsLeft < 0;
     });
     await inLanes(due.length, endedAtOnce, async (at) => {
       const [transaction, part] = must(due[at], 'it is due');
@@ -399,11 +399,11 @@ export class VotingParts {
 
   /** Resolves to how the transaction ends, or null when too few shards agree. */
   async #takeOver(transaction: string, part: VotingPart): Promise<CommitVerdict | null> {
-    const { state, seat } = part;
+    const { state, position } = part;
     if (state.kind !== 'prepared') return null;
     const { vote } = state;
     this.#deps.meter.takenOver(vote.attempt === null ? 'prepare' : 'pre-commit');
-    part.looksLeft = looksLeftBehind + seat.place;
+    part.sweepsLeft = sweepsRestored + position.place;
     const voters = this.#votersOf(transaction, part);
     const number = Math.max(vote.elected, part.elected) + 1;
     const ending = await elect(voters, number);
@@ -411,27 +411,27 @@ export class VotingParts {
     if (ending.kind === 'open') part.elected = Math.max(number, ending.elected);
     if (verdict === null) return null;
     const isEnough = (answers: ReadonlyMap<number, VotingAnswer>) =>
-      isLogged(answers, seat.shards.length);
+      isLogged(answers, position.shards.length);
     await answersOf(voters, { kind: 'finish', verdict }, isEnough);
     return verdict;
   }
 
   /** Deletes the records when all shards have written. */
   async #forget(transaction: string, part: VotingPart): Promise<void> {
-    const { seat } = part;
+    const { position } = part;
     const voters = this.#votersOf(transaction, part);
-    part.looksLeft = looksAway;
+    part.sweepsLeft = sweepsLeaderless;
     const finish = { kind: 'finish', verdict: 'commit' } as const;
     const answers = await answersOf(voters, finish, () => false);
-    if (answers.size === seat.shards.length)
+    if (answers.size === position.shards.length)
       await answersOf(voters, { kind: 'forget' }, () => false);
     // A leaderless shard serves no reads, and its next leader restores the locks first.
     else part.isOrphan = false;
   }
 
-  #votersOf(transaction: string, { seat }: VotingPart): Voters {
+  #votersOf(transaction: string, { position }: VotingPart): Voters {
     const ask = this.#ask;
     if (ask === null) throw keysLocked();
-    return { shards: seat.shards, ask: (shard, message) => ask(shard, transaction, message) };
+    return { shards: position.shards, ask: (shard, message) => ask(shard, transaction, message) };
   }
 }

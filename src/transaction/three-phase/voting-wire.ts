@@ -14,7 +14,10 @@ const verdict: Codec<CommitVerdict> = {
   read: (body) => (body.u8() === 1 ? 'commit' : 'abort'),
 };
 
-export const seat: Codec<ParticipantPosition> = fields({ place: varint, shards: listOf(varint) });
+export const position: Codec<ParticipantPosition> = fields({
+  place: varint,
+  shards: listOf(varint),
+});
 
 /** Without an attempt, its number is 0 and there is no verdict. */
 const attempt: Codec<Vote['attempt']> = {
@@ -32,7 +35,7 @@ export const vote: Codec<Vote> = fields({ elected: varint, attempt });
 
 export const votingMessage = kindsOf<VotingMessage>(
   {
-    prepare: { seat },
+    prepare: { position },
     elect: { number: varint },
     attempt: { number: varint, verdict },
     finish: { verdict },

@@ -59,7 +59,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     await allEnded(others.map((shard) => shard.prepare(name, home.number)));
     if (confirmReads !== null) await confirmReads();
   } catch (error) {
-    giveUp(commit);
+    abortAll(commit);
     throw nothingWritten(error);
   }
   try {
@@ -69,10 +69,10 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     );
   } catch (error) {
     // Any error but a refusal leaves the outcome unknown; the shards then ask home.
-    if (isRefused(error)) giveUp(commit);
+    if (isRefused(error)) abortAll(commit);
     throw error;
   }
-  finishAll([home, ...others], name, () => home.forget(name).catch(leave));
+  finishAll([home, ...others], name, () => home.forget(name).catch(ignoreThemisError));
 }
 
 /** All shards write in one tick; `written` is called when that is committed. */
@@ -86,7 +86,7 @@ export function finishAll(
     open--;
     if (open === 0) written();
   };
-  for (const shard of shards) shard.finish(name, true).then(ended, leave);
+  for (const shard of shards) shard.finish(name, true).then(ended, ignoreThemisError);
 }
 
 /** Waits for all calls to settle, then returns their results or rejects with the first failure. */
@@ -100,8 +100,8 @@ export function allEnded<T>(calls: readonly Promise<T>[]): Promise<T[]> {
   });
 }
 
-export function giveUp({ name, home, others }: CrossShardCommit): void {
-  for (const shard of [home, ...others]) shard.finish(name, false).catch(leave);
+export function abortAll({ name, home, others }: CrossShardCommit): void {
+  for (const shard of [home, ...others]) shard.finish(name, false).catch(ignoreThemisError);
 }
 
 /** A shard refused the commit: it logged nothing, and never will. */
@@ -119,6 +119,6 @@ export function nothingWritten(cause: unknown): unknown {
 }
 
 /** The shards end the remaining parts themselves: see Participant. */
-export function leave(error: unknown): void {
+export function ignoreThemisError(error: unknown): void {
   if (!isThemisError(error)) throw error;
 }

@@ -12,7 +12,7 @@ export interface OrphansDeps {
   /** Reaches other shards. The function's identity changes with each term as leader. */
   readonly reach: () => ((shard: number) => TransactionPeer) | null;
   /** Aborts a part that is only locked: the transaction never commits. */
-  readonly giveUp: (transaction: string) => void;
+  readonly abort: (transaction: string) => void;
   readonly finishAll: (ends: readonly PartEnd[]) => Promise<void>;
   readonly forget: (transaction: string) => void;
   /** Resolves if this replica has remained leader. */
@@ -62,7 +62,7 @@ export class Orphans {
     const decided: Promise<void>[] = [];
     for (const [at, transaction] of transactions.entries()) {
       const state = parts[at]?.state;
-      if (state?.kind === 'locked') this.#deps.giveUp(transaction);
+      if (state?.kind === 'locked') this.#deps.abort(transaction);
       else if (state?.kind === 'deciding') decided.push(state.written);
       else if (state?.kind === 'staged') staged.push(transaction);
     }
@@ -76,7 +76,7 @@ export class Orphans {
   async areStaged(transactions: readonly string[]): Promise<boolean[]> {
     const answers = transactions.map((transaction) => {
       const kind = this.#deps.partOf(transaction)?.state.kind;
-      if (kind === 'locked') this.#deps.giveUp(transaction);
+      if (kind === 'locked') this.#deps.abort(transaction);
       return kind === 'staged' || kind === 'written';
     });
     await this.#deps.confirm();
@@ -119,7 +119,7 @@ export class Orphans {
     const reach = this.#deps.reach();
     if (reach === null || state.kind === 'deciding') return;
     if (state.kind === 'locked') {
-      for (const transaction of transactions) this.#deps.giveUp(transaction);
+      for (const transaction of transactions) this.#deps.abort(transaction);
       return;
     }
     if (isStagedAtHome(state)) return this.#settle(transactions);

@@ -27,7 +27,7 @@ export interface Part {
   /** Its shards end it one by one, not in one tick. */
   isOrphan: boolean;
   /** Sweeps that have seen it. */
-  looks: number;
+  sweeps: number;
   /** When it entered its state. */
   sinceMs: number;
   /** Null until it is known here whether the transaction is committed. */
@@ -54,19 +54,19 @@ export function stateAfter(state: LoggedState, isCommitted: boolean): EndedState
 }
 
 /** The state as operators see it. */
-export function shownState(
+export function statusOfState(
   state: PartState,
 ): Pick<TransactionPart, 'protocol' | 'state' | 'home' | 'others'> {
   const isStaged = state.kind === 'staged' || state.kind === 'written';
   return {
     protocol: isStaged ? 'percolator' : 'two-phase',
-    state: isStagedAtHome(state) ? 'preparing' : shownElsewhere[state.kind],
+    state: isStagedAtHome(state) ? 'preparing' : statusElsewhere[state.kind],
     home: 'home' in state && !isStagedAtHome(state) ? state.home : null,
     others: 'others' in state ? state.others : [],
   };
 }
 
-const shownElsewhere = {
+const statusElsewhere = {
   locked: 'preparing',
   deciding: 'preparing',
   prepared: 'prepared',

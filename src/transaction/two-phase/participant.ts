@@ -45,7 +45,7 @@ import {
   type Part,
   type PartEnd,
   type PartState,
-  shownState,
+  statusOfState,
 } from './part-state.js';
 import type { TransactionPeer } from './peer.js';
 
@@ -71,9 +71,9 @@ export interface PreparedPart {
 }
 
 /** Interval of the sweep for abandoned transactions, in milliseconds. */
-const lookMs = 500;
+const sweepMs = 500;
 /** Sweeps that a part survives before it counts as abandoned. */
-const looksMax = 4;
+const sweepsMax = 4;
 
 const done = Promise.resolve();
 
@@ -84,7 +84,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   readonly #writes: TickWrites;
   /** Reaches other shards. The function's identity changes with each term as leader. */
   #reach: ((shard: number) => TransactionPeer) | null = null;
-  #looks: TimerHandle | null = null;
+  #sweeps: TimerHandle | null = null;
   readonly #orphans: Orphans;
   readonly #forgotten: ForgottenRecords;
   #lastNumber = 0;
@@ -100,7 +100,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#orphans = new Orphans({
       partOf: (transaction) => this.#parts.get(transaction),
       reach: () => this.#reach,
-      giveUp: (transaction) => this.#giveUp(transaction, 'abandoned'),
+      abort: (transaction) => this.#abort(transaction, 'abandoned'),
       finishAll: (ends) => this.finishAll(ends),
       forget: (transaction) => this.forget(transaction),
       confirm: () => this.#confirm(),
@@ -116,7 +116,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
           return state?.kind === 'locked' ? state.part : undefined;
         },
         handOver: (transaction) => this.#drop(transaction),
-        giveUp: (transaction) => this.#giveUp(transaction, 'abandoned'),
+        abort: (transaction) => this.#abort(transaction, 'abandoned'),
       },
       write: (write) => this.#writes.add(write),
       forget: (transaction) => this.#forgotten.add(transaction),
@@ -151,7 +151,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#reach = (shard) => reach(shard);
     this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
     for (const transaction of this.#parts.keys()) this.#orphans.add(transaction);
-    if (this.#parts.size > 0) this.#keepLooking();
+    if (this.#parts.size > 0) this.#keepSweeping();
   }
 
   /** Called when this replica loses leadership. */
@@ -166,8 +166,8 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#orphans.clear();
     this.#voting.stop();
     this.#forgotten.clear();
-    this.#looks?.cancel();
-    this.#looks = null;
+    this.#sweeps?.cancel();
+    this.#sweeps = null;
     this.#deps.locks.reset();
   }
 
@@ -271,7 +271,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     const part = this.#parts.get(transaction);
     if (part === undefined) return isCommitted ? null : done;
     const { state } = part;
-    if (state.kind === 'locked') this.#giveUp(transaction, 'refused');
+    if (state.kind === 'locked') this.#abort(transaction, 'refused');
     if (state.kind === 'locked' || state.kind === 'deciding') return done;
     const write = endWriteOf(transaction, part, state, isCommitted);
     return write === null ? null : this.#writeEnd(write);
@@ -304,7 +304,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       // Another call ended it meanwhile.
       if (endsAt === 0 && reach === this.#reach && !isOpen()) return this.#confirm();
       // The next sweep ends it.
-      part.looks = looksMax;
+      part.sweeps = sweepsMax;
       throw error;
     }
     if (!isCommitted) return;
@@ -342,16 +342,16 @@ export class Participant implements TransactionPeer, PartsOfShard {
     await this.#confirm();
     if ('id' in wanted) {
       const part = this.#parts.get(wanted.id);
-      if (part === undefined) return this.#voting.shownPart(wanted.id);
-      return [this.#shown(wanted.id, part)];
+      if (part === undefined) return this.#voting.statusOf(wanted.id);
+      return [this.#statusOf(wanted.id, part)];
     }
     const page: TransactionPart[] = [];
     for (const [transaction, part] of this.#parts) {
       if (part.number <= wanted.after) continue;
-      page.push(this.#shown(transaction, part));
+      page.push(this.#statusOf(transaction, part));
       if (page.length === unfinishedPageParts) break;
     }
-    page.push(...this.#voting.shown(wanted.after, unfinishedPageParts));
+    page.push(...this.#voting.statusPage(wanted.after, unfinishedPageParts));
     return page.sort((a, b) => a.number - b.number).slice(0, unfinishedPageParts);
   }
 
@@ -394,23 +394,23 @@ export class Participant implements TransactionPeer, PartsOfShard {
       state,
       operations,
       isOrphan: false,
-      looks: 0,
+      sweeps: 0,
       sinceMs: nowMs,
       isCommitted: state.kind === 'committed' || state.kind === 'written' ? true : null,
     };
     this.#parts.set(transaction, part);
     this.#deps.meter.active(1);
     // `start` handles restored parts.
-    if (this.#reach !== null) this.#keepLooking();
+    if (this.#reach !== null) this.#keepSweeping();
     return part;
   }
 
-  #shown(id: string, { number, begunMs, state }: Part): TransactionPart {
+  #statusOf(id: string, { number, begunMs, state }: Part): TransactionPart {
     const { locks, nowMs } = this.#deps;
     return {
       id,
       number,
-      ...shownState(state),
+      ...statusOfState(state),
       ageMs: Math.floor(nowMs() - begunMs),
       waiting: locks.waitingFor(id),
     };
@@ -423,7 +423,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /** Releases the keys of a part that is only locked: the transaction never commits. */
-  #giveUp(transaction: string, reason: AbortReason): void {
+  #abort(transaction: string, reason: AbortReason): void {
     const part = this.#drop(transaction);
     if (part === undefined) return;
     assert(part.state.kind === 'locked', 'only a part without a record is aborted in memory');
@@ -448,18 +448,18 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (isStagedAtHome(state)) percolator.ended(isCommitted);
   }
 
-  #keepLooking(): void {
-    this.#looks ??= this.#deps.timers.every(lookMs, () => this.#look());
+  #keepSweeping(): void {
+    this.#sweeps ??= this.#deps.timers.every(sweepMs, () => this.#sweep());
   }
 
   /** Ends abandoned transactions; stops the timer when no parts are left. */
-  #look(): void {
+  #sweep(): void {
     if (this.#parts.size === 0) {
-      this.#looks?.cancel();
-      this.#looks = null;
+      this.#sweeps?.cancel();
+      this.#sweeps = null;
     }
     for (const [transaction, part] of this.#parts) {
-      if (++part.looks > looksMax) this.#orphans.add(transaction);
+      if (++part.sweeps > sweepsMax) this.#orphans.add(transaction);
     }
     this.#orphans.retry();
   }

@@ -5,14 +5,14 @@ import { codeOf } from '../../../src/base/index.js';
 import type { CommitVerdict } from '../../../src/transaction/three-phase/messages.js';
 import { VotedCommits } from '../../../src/transaction/three-phase/voted-commits.js';
 
-const seat = { place: 0, shards: [1, 2, 3] };
+const position = { place: 0, shards: [1, 2, 3] };
 
 /** Votes of shards that have prepared; null for none. */
 function committedBy(...votes: readonly (readonly [number, CommitVerdict] | null)[]): string[] {
   const commits = new VotedCommits();
   for (const vote of votes) {
     const reads = { keys: [], spans: [] };
-    commits.add('t', { kind: 'seated', seat, reads, operations: [] });
+    commits.add('t', { kind: 'enlisted', position, reads, operations: [] });
     if (vote === null) continue;
     const [number, verdict] = vote;
     commits.add('t', { kind: 'vote', vote: { elected: number, attempt: { number, verdict } } });
@@ -25,7 +25,7 @@ test('a majority has logged the same attempt, or a shard has written', () => {
   assert.equal(committedBy([1, 'commit'], [1, 'commit'], null), ['t']);
   assert.equal(committedBy([2, 'abort'], [2, 'abort'], [1, 'commit']), []);
   const written = new VotedCommits();
-  written.add('t', { kind: 'finished', seat });
+  written.add('t', { kind: 'finished', position });
   assert.equal(written.committed(), ['t']);
 });
 
