@@ -25,6 +25,7 @@ export {
   ThemisError,
 } from './errors.js';
 export { decodeFileText } from './file-text.js';
+export { groupBy } from './group-by.js';
 export { inLanes } from './in-lanes.js';
 export { KeyOrder } from './key-order.js';
 export { SerialQueue } from './serial-queue.js';

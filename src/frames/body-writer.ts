@@ -50,11 +50,6 @@ export class BodyWriter {
     return this.#bytes.readUInt32LE(at);
   }
 
-  f64(value: number): void {
-    this.#ensure(8);
-    this.at = this.#bytes.writeDoubleLE(value, this.at);
-  }
-
   /** A whole number from 0; seven bits a byte, low ones first. */
   varint(value: number): void {
     this.#ensure(varintBytesMax);

@@ -3,7 +3,7 @@
  * their slots, and the leader of a shard answers for it. Reads are linearizable key by key; a scan
  * merges the shards, each at one version; a batch is atomic within one shard.
  */
-import { isThemisError, must, ThemisError } from '../base/index.js';
+import { groupBy, isThemisError, must, ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -181,12 +181,8 @@ export class RoutedStore implements Routed {
       for (let left = limit; left > 0; ) {
         const keys = (await cursor.nextv(Math.min(left, clearKeysMax))).map(([key]) => key);
         if (keys.length === 0) return;
-        const cleared = [...this.#byShard(keys)].map(([shard, places]) => {
-          return clear(
-            shard,
-            places.map((at) => keys[at] as Uint8Array),
-          );
-        });
+        const byShard = groupBy(keys, (key) => this.#shardOf(key));
+        const cleared = Array.from(byShard, ([shard, own]) => clear(shard, own));
         for (const count of await Promise.all(cleared)) left -= count;
       }
     } finally {
@@ -458,14 +454,7 @@ export class RoutedStore implements Routed {
 
   /** Indexes into `keys`, by shard. */
   #byShard(keys: readonly Uint8Array[], snapshot?: number): Map<number, number[]> {
-    const places = new Map<number, number[]>();
-    for (const [at, key] of keys.entries()) {
-      const shard = this.#shardOf(key, snapshot);
-      const known = places.get(shard);
-      if (known === undefined) places.set(shard, [at]);
-      else known.push(at);
-    }
-    return places;
+    return groupBy(keys.keys(), (at) => this.#shardOf(keys[at] as Uint8Array, snapshot));
   }
 }
 

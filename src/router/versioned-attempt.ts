@@ -6,7 +6,7 @@
  * Reads of different shards may be of different moments. Then the callback runs again, whether it
  * returned or threw.
  */
-import { isThemisError, must, ThemisError } from '../base/index.js';
+import { groupBy, isThemisError, must, ThemisError } from '../base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import {
   type Attempt,
@@ -26,6 +26,7 @@ import {
   WriteSet,
 } from '../transaction/index.js';
 import type { HeldShard } from './held-shard.js';
+import { isLeaderLost } from './shard-leader.js';
 
 /** The shards of a cluster, for transactions over several of them. */
 export interface RemoteShards {
@@ -233,9 +234,7 @@ export class VersionedAttempt implements Attempt {
   }
 
   #conflicted(cause: unknown): unknown {
-    const isLost =
-      isThemisError(cause, 'THEMIS_UNAVAILABLE') || isThemisError(cause, 'THEMIS_NOT_LEADER');
-    if (!isLost) return cause;
+    if (!isLeaderLost(cause)) return cause;
     const message = 'A node was lost that the transaction reads; it has to run again.';
     this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
     return this.conflict;
@@ -262,14 +261,7 @@ export class VersionedAttempt implements Attempt {
   }
 
   #byShard<T extends { readonly key: Uint8Array }>(all: readonly T[]): Map<number, T[]> {
-    const groups = new Map<number, T[]>();
-    for (const one of all) {
-      const shard = this.#shards.shardOf(one.key);
-      const known = groups.get(shard);
-      if (known === undefined) groups.set(shard, [one]);
-      else known.push(one);
-    }
-    return groups;
+    return groupBy(all, ({ key }) => this.#shards.shardOf(key));
   }
 
   #checkOpen(): void {

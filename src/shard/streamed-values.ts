@@ -5,6 +5,7 @@
  * `putStream` resolves.
  */
 import { Waiters } from '../base/index.js';
+import { keyOf, nameOf } from '../transaction/index.js';
 
 export class StreamedValue {
   /** Later writes of the key without an outcome. */
@@ -46,7 +47,7 @@ export class StreamedValues {
   }
 
   keys(): Buffer[] {
-    return Array.from(this.#values.keys(), (name) => Buffer.from(name, 'latin1'));
+    return Array.from(this.#values.keys(), keyOf);
   }
 
   begin(key: Uint8Array): StreamedValue {
@@ -75,8 +76,4 @@ export class StreamedValues {
       }
     }
   }
-}
-
-function nameOf(key: Uint8Array): string {
-  return Buffer.from(key.buffer, key.byteOffset, key.length).toString('latin1');
 }

@@ -22,6 +22,7 @@ import {
   operationKinds,
   operationValue,
 } from './command.js';
+import { keyAfter } from './key-interval.js';
 import type { KeyValueBatch, KeyValueStore } from './key-value-store.js';
 import { type LiveSnapshots, someVersionIn } from './live-snapshots.js';
 import type { OperationGroup } from './operation-group.js';
@@ -154,7 +155,7 @@ export class HistoryWriter {
         seen += entries.length;
         for (const [stored, record] of entries) {
           dropped += this.#pruneKey(batch, stored, record, live);
-          this.#pruneFrom = after(stored);
+          this.#pruneFrom = keyAfter(stored);
         }
       }
     } finally {
@@ -343,11 +344,4 @@ function copied(memory: Uint8Array, offset: number, length: number): Uint8Array 
   const bytes = new Uint8Array(length);
   bytes.set(memory.subarray(offset, offset + length));
   return bytes;
-}
-
-/** The next possible key. */
-function after(key: Uint8Array): Uint8Array {
-  const next = new Uint8Array(key.length + 1);
-  next.set(key);
-  return next;
 }

@@ -52,7 +52,7 @@ export class StateLoop {
    * the error that stopped it, after `failed` was published. While there is nothing to do, other
    * states have the thread.
    */
-  async run(_isShared?: true): Promise<void> {
+  async run(): Promise<void> {
     const { control } = this.#deps;
     try {
       while (await this.turn()) {

@@ -6,7 +6,7 @@
  * Within an attempt a read either gives the value of that moment, or throws
  * THEMIS_TRANSACTION_CONFLICT: the callback never sees two versions.
  */
-import { assert, isThemisError, must, ThemisError } from '../base/index.js';
+import { assert, groupBy, isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../state/index.js';
@@ -115,20 +115,12 @@ export class TransactionAttempt implements Attempt {
     this.#checkCallback();
     const names = keys.map(nameOf);
     const values = names.map((name) => this.#writes.get(name));
-    const missing = new Map<number, { readonly names: string[]; readonly places: number[] }>();
-    for (const [at, name] of names.entries()) {
-      if (values[at] !== undefined) continue;
-      const shard = this.#shards.shardOf(must(keys[at], 'a name for each key'));
-      const known = missing.get(shard);
-      if (known === undefined) missing.set(shard, { names: [name], places: [at] });
-      else {
-        known.names.push(name);
-        known.places.push(at);
-      }
-    }
-    const reads = Array.from(missing, async ([shard, wanted]) => {
-      const stored = await this.#stored(shard, wanted.names);
-      for (const [i, at] of wanted.places.entries()) values[at] = stored[i];
+    const missing = [...keys.keys()].filter((at) => values[at] === undefined);
+    const byShard = groupBy(missing, (at) => this.#shards.shardOf(keys[at] as Uint8Array));
+    const reads = Array.from(byShard, async ([shard, places]) => {
+      const wanted = places.map((at) => names[at] as string);
+      const stored = await this.#stored(shard, wanted);
+      for (const [i, at] of places.entries()) values[at] = stored[i];
     });
     await Promise.all(reads);
     return values.map((value) => value ?? undefined);
@@ -205,13 +197,7 @@ export class TransactionAttempt implements Attempt {
   }
 
   async #commitOverAll(operations: readonly TransactionOperation[]): Promise<void> {
-    const written = new Map<number, TransactionOperation[]>();
-    for (const operation of operations) {
-      const shard = this.#shards.shardOf(operation.key);
-      const known = written.get(shard);
-      if (known === undefined) written.set(shard, [operation]);
-      else known.push(operation);
-    }
+    const written = groupBy(operations, ({ key }) => this.#shards.shardOf(key));
     for (const shard of written.keys()) {
       const begun = this.#begin(shard);
       if (begun instanceof Promise) await begun;

@@ -39,7 +39,7 @@ export function runReplicaStates(message: ReplicaStatesMessage): Promise<Outcome
       const { loop, store } = await serveReplica(serve, around);
       const ended = outcomeOf(async () => {
         try {
-          await loop.run(true);
+          await loop.run();
         } finally {
           await store.close();
         }
