@@ -9,9 +9,9 @@ import type { SagaMeter } from '../saga/index.js';
 import { RelayedPort, RemoteNode, RemoteShard } from '../session/index.js';
 import type { Health, StoreStatus } from '../shard/index.js';
 import { healthOf, type NodeAnswer, statusOf } from './cluster-report.js';
-import type { ClusterTracker } from './cluster-view.js';
+import type { ClusterTracker } from './cluster-tracker.js';
 import { NearReads, type NearReadsDeps, type NearReplica } from './near-reads.js';
-import { NodeDialer } from './node-way.js';
+import { NodeDialer } from './node-dialer.js';
 
 export interface ClientStoreDeps {
   readonly view: ClusterTracker;

@@ -1,9 +1,9 @@
 /**
  * client: the store of a cluster of nodes that are other processes.
  *
- *   connect       checks options, and opens the store
- *   client-store  the router over the shards of remote nodes
- *   cluster-view  which nodes there are, asked again when one cannot be reached
+ *   connect          checks options, and opens the store
+ *   client-store     the router over the shards of remote nodes
+ *   cluster-tracker  the nodes of the cluster, refreshed when one cannot be reached
  *
  * Invariants: a client holds no state but sessions; its view of the cluster is a hint, and the
  * nodes refuse outdated calls. May import: everything below it (base to rpc).

@@ -11,7 +11,7 @@ import type { Clock, Random } from '../io/index.js';
 import { Deadline, type PeerCalls } from '../resilience/index.js';
 import type { ShardLeader } from '../router/index.js';
 import type { RemoteShard } from '../session/index.js';
-import type { ClusterDescription } from './cluster-view.js';
+import type { ClusterDescription } from './cluster-tracker.js';
 
 export interface NearReadsDeps {
   readonly maxStalenessMs: number;

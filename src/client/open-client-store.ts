@@ -23,7 +23,7 @@ import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { ClientStore } from './client-store.js';
-import { type ClusterDescription, ClusterTracker } from './cluster-view.js';
+import { type ClusterDescription, ClusterTracker } from './cluster-tracker.js';
 import type { ConnectOptions } from './connect-options.js';
 
 /** The clock, files and names that a client uses. */

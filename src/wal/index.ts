@@ -15,7 +15,6 @@ export type { LogRecord } from './log-record.js';
 export type { LogTail, SegmentExtent } from './log-tail.js';
 export { LogThread, type LogThreadDeps } from './log-thread.js';
 export { LogThreadDriver, type LogThreadEvent } from './log-thread-driver.js';
-export { serveLogs } from './log-thread-turns.js';
 export {
   LogWriter,
   type LogWriterDeps,
@@ -47,6 +46,7 @@ export {
 export { type LogIdentity, segmentSequence } from './segment.js';
 export { segmentBytesOf } from './segment-files.js';
 export { releaseReserve, releaseWholeReserve } from './segment-store.js';
+export { serveLogs } from './serve-logs.js';
 export type { SnapshotHeader, SnapshotManifest } from './snapshot-file.js';
 export {
   adoptSnapshot,

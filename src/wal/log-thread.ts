@@ -16,9 +16,9 @@ import { type Clock, isTransient, type TransientCode } from '../io/index.js';
 import { type Outcome, outcomeValue, type ThreadPort, type ThreadRequest } from '../pool/index.js';
 import type { LogLoop } from './log-loop.js';
 import { afterError, answerRequest } from './log-request.js';
-import { type LogInThread, serveLogs } from './log-thread-turns.js';
 import type { LogWriter } from './log-writer.js';
 import { logWords } from './ring.js';
+import { type LogInThread, serveLogs } from './serve-logs.js';
 
 /** After this long without a record the log marks its end. */
 const idleMs = 20;

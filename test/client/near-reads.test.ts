@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
-import { ClusterTracker } from '../../src/client/cluster-view.js';
+import { ClusterTracker } from '../../src/client/cluster-tracker.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,

@@ -1,7 +1,7 @@
 /** A client of the nodes of a world, with a router of its own. */
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
-import { ClusterTracker } from '../../src/client/cluster-view.js';
+import { ClusterTracker } from '../../src/client/cluster-tracker.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { silentSagaMeter } from '../../src/saga/index.js';

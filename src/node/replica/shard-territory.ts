@@ -7,8 +7,7 @@
 import { isThemisError } from '../../base/index.js';
 import { pause } from '../../io/index.js';
 import { slotOf } from '../../metadata/index.js';
-import type { SlotPage } from '../../shard/index.js';
-import { notLeader } from '../../shard/index.js';
+import { notLeader, type SlotPage } from '../../shard/index.js';
 import {
   filtered,
   type StoreCursor,

@@ -12,7 +12,7 @@ import { type KeyLocks, keysLocked } from '../key-locks.js';
 import { nameOf } from '../key-span.js';
 import type { Reads } from '../recent-writes.js';
 import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../record.js';
-import type { TickWrite } from '../turn-writes.js';
+import type { TickWrite } from '../tick-writes.js';
 import type { TransactionPart } from '../unfinished-transactions.js';
 import {
   type CommitVerdict,

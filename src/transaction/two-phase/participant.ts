@@ -28,8 +28,8 @@ import {
 } from '../record.js';
 import type { VotingAnswer, VotingMessage } from '../three-phase/messages.js';
 import { VotingParts } from '../three-phase/voting-parts.js';
+import { TickWrites, type TickWritesDeps } from '../tick-writes.js';
 import type { AbortReason, TransactionMeter } from '../transaction-metrics.js';
-import { TickWrites, type TickWritesDeps } from '../turn-writes.js';
 import {
   type PartsOfShard,
   type PartsWanted,
