@@ -14,6 +14,7 @@ import {
 import { checkLock } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkHeaders, checkIndexes } from './check-text.js';
+import { checkTypeNames } from './check-words.js';
 import { applyExceptions, type Check, checks } from './checks.js';
 import { functionsIn } from './functions.js';
 import { printLayerMap } from './layers.js';
@@ -348,6 +349,18 @@ test('an exception excuses its subject, and one that excuses nothing is found', 
     'src/b.ts: its exception excuses nothing',
   ]);
   assert.equal(applyExceptions('dead', problems, [exception('src/b.ts')]), problems);
+});
+
+rejects(
+  checkTypeNames,
+  'a name of two types, exported or not',
+  { 'src/wal/a.ts': 'export class Entry {}', 'src/state/b.ts': '\ninterface Entry {}' },
+  'src/state/b.ts:2: src/wal/a.ts has a type Entry; rename one',
+);
+accepts(checkTypeNames, 'the name of a type in an import, a comment and a test', {
+  'src/wal/a.ts': 'export type Entry = number;',
+  'src/wal/b.ts': "import {\n  type Entry,\n} from './a.js';\n/*\ntype Entry\n*/",
+  'test/wal/a.ts': 'type Entry = string;',
 });
 
 test('the mask keeps code and lines, and blanks comments, strings, templates and patterns', () => {
