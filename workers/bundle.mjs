@@ -20,7 +20,7 @@ import { build, transform } from 'esbuild';
 
 const target = 'node20.19';
 const folder = 'dist/bundle';
-const threads = ['compute', 'device', 'log', 'preparation', 'replica-states', 'state'];
+const threads = ['compute', 'device', 'log', 'preparation', 'state'];
 const benchmarks = [
   ...['main', 'blob/child', 'blob/compute-thread', 'check/wake-up-thread', 'consensus/child'],
   ...['erasure/coding-thread', 'erasure/node-child', 'kv/child', 'recovery/child'],

@@ -21,6 +21,5 @@ export const workerUrls = {
   device: urlOf('device'),
   log: urlOf('log'),
   preparation: urlOf('preparation'),
-  replicaStates: urlOf('replica-states'),
   state: urlOf('state'),
 } as const;

@@ -30,6 +30,7 @@ export { arenaText, Metrics } from './backend/metrics.js';
 export { readingOnly } from './backend/read-only-backend.js';
 export { StateClient } from './backend/state-client.js';
 export { findState } from './backend/state-copy.js';
+export { StateOpener } from './backend/state-opener.js';
 export { StateReader } from './backend/state-reader.js';
 export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';

@@ -124,17 +124,12 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   const lastIndex = Math.max(report.lastIndex, appliedIndex);
   shared.stateControl.reset(0, appliedIndex);
   const { segmentBytes, tail, replayFrom } = report;
+  const files = { directory, segmentBytes, tail, replayFrom };
   const { meta } = prepared;
+  const statePath = stateDirectory(directory);
+  const metrics = shared.metrics.layout('themis_state_');
   const state = await backend.startState(
-    {
-      directory,
-      statePath: stateDirectory(directory),
-      meta,
-      segmentBytes,
-      tail,
-      replayFrom,
-      lastIndex,
-    },
+    { kind: 'store', statePath, meta, stream: commandStream, lastIndex, ...files, metrics },
     shared,
     (why, isWanted, canStay) => {
       const { appliedIndex: index } = shared.stateControl;

@@ -125,7 +125,7 @@ onNodes('a node that is stopped while it opens a state closes it', 1, async (wor
   const states = { opened: 0, closed: 0 };
   let stopping: Promise<void> | null = null;
   const member = (backend: Backend): Backend => {
-    const { openReadHandle, startReplicaState } = backend;
+    const { openReadHandle, startState } = backend;
     return Object.assign(backend, {
       openReadHandle: async (path: string) => {
         const state = await openReadHandle(path);
@@ -133,8 +133,8 @@ onNodes('a node that is stopped while it opens a state closes it', 1, async (wor
         const close = state.close.bind(state);
         return Object.assign(state, { close: () => close().finally(() => states.closed++) });
       },
-      startReplicaState: async (...start: Parameters<typeof startReplicaState>) => {
-        const client = await startReplicaState(...start);
+      startState: async (...start: Parameters<typeof startState>) => {
+        const client = await startState(...start);
         await world.until(() => world.running.has(1));
         stopping ??= world.stop(1);
         // The stop goes on as far as it can without this state.

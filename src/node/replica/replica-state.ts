@@ -9,6 +9,7 @@ import {
   type PreparedState,
   type SnapshotSurvey,
   type StateClient,
+  StateOpener,
   stateDirectory,
 } from '../../store/index.js';
 
@@ -25,12 +26,8 @@ export async function prepareReplicaState(
   logStart: number,
 ): Promise<PreparedReplica> {
   const survey = await backend.compute('survey-snapshots', setting);
-  const audit = await backend.compute('audit-state', setting);
-  const damage = audit.kind === 'damaged' ? `${audit.file} at ${audit.offset}: ${audit.why}` : null;
-  const statePath = stateDirectory(setting.directory);
-  const { snapshots } = survey;
-  const argument = { ...setting, statePath, damage, logStart, snapshots };
-  return { setting, survey, prepared: await backend.compute('prepare-state', argument) };
+  const prepared = await new StateOpener(backend, setting, survey).prepare(logStart, 'later');
+  return { setting, survey, prepared };
 }
 
 /** A state that is being applied to. */
@@ -57,25 +54,16 @@ export async function openReplicaState(
   const stateControl = new StateControl();
   const { meta } = prepared;
   stateControl.reset(0, meta.appliedIndex);
-  const serve = { statePath, meta, stream: group };
-  const shared = { ring, stateControl, liveSnapshots };
-  const client = await startOrClose(store, () => backend.startReplicaState(serve, shared));
+  const serve = { statePath, meta, stream: group, lastIndex: meta.appliedIndex };
+  const client = await backend
+    .startState({ kind: 'replica', ...serve }, { ring, stateControl, liveSnapshots })
+    .catch(async (error: unknown) => {
+      await store.close();
+      throw error;
+    });
   const close = async (): Promise<void> => {
     await client.close();
     await store.close();
   };
   return { client, store, liveSnapshots, ring, openedIndex: meta.appliedIndex, close };
-}
-
-/** A handle whose state does not start is closed again. */
-async function startOrClose(
-  store: KeyValueStore,
-  start: () => Promise<StateClient>,
-): Promise<StateClient> {
-  try {
-    return await start();
-  } catch (error) {
-    await store.close();
-    throw error;
-  }
 }

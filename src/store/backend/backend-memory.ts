@@ -28,16 +28,14 @@ import { outcomeOf, outcomeValue } from '../../pool/index.js';
 import type { AuditResult, BlobReference, KeyValueStores } from '../../state/index.js';
 import { attachLane } from '../../telemetry/index.js';
 import { Log, LogInlineDriver, logControlWords } from '../../wal/index.js';
-import type { Backend, RenewState, SharedDeps } from './backend.js';
+import type { Backend, RenewState, StateMemory } from './backend.js';
 import { type ComputeTaskDeps, type ComputeTasks, runTask } from './compute-tasks.js';
 import { EventLoopDelay, punctualLoop } from './event-loop-delay.js';
 import { logMeter } from './log-meter.js';
 import { startLog } from './log-service.js';
 import { startState } from './start-state.js';
-import { StateClient } from './state-client.js';
 import { StateInlineDriver } from './state-inline-driver.js';
-import { stateMeter } from './state-meter.js';
-import { type StateServe, serveReplica, serveState } from './state-service.js';
+import { type StateServe, serveState } from './state-service.js';
 
 /** Stores whose files can be checked before they are opened. */
 export type RepairableStores = KeyValueStores & {
@@ -122,19 +120,6 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
       const start = (started: StateServe) => startStateInline(started, shared, around, defer);
       return startState(serve, shared.stateControl, start, renew && rebuildOnly(renew));
     },
-    startReplicaState: async (serve, { ring, stateControl: control, liveSnapshots }) => {
-      let driver: StateInlineDriver | null = null;
-      const { loop, store } = await serveReplica(serve, {
-        stores,
-        kernel,
-        ring,
-        control,
-        liveSnapshots,
-        unreferenced: (blobs) => defer(() => driver?.unreferenced(blobs)),
-      });
-      driver = new StateInlineDriver({ loop, store, control, defer });
-      return new StateClient(control, driver, serve.meta.appliedIndex);
-    },
     compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
       outcomeValue(await runTask({ task, argument }, around), task) as ComputeTasks[T]['result'],
     tick: () => logDriver?.background(),
@@ -185,19 +170,24 @@ function rebuildOnly(renew: RenewState): RenewState {
 
 async function startStateInline(
   serve: StateServe,
-  shared: SharedDeps,
+  shared: StateMemory,
   around: ComputeTaskDeps,
   defer: (task: () => void) => void,
 ): Promise<StateInlineDriver> {
   const { ring, stateControl: control, liveSnapshots } = shared;
-  const staging = stagingFor(serve.segmentBytes);
-  const meter = stateMeter(attachLane(shared.metrics.layout(), 'state'));
   let driver: StateInlineDriver | null = null;
   const unreferenced = (blobs: readonly BlobReference[]) =>
     defer(() => driver?.unreferenced(blobs));
   const serving = outcomeValue(
     await outcomeOf(() =>
-      serveState(serve, { ...around, ring, control, liveSnapshots, staging, meter, unreferenced }),
+      serveState(serve, {
+        ...around,
+        ring,
+        control,
+        liveSnapshots,
+        staging: stagingFor,
+        unreferenced,
+      }),
     ),
     'state',
   );

@@ -1,5 +1,4 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
-import { must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
 import {
@@ -30,11 +29,10 @@ import {
 } from '../../pool/index.js';
 import { openLevelStore } from '../../state/index.js';
 import { createPreparationPool } from '../../wal/index.js';
-import type { Backend, SharedDeps } from './backend.js';
+import type { Backend, StateMemory } from './backend.js';
 import { EventLoopDelay, monitorEventLoop } from './event-loop-delay.js';
 import { acquireFolderLock } from './folder-lock.js';
 import { LogStarter } from './log-starter.js';
-import { ReplicaStates } from './replica-states.js';
 import { startState } from './start-state.js';
 import type { StateServe } from './state-service.js';
 import { StateThreadDriver } from './state-thread-driver.js';
@@ -60,7 +58,6 @@ const sharedQueueMax = 64 * limits.computeQueueMax;
 
 interface SharedThreads {
   readonly compute: ThreadPool;
-  readonly states: ReplicaStates;
 }
 
 const beforeAllExpiries: Clock = { ...nodeClock(), wallMs: () => 0 };
@@ -84,9 +81,8 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
   const preparation = createPreparationPool();
   const logs = new LogStarter({ kernel, isNode: !isAlone, prepare: preparation.prepare });
   const devices = deviceThreads.use(options.deviceThreads);
-  // Nodes of a cluster share a thread for their states, and others for their tasks.
-  const states: ThreadUser | null = isAlone ? stateThread.use() : null;
-  let isOpening = true;
+  const states = stateThread.use();
+  let isOpening = isAlone;
   const fileSystem = loadFileSystem(kernel);
   return {
     fileSystem,
@@ -111,15 +107,12 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel),
     startState: (serve, shared, renew) => {
       isOpening = false;
-      const user = must(states, 'a store without replicas has a state thread');
-      const start = (started: StateServe) => startStateIn(user, kernel, started, shared);
+      const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
       return startState(serve, shared.stateControl, start, renew);
     },
-    startReplicaState: (serve, shared) =>
-      must(threads, 'replicas are of a cluster').states.open(serve, shared),
     // While one store opens, the state thread has nothing else to do; no other one need be started.
     compute: (task, argument) =>
-      isOpening && states?.isAlone === true
+      isOpening && states.isAlone
         ? states.run('compute', { task, argument })
         : compute.run(task, argument),
     get computeQueued() {
@@ -127,7 +120,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     },
     close: async () => {
       isOpening = false;
-      states?.leave();
+      states.leave();
       logs.leave();
       await preparation.close();
       if (isAlone) await compute.close();
@@ -140,9 +133,9 @@ async function startStateIn(
   user: ThreadUser,
   kernel: string | undefined,
   serve: StateServe,
-  shared: SharedDeps,
+  shared: StateMemory,
 ): Promise<StateThreadDriver> {
-  const { stateControl: control, metrics } = shared;
+  const { stateControl: control } = shared;
   const part = user.part();
   const driver = new StateThreadDriver(part, control, nodeTimers());
   const argument: StateThreadArgument = {
@@ -151,7 +144,6 @@ async function startStateIn(
     ring: shared.ring,
     control: control.buffer,
     liveSnapshots: shared.liveSnapshots.buffer,
-    metrics: metrics.layout(),
   };
   await user.open(part, () => part.request('open', argument));
   return driver;
@@ -162,12 +154,10 @@ export function createClusterBackends(
   options: Omit<NodeBackendOptions, 'shared'>,
 ): ClusterBackends {
   const compute = shareOfCompute(options.computeThreads);
-  const states = new ReplicaStates(options.kernel, nodeTimers());
-  const member = () => createNodeBackend({ ...options, shared: { compute, states } });
+  const member = () => createNodeBackend({ ...options, shared: { compute } });
   const own = member();
   const close = async (): Promise<void> => {
     await own.close();
-    await states.close();
     await compute.close();
   };
   const network = new MemoryNetwork({ defer: own.defer });

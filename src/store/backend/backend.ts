@@ -15,7 +15,7 @@ import type { ComputeTasks } from './compute-tasks.js';
 import type { EventLoopDelay } from './event-loop-delay.js';
 import type { LogReport, LogStart } from './log-service.js';
 import type { StateClient } from './state-client.js';
-import type { ReplicaServe, StateServe } from './state-service.js';
+import type { StateServe } from './state-service.js';
 
 export interface Backend {
   readonly fileSystem: FileSystem;
@@ -58,9 +58,7 @@ export interface Backend {
   /** Opens the handle that the main loop reads through; before `startState`. */
   openReadHandle(statePath: string): Promise<KeyValueStore>;
   /** Brings the state up to the log and starts its loop. */
-  startState(start: StateServe, shared: SharedDeps, renew?: RenewState): Promise<StateClient>;
-  /** Starts to apply what is committed to a replica's state; after `openReadHandle`. */
-  startReplicaState(start: ReplicaServe, shared: Omit<SharedDeps, 'metrics'>): Promise<StateClient>;
+  startState(start: StateServe, shared: StateMemory, renew?: RenewState): Promise<StateClient>;
   /** Runs one of the tasks away from the main loop. */
   compute<T extends keyof ComputeTasks>(
     task: T,
@@ -78,6 +76,9 @@ export interface SharedDeps {
   readonly liveSnapshots: LiveSnapshots;
   readonly metrics: MetricsArena;
 }
+
+/** The part that a state's loop uses. */
+export type StateMemory = Omit<SharedDeps, 'metrics'>;
 
 /** A state that has another folder now. */
 export type RenewedState = Pick<StateServe, 'statePath' | 'meta'>;

@@ -26,13 +26,17 @@ export class StateOpener {
     this.#path = stateDirectory(setting.directory);
   }
 
-  /** The log has the records behind `logStart`; 0 while nothing is known of it. */
-  async prepare(logStart: number): Promise<PreparedState> {
+  /**
+   * The log has the records after `logStart`; 0 if it was not read yet. With `later` no handle
+   * stays open: a node prepares the states of groups that it may never host.
+   */
+  async prepare(logStart: number, handle: 'now' | 'later' = 'now'): Promise<PreparedState> {
     await this.close();
     const audit = await this.#backend.compute('audit-state', this.#setting);
     if (audit.kind === 'damaged') {
       return this.#run(logStart, `${audit.file} at ${audit.offset}: ${audit.why}`, 'closed');
     }
+    if (handle === 'later') return this.#run(logStart, null, 'closed');
     const isNew = audit.kind === 'absent';
     if (isNew && (logStart > 0 || this.#snapshots.length > 0)) {
       return this.#run(logStart, null, 'closed');

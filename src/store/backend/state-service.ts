@@ -26,6 +26,7 @@ import {
   StateLoop,
   type StateMeta,
 } from '../../state/index.js';
+import { type ArenaLayout, attachLane } from '../../telemetry/index.js';
 import {
   type Identity,
   LogReader,
@@ -35,8 +36,7 @@ import {
   RingReader,
   setSnapshotAside,
 } from '../../wal/index.js';
-import { type BatchLocation, commandStream } from './log-service.js';
-import type { StateMeter } from './state-meter.js';
+import type { BatchLocation } from './log-service.js';
 
 /** The folder of the applied state in a data folder. */
 export function stateDirectory(directory: string): string {
@@ -157,16 +157,32 @@ function noEntries(start: StatePrepare): readonly never[] {
   );
 }
 
-export interface StateServe {
-  readonly directory: string;
+/** Plain data. */
+export type StateServe = StoreServe | ReplicaServe;
+
+interface PreparedFolder {
   readonly statePath: string;
   readonly meta: StateMeta;
+  /** Of the commands in the ring. */
+  readonly stream: number;
+  /** The last committed record, in the log or in the state. */
+  readonly lastIndex: number;
+}
+
+/** The state of a plain store first applies the records in the log's files that it lacks. */
+interface StoreServe extends PreparedFolder {
+  readonly kind: 'store';
+  readonly directory: string;
   readonly segmentBytes: number;
   readonly tail: LogTail;
-  /** See LogReport; damage before it is in nobody's way. */
+  /** See LogReport; damage before it does not matter. */
   readonly replayFrom: BatchLocation | null;
-  /** The last record that is committed: of the log, or what the state has. */
-  readonly lastIndex: number;
+  readonly metrics: ArenaLayout;
+}
+
+/** The state of a replica applies its ring only: its group decides which entries are committed. */
+interface ReplicaServe extends PreparedFolder {
+  readonly kind: 'replica';
 }
 
 export interface ServingState {
@@ -178,71 +194,47 @@ export interface ServeDeps extends StateDeps {
   readonly ring: Uint8Array;
   readonly control: StateControl;
   readonly liveSnapshots: LiveSnapshots;
-  /** Memory to read the log through; looked at only when the state lacks records. */
-  readonly staging: Uint8Array;
-  readonly meter: StateMeter;
-  /** Told of blobs that no readable value names any more. */
+  /** Allocates the buffer for reading the log; called only if the state lacks records. */
+  readonly staging: (segmentBytes: number) => Uint8Array;
+  /** Called with blobs that no readable value refers to any more. */
   readonly unreferenced: (blobs: readonly BlobReference[]) => void;
 }
 
-/** Opens the prepared state and makes the loop that applies the rest of the log, then the ring. */
-export async function serveState(start: StateServe, around: ServeDeps): Promise<ServingState> {
-  const { kernel, fileSystem, liveSnapshots, control } = around;
-  const { tail, segmentBytes, directory } = start;
-  const store = await around.stores.open(start.statePath);
-  const applier = new Applier({
-    store,
-    kernel,
-    liveSnapshots,
-    meta: start.meta,
-    stream: commandStream,
-    batchBytesMax: applyBatchBytesOf(around.ring),
-    applied: around.meter.batch,
-    unreferenced: around.unreferenced,
-  });
-  await applier.load();
-  const segment = positionOf(tail, segmentBytes, commandStream, start.meta.appliedIndex + 1);
-  const { sequence, offset } = start.replayFrom ?? { sequence: 0, offset: 0 };
-  const from = Math.max(segment, sequence * segmentBytes + offset);
-  const limit = tail.sequence * segmentBytes + tail.offset;
-  const loopParts = { control, ring: new RingReader(around.ring), applier, liveSnapshots };
-  if (from >= limit) return { loop: new StateLoop(loopParts), store };
-  const { staging } = around;
-  const reader = new LogReader({ fileSystem, directory, kernel, segmentBytes, staging }, from);
-  const replay = new LogReplay({ reader, applier, stream: commandStream, limit });
-  return { loop: new StateLoop({ ...loopParts, replay }), store };
-}
-
-/** The state of a replica: what is committed comes through its ring alone. Plain data. */
-export interface ReplicaServe {
-  readonly statePath: string;
-  readonly meta: StateMeta;
-  /** Of the commands in the ring: the group. */
-  readonly stream: number;
-}
-
-type ReplicaDeps = Pick<
-  ServeDeps,
-  'stores' | 'kernel' | 'ring' | 'control' | 'liveSnapshots' | 'unreferenced'
->;
-
-/** Opens the prepared state of a replica and makes the loop that applies its ring. */
-export async function serveReplica(
-  { statePath, meta, stream }: ReplicaServe,
-  { stores, kernel, ring, control, liveSnapshots, unreferenced }: ReplicaDeps,
-): Promise<ServingState> {
-  const store = await stores.open(statePath);
-  const batchBytesMax = applyBatchBytesOf(ring);
+/** Opens the prepared state and builds the loop that applies commands to it. */
+export async function serveState(start: StateServe, deps: ServeDeps): Promise<ServingState> {
+  const { kernel, liveSnapshots, control, ring, unreferenced } = deps;
+  const { meta, stream } = start;
+  const batches =
+    start.kind === 'store'
+      ? attachLane(start.metrics, 'state').counter('themis_state_applied_batches_total')
+      : null;
+  const store = await deps.stores.open(start.statePath);
   const applier = new Applier({
     store,
     kernel,
     liveSnapshots,
     meta,
     stream,
-    batchBytesMax,
+    batchBytesMax: applyBatchBytesOf(ring),
+    applied: () => batches?.inc(),
     unreferenced,
   });
   await applier.load();
-  const loop = new StateLoop({ control, ring: new RingReader(ring), applier, liveSnapshots });
-  return { loop, store };
+  const replay = start.kind === 'store' ? replayOf(start, applier, deps) : null;
+  const options = { control, ring: new RingReader(ring), applier, liveSnapshots };
+  return { loop: new StateLoop(replay === null ? options : { ...options, replay }), store };
+}
+
+/** Null if the state has all records of the log. */
+function replayOf(start: StoreServe, applier: Applier, deps: ServeDeps): LogReplay | null {
+  const { tail, segmentBytes, directory, stream } = start;
+  const segment = positionOf(tail, segmentBytes, stream, start.meta.appliedIndex + 1);
+  const { sequence, offset } = start.replayFrom ?? { sequence: 0, offset: 0 };
+  const from = Math.max(segment, sequence * segmentBytes + offset);
+  const limit = tail.sequence * segmentBytes + tail.offset;
+  if (from >= limit) return null;
+  const { fileSystem, kernel } = deps;
+  const staging = deps.staging(segmentBytes);
+  const reader = new LogReader({ fileSystem, directory, kernel, segmentBytes, staging }, from);
+  return new LogReplay({ reader, applier, stream, limit });
 }

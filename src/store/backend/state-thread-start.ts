@@ -1,5 +1,5 @@
 /**
- * The thread that applies the states of all stores in this process. Each state has a loop over its
+ * The thread that applies the states of all stores and replicas in this process. Each state has a loop over its
  * own ring, and none blocks the others: LevelDB's own threads do the writing. While one store alone
  * uses the thread, it runs the tasks of its opening, too.
  */
@@ -15,10 +15,8 @@ import {
   type ThreadPort,
 } from '../../pool/index.js';
 import { gatedStores, LiveSnapshots, levelStores, StateControl } from '../../state/index.js';
-import { type ArenaLayout, attachLane } from '../../telemetry/index.js';
 import { type ComputeMessage, runComputeTask } from './compute-tasks.js';
 import { stagingBytes } from './log-service.js';
-import { stateMeter } from './state-meter.js';
 import { type ServingState, type StateServe, serveState } from './state-service.js';
 
 /** Message that opens a state in the thread. */
@@ -28,7 +26,6 @@ export interface StateThreadArgument {
   readonly ring: Uint8Array;
   readonly control: SharedArrayBuffer;
   readonly liveSnapshots: SharedArrayBuffer;
-  readonly metrics: ArenaLayout;
 }
 
 /** Leaves the thread waiting for states, each a part of it, and for tasks. */
@@ -49,17 +46,16 @@ async function openState(argument: StateThreadArgument, port: ThreadPort, part: 
   const control = new StateControl(argument.control);
   const isStopping = () => control.stopWanted;
   const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping };
+  const stores = levelStores(fileSystem, argument.kernel);
   const serving = await serveState(argument.serve, {
     fileSystem,
-    stores: gatedStores(levelStores(fileSystem, argument.kernel), gate),
+    // A replica does not wait for space: it fails, so that another one leads.
+    stores: argument.serve.kind === 'store' ? gatedStores(stores, gate) : stores,
     kernel: loadKernel({ force: argument.kernel }).kernel,
     ring: argument.ring,
     control,
     liveSnapshots: new LiveSnapshots(argument.liveSnapshots),
-    get staging() {
-      return alignedBytes(stagingBytes);
-    },
-    meter: stateMeter(attachLane(argument.metrics, 'state')),
+    staging: () => alignedBytes(stagingBytes),
     unreferenced: (blobs) =>
       port.report({ unreferenced: blobs.map(({ manifest }) => manifest) }, part),
   });

@@ -55,7 +55,8 @@ test('log, state and tasks run in their threads, and end with the backend', asyn
   const { log, report } = await backend.startLog(logStartIn(directory), shared);
   const readHandle = await backend.openReadHandle(statePath);
   const serve = { directory, statePath, meta, segmentBytes: 64 * KiB, tail: report.tail };
-  const state = await backend.startState({ ...serve, replayFrom: null, lastIndex: 0 }, shared);
+  const rest = { stream: 0, replayFrom: null, lastIndex: 0, metrics: shared.metrics.layout() };
+  const state = await backend.startState({ kind: 'store', ...serve, ...rest }, shared);
   assert.is(await state.sync(), 0);
   assert.is((await backend.compute('audit-state', setting)).kind, 'sound', 'now in the pool');
   await state.close();

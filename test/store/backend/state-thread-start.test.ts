@@ -28,7 +28,7 @@ const identity = {
 };
 
 /** A prepared state, and what its thread is started with: a log that holds nothing. */
-async function prepared(directory: string) {
+async function prepared(directory: string, group = 0) {
   const fileSystem = nodeFileSystem();
   mkdirSync(`${directory}/log`, { recursive: true });
   const statePath = stateDirectory(directory);
@@ -42,13 +42,14 @@ async function prepared(directory: string) {
   const control = new StateControl();
   const { tail } = openLog(folder()).recovered;
   const limit = { segmentBytes: 64 * KiB, tail: { ...tail, offset: 8192 } };
+  const folders = { statePath, meta, stream: group, lastIndex: 0 };
+  const log = { directory, ...limit, replayFrom: null, metrics: arena.layout() };
   const argument: StateThreadArgument = {
-    serve: { directory, statePath, meta, ...limit, replayFrom: null, lastIndex: 0 },
+    serve: group === 0 ? { kind: 'store', ...folders, ...log } : { kind: 'replica', ...folders },
     kernel: 'portable',
     ring,
     control: control.buffer,
     liveSnapshots: new LiveSnapshots().buffer,
-    metrics: arena.layout(),
   };
   return { argument, arena, ring, control, statePath };
 }
@@ -59,8 +60,8 @@ async function startedThread(): Promise<ResidentThread> {
   return thread;
 }
 
-async function servedBy(thread: ResidentThread) {
-  const state = await prepared(temporaryFolder());
+async function servedBy(thread: ResidentThread, group = 0) {
+  const state = await prepared(temporaryFolder(), group);
   const { control, argument } = state;
   control.reset(0, 0);
   const part = thread.part();
@@ -85,9 +86,29 @@ test('the thread applies what is committed, counts its batches, and ends when as
   await thread.close();
 });
 
+test('a store and replicas share the thread; each applies its own ring and closes alone', async () => {
+  const thread = await startedThread();
+  const states = await Promise.all([0, 1, 2].map((group) => servedBy(thread, group)));
+  for (const [stream, { ring, client, statePath }] of states.entries()) {
+    const change = { key: Buffer.from(`key ${stream}`), value: Buffer.from('v') };
+    writeCommandRecord(ring, 0, { index: 1, ballot: 1, stream }, [change]);
+    client.commit(recordLength([change]) / 8, 1);
+    await client.whenApplied(1);
+    await client.close();
+    const store = await openLevelStore(statePath);
+    const values = await store.getMany(states.map((_, at) => Buffer.from(`key ${at}`)));
+    assert.equal(
+      values.flatMap((value, at) => (value === undefined ? [] : [at])),
+      [stream],
+    );
+    await store.close();
+  }
+  await thread.close();
+});
+
 test('a state that fails ends alone: another one of the thread goes on', async () => {
   const thread = await startedThread();
-  const [broken, sound] = [await servedBy(thread), await servedBy(thread)];
+  const [broken, sound] = [await servedBy(thread, 1), await servedBy(thread)];
   const failed = new Promise<unknown>((resolve) => {
     broken.client.listener = { ...broken.client.listener, failed: resolve };
   });
