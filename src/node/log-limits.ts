@@ -23,3 +23,8 @@ export function commandBytesMaxOf(report: LogReport): number {
 export function blockBytesMaxOf(report: LogReport): number {
   return Math.min(limits.acceptBytesMax, recordBytesMaxOf(report));
 }
+
+/** Most log bytes between two snapshots of a group, on a node with so many groups. */
+export function groupSnapshotLogBytesMax(groups: number): number {
+  return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
+}

@@ -17,8 +17,13 @@ import type { Identity } from '../wal/index.js';
 import { portsOf, shardFolder } from './cluster-folder.js';
 import { ClusterNode, type ClusterNodeOptions } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';
-import { blockBytesMaxOf, commandBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
-import { groupSnapshotLogBytesMax, ReplicaHost } from './replica/replica-host.js';
+import {
+  blockBytesMaxOf,
+  commandBytesMaxOf,
+  groupSnapshotLogBytesMax,
+  keptBytesMaxOf,
+} from './log-limits.js';
+import { ReplicaHost } from './replica/replica-host.js';
 import { type PreparedReplica, prepareReplicaState } from './replica/replica-state.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';

@@ -475,8 +475,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a replica serves a state that a quorum does not have',
     file: 'src/node/replica/replica-host.js',
-    find: `this.#trouble.diverged(index);
-        this.#troubled();`,
+    find: `this.#failure.diverged(index);
+        this.#stopServing();`,
     replace: '',
     test: 'test/node/replica/replica-snapshots.test.js',
     expects: 'a record that LevelDB lost is back',

@@ -3,7 +3,6 @@
  * made anew when a snapshot is installed. It is what the node's driver talks to.
  */
 import { isThemisError, must, SerialQueue, ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
 import {
   type EntryBlock,
   GroupLog,
@@ -11,54 +10,28 @@ import {
   type JournalRecord,
   type MemberName,
   type Membership,
+  type PaxosGroup,
   type RecoveredGroup,
   SessionTable,
   type SnapshotPart,
   type SnapshotProgress,
 } from '../../consensus/index.js';
-import type { TimerHandle } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
-import {
-  type Backend,
-  type ComputeTarget,
-  type EngineMetrics,
-  firstRecord,
-} from '../../store/index.js';
-import type { TransactionPeer } from '../../transaction/index.js';
+import { firstRecord } from '../../store/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './group-listener.js';
+import type { ReplicaHostOptions } from './replica-host-options.js';
 import type { ReplicaNode } from './replica-node.js';
 import { ReplicaSnapshots } from './replica-snapshots.js';
 import { openReplicaState, type PreparedReplica, prepareReplicaState } from './replica-state.js';
 import { ShardReplica } from './shard-replica.js';
-import { type InstalledSnapshot, SnapshotReceiver } from './snapshot-receiver.js';
-import { SnapshotSender } from './snapshot-sender.js';
-import { StateTrouble } from './state-trouble.js';
-
-export interface ReplicaHostOptions {
-  readonly backend: Backend;
-  readonly group: number;
-  readonly setting: ComputeTarget;
-  /** Reads the group's entries from the log on disk, those that memory has dropped among them. */
-  readonly readJournal: () => Promise<RecoveredGroup>;
-  readonly metrics: EngineMetrics;
-  /** Of the node. */
-  readonly values: ClusterValues;
-  /** Members, the role or the service of the group changed here. */
-  readonly changed: (host: ReplicaHost) => void;
-  /** Other shards of the cluster, for transactions over several. */
-  readonly peerOf: (shard: number) => TransactionPeer;
-  readonly commandBytesMax: number;
-  readonly blockBytesMax: number;
-  /** Memory for what the state has not applied. */
-  readonly ringBytes: number;
-  readonly snapshotLogBytes: number;
-}
+import type { InstalledSnapshot } from './snapshot-receiver.js';
+import { SnapshotTransfers } from './snapshot-transfers.js';
+import { StateFailure } from './state-failure.js';
 
 export class ReplicaHost implements GroupListener {
-  readonly #options: ReplicaHostOptions;
-  readonly #sender: SnapshotSender;
-  readonly #receiver: SnapshotReceiver;
+  readonly #options: ReplicaHostOptions<ReplicaHost>;
+  readonly #transfers: SnapshotTransfers;
   #prepared: PreparedReplica;
   #node: ReplicaNode | null = null;
   #replica: ShardReplica | null = null;
@@ -66,46 +39,23 @@ export class ReplicaHost implements GroupListener {
   #snapshots: ReplicaSnapshots | null = null;
   /** Of the state: installs and restores. */
   readonly #changes = new SerialQueue();
-  readonly #trouble = new StateTrouble();
-  #retry: TimerHandle | null = null;
+  readonly #failure: StateFailure;
   /** The group has told this slot of commits up to here. */
-  #toldIndex = 0;
+  #committedIndex = 0;
   /** Of the entries up to there, at least. */
   #sessions = new SessionTable();
   #isClosed = false;
 
-  constructor(options: ReplicaHostOptions, prepared: PreparedReplica) {
+  constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica) {
     this.#options = options;
     this.#prepared = prepared;
-    const { group, setting, backend } = options;
-    const { fileSystem, timers } = backend;
-    const { kernel } = backend.kernel;
-    const { directory } = setting;
-    const node = () => this.node;
-    const newest = (from: number) => this.#newestSnapshot(from);
-    this.#sender = new SnapshotSender({
-      group,
-      node,
-      directory,
-      fileSystem,
-      kernel,
-      timers,
-      newest,
+    this.#failure = new StateFailure(options.backend.timers);
+    this.#transfers = new SnapshotTransfers(options, {
+      node: () => this.node,
+      newest: (from) => this.#newestSnapshot(from),
       sessions: () => this.#encodedSessions(),
-    });
-    this.#receiver = new SnapshotReceiver({
-      group,
-      directory,
-      fileSystem,
-      kernel,
       heldIndex: () => this.#heldIndex,
-      answer: (to, ballot, index, receivedBytes, installed) => {
-        if (!this.node.isRunning) return;
-        const message = { type: 'snapshotProgress', index, receivedBytes, installed } as const;
-        this.node.say(to, { group, ballot, ...message });
-      },
-      adopt: (index) => backend.compute('adopt-snapshot', { ...setting, index }),
-      install: (snapshot) => this.#install(snapshot),
+      install: (snapshot) => this.#change(() => this.#install(snapshot)),
     });
   }
 
@@ -140,7 +90,7 @@ export class ReplicaHost implements GroupListener {
    * only the state does.
    */
   get #heldIndex(): number {
-    if (this.#trouble.isOpen) return 0;
+    if (this.#failure.isActive) return 0;
     return Math.min(this.appliedIndex, this.node.replica(this.group)?.wholeCommit ?? 0);
   }
 
@@ -161,7 +111,7 @@ export class ReplicaHost implements GroupListener {
   /** Problems of this replica, in sentences. */
   get findings(): readonly string[] {
     const where = `Node ${this.node.self.node}, group ${this.group}`;
-    const findings = this.#trouble.findings(where);
+    const findings = this.#failure.findings(where);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
     if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
     return findings;
@@ -174,7 +124,7 @@ export class ReplicaHost implements GroupListener {
     records: readonly JournalRecord[] = [],
   ): Promise<void> {
     this.#node = node;
-    this.#toldIndex = recovered.baseIndex;
+    this.#committedIndex = recovered.baseIndex;
     this.#sessions = SessionTable.decode(recovered.sessions, this.#kernel);
     await this.#changes.take(async () => {
       if (!this.#isClosed) this.#replica = await this.#open();
@@ -184,16 +134,16 @@ export class ReplicaHost implements GroupListener {
   }
 
   committed(blocks: readonly EntryBlock[], index: number): void {
-    this.#toldIndex = index;
+    this.#committedIndex = index;
     this.#sessions.committed(blocks);
     if (this.#replica !== null) this.#snapshots?.committed(blocks, index);
   }
 
   stateDiverged(index: number): void {
-    if (this.#replica === null || this.#trouble.isOpen || this.#isClosed) return;
+    if (this.#replica === null || this.#failure.isActive || this.#isClosed) return;
     this.#options.metrics.stateDivergences.inc();
-    this.#trouble.diverged(index);
-    this.#troubled();
+    this.#failure.diverged(index);
+    this.#stopServing();
   }
 
   role(role: GroupRole): void {
@@ -210,15 +160,15 @@ export class ReplicaHost implements GroupListener {
   }
 
   sendSnapshot(to: number): void {
-    this.#sender.send(to);
+    this.#transfers.sender.send(to);
   }
 
   snapshotPart(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
-    this.#receiver.part(from, message);
+    this.#transfers.receiver.part(from, message);
   }
 
   snapshotProgress(from: MemberName, message: SnapshotProgress): void {
-    this.#sender.progress(from, message);
+    this.#transfers.sender.progress(from, message);
   }
 
   compactionWanted(): void {
@@ -236,9 +186,8 @@ export class ReplicaHost implements GroupListener {
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
-    this.#retry?.cancel();
-    this.#sender.close();
-    this.#receiver.close();
+    this.#failure.cancelRetry();
+    this.#transfers.close();
     await this.#changes.ended();
     this.#snapshots?.close();
     await this.#replica?.close();
@@ -249,18 +198,12 @@ export class ReplicaHost implements GroupListener {
    * Deletes the data of a replica that its group removed by the membership of this epoch. The order
    * of steps leaves a crash at most a state ahead of its log, which is deleted the next time.
    */
-  async retire(epoch: number): Promise<void> {
-    try {
-      await this.#changes.take(() => this.#retireNow(epoch));
-    } catch (error) {
-      // The group may make it a member again, and then needs a state here.
-      this.#restoreLater(error);
-      throw error;
-    }
+  retire(epoch: number): Promise<void> {
+    return this.#change(() => this.#retire(epoch));
   }
 
-  async #retireNow(epoch: number): Promise<void> {
-    const replica = this.node.isRunning ? this.node.replica(this.group) : undefined;
+  async #retire(epoch: number): Promise<void> {
+    const replica = this.#paxos;
     if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
     // It was made a member again since.
     if (replica.membership.epoch >= epoch && isIn(replica.membership, this.node.self)) return;
@@ -268,7 +211,7 @@ export class ReplicaHost implements GroupListener {
     const emptied = replica.emptied(epoch);
     const records = [firstRecord(emptied)];
     this.node.addGroup({ group: this.group, recovered: emptied, listener: this, records });
-    this.#toldIndex = 0;
+    this.#committedIndex = 0;
     this.#sessions = new SessionTable();
     await this.node.whenJournalled(this.group);
     await this.#closeReplica();
@@ -302,6 +245,11 @@ export class ReplicaHost implements GroupListener {
     });
   }
 
+  /** Undefined once the node has stopped. */
+  get #paxos(): PaxosGroup | undefined {
+    return this.node.isRunning ? this.node.replica(this.group) : undefined;
+  }
+
   get #kernel(): Kernel {
     return this.#options.backend.kernel.kernel;
   }
@@ -317,28 +265,31 @@ export class ReplicaHost implements GroupListener {
     return replica.checkpoint.index;
   }
 
-  async #install(snapshot: InstalledSnapshot): Promise<void> {
+  /**
+   * Replaces the state, one change at a time. A change that fails leaves no state, so a restore
+   * follows: the group may need this replica again.
+   */
+  async #change(replace: () => Promise<void>): Promise<void> {
     try {
-      await this.#changes.take(() => this.#installNow(snapshot));
+      await this.#changes.take(replace);
     } catch (error) {
-      // The state that was there is gone; the leader may offer the snapshot again.
       this.#restoreLater(error);
       throw error;
     }
   }
 
   /** The state is made anew from the snapshot; then the group goes on behind it. */
-  async #installNow({ index, sessions, ...rest }: InstalledSnapshot): Promise<void> {
+  async #install({ index, sessions, ...rest }: InstalledSnapshot): Promise<void> {
     if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
     // They would go before this one; the leader offers it again.
-    if (this.#trouble.areSnapshotsWrong) throw wrongSnapshotsFirst();
+    if (this.#failure.areSnapshotsWrong) throw wrongSnapshotsFirst();
     this.node.stateUsable(this.group, false);
     // A log that goes on behind the snapshot has counted further.
-    if (index > this.#toldIndex) this.#sessions = SessionTable.decode(sessions, this.#kernel);
+    if (index > this.#committedIndex) this.#sessions = SessionTable.decode(sessions, this.#kernel);
     const replica = await this.#reopen(index);
     if (!this.#isClosed && this.node.isRunning) {
       const event = { type: 'snapshotInstalled', index, ...rest } as const;
-      this.#toldIndex = Math.max(this.#toldIndex, index);
+      this.#committedIndex = Math.max(this.#committedIndex, index);
       const counted = this.#encodedSessions();
       this.node.snapshotInstalled(this.group, { ...event, sessions: counted });
     }
@@ -347,12 +298,12 @@ export class ReplicaHost implements GroupListener {
 
   /** The others go on, and this replica's state is brought back beside them. */
   #stateFailed(replica: ShardReplica, error: ThemisError): void {
-    if (replica !== this.#replica || this.#trouble.isOpen || this.#isClosed) return;
-    this.#trouble.begin(error);
-    this.#troubled();
+    if (replica !== this.#replica || this.#failure.isActive || this.#isClosed) return;
+    this.#failure.begin(error);
+    this.#stopServing();
   }
 
-  #troubled(): void {
+  #stopServing(): void {
     this.node.stateUsable(this.group, false);
     this.#options.changed(this);
     this.#restoreSoon();
@@ -360,17 +311,16 @@ export class ReplicaHost implements GroupListener {
 
   #restoreLater(error: unknown): void {
     if (this.#isClosed || !this.node.isRunning) return;
-    this.#trouble.goesOn(error);
+    this.#failure.restoreFailed(error);
     this.#restoreSoon();
   }
 
   #restoreSoon(): void {
-    this.#retry?.cancel();
-    this.#retry = this.#options.backend.timers.after(this.#trouble.retryMs, () => {
+    this.#failure.retryLater(() => {
       this.#changes
         .take(() => this.#restore())
         .catch((error: unknown) => {
-          if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) this.#askForSnapshot();
+          if (isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) this.#transfers.request();
           this.#restoreLater(error);
         });
     });
@@ -378,14 +328,14 @@ export class ReplicaHost implements GroupListener {
 
   /** Opens the state again, or makes it anew. */
   async #restore(): Promise<void> {
-    const group = this.node.isRunning ? this.node.replica(this.group) : undefined;
-    if (!this.#trouble.isOpen || this.#isClosed || group === undefined) return;
+    const group = this.#paxos;
+    if (!this.#failure.isActive || this.#isClosed || group === undefined) return;
     const { backend, setting } = this.#options;
-    const { damage: why, areSnapshotsWrong } = this.#trouble;
+    const { damage: why, areSnapshotsWrong } = this.#failure;
     // Before its snapshots are looked at: it may be taking one.
     await this.#closeReplica();
     if (why !== null) await backend.compute('doubt-state', { ...setting, why, areSnapshotsWrong });
-    this.#trouble.noted();
+    this.#failure.snapshotsRemoved();
     try {
       await this.#serve(await this.#reopen(group.firstIndex - 1));
     } catch (error) {
@@ -416,36 +366,21 @@ export class ReplicaHost implements GroupListener {
 
   /** Applies what was committed meanwhile, as far as the log has it, and takes part again. */
   async #serve(replica: ShardReplica, log?: Pick<GroupLog, 'blocksBetween'>): Promise<void> {
-    const group = this.node.isRunning ? this.node.replica(this.group) : undefined;
+    const group = this.#paxos;
     const next = replica.appliedIndex + 1;
-    const told = this.#toldIndex;
-    const blocks = next > told ? [] : ((log ?? group)?.blocksBetween(next, told) ?? []);
-    const isWhole = blocks[0]?.firstIndex === next && blocks.at(-1)?.lastIndex === told;
-    if (next <= told && !isWhole && group !== undefined) {
+    const committed = this.#committedIndex;
+    const blocks = next > committed ? [] : ((log ?? group)?.blocksBetween(next, committed) ?? []);
+    const isWhole = blocks[0]?.firstIndex === next && blocks.at(-1)?.lastIndex === committed;
+    if (next <= committed && !isWhole && group !== undefined) {
       await replica.close();
       throw logBeginsBehind(next);
     }
     this.#replica = replica;
     if (group === undefined || this.#isClosed) return;
-    if (blocks.length > 0) replica.committed(blocks, told);
-    this.#trouble.end();
+    if (blocks.length > 0) replica.committed(blocks, committed);
+    this.#failure.end();
     this.node.stateUsable(this.group, true);
     this.#options.changed(this);
-  }
-
-  /** Neither a snapshot here nor the log has what the state needs: the leader does. */
-  #askForSnapshot(): void {
-    const replica = this.node.isRunning ? this.node.replica(this.group) : undefined;
-    const leader = replica?.leader ?? null;
-    if (replica === undefined || leader === null || leader === this.node.self.node) return;
-    this.node.say(leader, {
-      type: 'snapshotProgress',
-      group: this.group,
-      ballot: replica.followedBallot,
-      index: replica.firstIndex - 1,
-      receivedBytes: 0,
-      installed: false,
-    });
   }
 }
 
@@ -465,11 +400,6 @@ function wrongSnapshotsFirst(): ThemisError {
 function logBeginsBehind(index: number): ThemisError {
   const message = `The log has let go of entry ${index}, which the state lacks; a snapshot is needed.`;
   return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
-}
-
-/** Bytes of log of each of so many groups after which its state is written down, at most. */
-export function groupSnapshotLogBytesMax(groups: number): number {
-  return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
 }
 
 /** Errors that mean: what lies in a node's folder cannot be used any more. */

@@ -89,7 +89,7 @@ export class ReplicaService implements ShardService {
 
   confirm(): Promise<number> {
     return this.#atLeader(async (replica) => {
-      if (replica.hasLocks) await replica.allUnlocked();
+      if (replica.barriers.hasLocks) await replica.barriers.allUnlocked();
       return replica.confirm();
     });
   }
@@ -105,7 +105,7 @@ export class ReplicaService implements ShardService {
   }
 
   iterate(range: KeyRange, at: ScanPoint): StoreCursor {
-    if (at.kind === 'settled' && this.#owning().isCommittingIn(range)) throw committing();
+    if (at.kind === 'settled' && this.#owning().barriers.isCommittingIn(range)) throw committing();
     if (at.kind !== 'held') return this.#iterateNewest(this.#owning(), range);
     const holder = this.#holderOf(at.version);
     const cursor = holder.store.iterate(range, at.version);
@@ -114,7 +114,7 @@ export class ReplicaService implements ShardService {
 
   hold(): number | Promise<number> {
     const replica = this.#owning();
-    const { version, committed } = replica.present();
+    const { version, committed } = replica.barriers.readVersion();
     this.#hold(replica, version);
     if (committed === null) return version;
     return committed.then(
@@ -134,8 +134,8 @@ export class ReplicaService implements ShardService {
 
   async pause(): Promise<PausedShard> {
     const replica = this.#owning();
-    const { hasTransactions } = replica;
-    const { version, end } = replica.pause();
+    const { hasTransactions } = replica.barriers;
+    const { version, end } = replica.barriers.pause();
     try {
       this.#hold(replica, version);
     } catch (error) {
@@ -162,7 +162,7 @@ export class ReplicaService implements ShardService {
     return this.#atLeader(async (replica) => {
       this.#check(replica.territory.generation);
       // Everything that is committed elsewhere has its place in the log.
-      replica.present();
+      replica.barriers.readVersion();
       return replica.store.mark();
     });
   }
@@ -270,7 +270,7 @@ export class ReplicaService implements ShardService {
   /** Reads what is committed, once the replica has shown that it leads. */
   #read<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
     return this.#atLeader(async (replica) => {
-      if (replica.hasLocks) await replica.unlocked(keys);
+      if (replica.barriers.hasLocks) await replica.barriers.unlocked(keys);
       await replica.confirm();
       return work(replica.store);
     });
@@ -306,7 +306,7 @@ export class ReplicaService implements ShardService {
   /** Of now: others may write before it is read. */
   #iterateNewest(replica: ShardReplica, range: KeyRange): StoreCursor {
     const { store } = replica;
-    const { version, committed } = replica.present();
+    const { version, committed } = replica.barriers.readVersion();
     store.acquireSnapshot(version);
     const release = (): void => store.releaseSnapshot(version);
     const cursor = new HoldingCursor(store.iterate(range, version), release);

@@ -4,7 +4,6 @@
  */
 
 import type { ThemisError } from '../../base/index.js';
-import { limits } from '../../config/index.js';
 import {
   type EntryBlock,
   type EntryDraft,
@@ -12,20 +11,13 @@ import {
   type GroupRole,
   type SessionTable,
 } from '../../consensus/index.js';
-import { RunDeadline } from '../../io/index.js';
 import {
   notLeader,
   type SessionPlace,
   type SessionWrite,
   type WriteOperation,
 } from '../../shard/index.js';
-import {
-  blobOf,
-  type KeyRange,
-  PendingIndex,
-  ReadCache,
-  VersionedReader,
-} from '../../state/index.js';
+import { blobOf, PendingIndex, ReadCache, VersionedReader } from '../../state/index.js';
 import {
   type Backend,
   BlobCatalog,
@@ -38,10 +30,11 @@ import {
   type OperationKind,
   type Store,
 } from '../../store/index.js';
-import { nameOf, recordKeys, type TransactionPeer } from '../../transaction/index.js';
+import { recordKeys, type TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
+import { ReadBarriers } from './read-barriers.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
 import { createReplicaStore } from './replica-store.js';
@@ -76,6 +69,7 @@ export class ShardReplica {
   readonly store: Store;
   readonly checkpoint: Checkpoint;
   readonly territory: ShardTerritory;
+  readonly barriers: ReadBarriers;
   readonly #deps: ShardReplicaDeps;
   readonly #pending: PendingIndex;
   /** Used while this replica serves: what others propose does not go through the pending index. */
@@ -87,8 +81,6 @@ export class ShardReplica {
   /** Runs while this replica serves. */
   readonly #expiries: ExpirySweeper;
   #confirming: Promise<number> | null = null;
-  /** Rounds that were begun to confirm that this replica leads, and have no answer. */
-  #rounds = 0;
   #hasStateFailed = false;
   #isClosed = false;
 
@@ -146,6 +138,7 @@ export class ShardReplica {
       expiries,
       confirm: () => this.confirm(),
     });
+    this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
     // The store would take this for its end; a replica lets others serve until its state is back.
     const { listener } = state.client;
     state.client.listener = {
@@ -181,11 +174,6 @@ export class ShardReplica {
     return this.#committer.openWriters;
   }
 
-  /** Whether somebody waits for its answer. */
-  get isAsked(): boolean {
-    return this.#rounds > 0 || this.#committer.openWriters > 0;
-  }
-
   /** Leads, and has applied what was committed before it led. */
   get isServing(): boolean {
     return this.log.ballot !== 0 && this.#deps.node.isRunning;
@@ -206,75 +194,12 @@ export class ShardReplica {
   confirm(): Promise<number> {
     const { backend, node, group } = this.#deps;
     this.#confirming ??= new Promise((resolve, reject) => {
-      this.#rounds++;
       backend.endOfTurn(() => {
         this.#confirming = null;
-        node
-          .readIndex(group)
-          .finally(() => this.#rounds--)
-          .then(resolve, reject);
+        node.readIndex(group).then(resolve, reject);
       });
     });
     return this.#confirming;
-  }
-
-  /**
-   * The version that scans and snapshots of now read, and when it is committed; null for already.
-   * Of a transaction over several shards it has all or nothing, as those of the other shards.
-   * Throws THEMIS_NOT_LEADER while the shards end transactions one by one.
-   */
-  present(): { readonly version: number; readonly committed: Promise<void> | null } {
-    const { participant, locks } = this.store.transactionShard;
-    if (!participant.settle()) throw notLeader(null);
-    const { proposedIndex, committedIndex } = this.log;
-    if (locks.isEmpty || proposedIndex === committedIndex) {
-      return { version: committedIndex, committed: null };
-    }
-    return { version: proposedIndex, committed: this.#committer.whenCommitted(proposedIndex) };
-  }
-
-  /**
-   * Acknowledges and shows nothing behind the version of now until `end`, which returns false if
-   * that was over before.
-   */
-  pause(): { readonly version: number; readonly end: () => boolean } {
-    const pause = this.log.pause();
-    const { timers } = this.#deps.backend;
-    const deadline = new RunDeadline(timers, limits.shardPauseMs, () => this.log.resume(pause));
-    const end = (): boolean => {
-      deadline.cancel();
-      return this.log.resume(pause);
-    };
-    return { version: pause.index, end };
-  }
-
-  /** Whether there may be records of transactions over several shards in the state. */
-  get hasTransactions(): boolean {
-    return this.hasLocks || this.store.transactionShard.participant.open > 0;
-  }
-
-  /** Whether transactions over several shards are committing here. */
-  get hasLocks(): boolean {
-    return !this.#committer.locks.isEmpty;
-  }
-
-  isCommittingIn(range: KeyRange): boolean {
-    return this.#committer.locks.writesIn(range).length > 0;
-  }
-
-  /** Resolves when reads of the keys see what transactions have committed at other shards. */
-  async unlocked(keys: readonly Uint8Array[]): Promise<void> {
-    const { locks } = this.#committer;
-    const names = keys.map(nameOf);
-    await locks.whenReleased(names);
-    await this.#committer.whenCommitted(locks.endOf(names));
-  }
-
-  /** The same for all keys. */
-  async allUnlocked(): Promise<void> {
-    const { locks } = this.#committer;
-    await locks.whenReleased(locks.writesIn({}));
-    await this.#committer.whenCommitted(this.log.proposedIndex);
   }
 
   /** See ShardService. */

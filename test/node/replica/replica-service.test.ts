@@ -25,10 +25,10 @@ test('a read asks the leader whether it leads still', async () => {
   const host = {
     isServing: true,
     leader: 3,
-    replica: Object.assign(replica, { territory: { generation: 0 } }) as Pick<
-      ShardReplica,
-      'isServing' | 'confirm'
-    > as ShardReplica,
+    replica: Object.assign(replica, {
+      territory: { generation: 0 },
+      barriers: { hasLocks: false },
+    }) as Pick<ShardReplica, 'isServing' | 'confirm'> as ShardReplica,
   };
   const service = new ReplicaService(host as Partial<ReplicaHost> as ReplicaHost, 1);
   const error = await service.getMany([bytes('k')], newest).catch((thrown: unknown) => thrown);

@@ -1,5 +1,6 @@
 /** Why the state of a replica cannot serve, what that asks for, and when it is tried again. */
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
+import type { TimerHandle, Timers } from '../../io/index.js';
 
 /** How long after a failure the state is opened again, in milliseconds; twice as long each time. */
 const retryMsMin = 20;
@@ -10,18 +11,24 @@ const retryMsMax = 5_000;
  */
 const divergencesMax = 3;
 
-export class StateTrouble {
+export class StateFailure {
   /** Null while the state serves. */
-  #failure: ThemisError | null = null;
+  #error: ThemisError | null = null;
   #damage: string | null = null;
   #areSnapshotsWrong = false;
   #divergences = 0;
   #retryMs = retryMsMin;
   #rebuilds = 0;
   #lastDamage = '';
+  #retry: TimerHandle | null = null;
+  readonly #timers: Timers;
 
-  get isOpen(): boolean {
-    return this.#failure !== null;
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  get isActive(): boolean {
+    return this.#error !== null;
   }
 
   /** Why the state has to be made anew, or null. */
@@ -34,13 +41,18 @@ export class StateTrouble {
     return this.#areSnapshotsWrong;
   }
 
-  /** When it is tried again, in milliseconds from now. */
-  get retryMs(): number {
-    return this.#retryMs;
+  /** Replaces a pending retry. The delay doubles with each failed restore. */
+  retryLater(restore: () => void): void {
+    this.cancelRetry();
+    this.#retry = this.#timers.after(this.#retryMs, restore);
+  }
+
+  cancelRetry(): void {
+    this.#retry?.cancel();
   }
 
   begin(error: ThemisError): void {
-    this.#failure = error;
+    this.#error = error;
     // After a lack of space LevelDB is as whole as before. After any other error nothing tells what
     // it has from what it only believes to have.
     if (error.code !== 'THEMIS_DISK_FULL') this.#damage = error.message;
@@ -60,13 +72,13 @@ export class StateTrouble {
   }
 
   /** The damage is written down, and wrong snapshots are gone. */
-  noted(): void {
+  snapshotsRemoved(): void {
     this.#areSnapshotsWrong = false;
   }
 
   /** The state could not be brought back. */
-  goesOn(error: unknown): void {
-    this.#failure = isThemisError(error)
+  restoreFailed(error: unknown): void {
+    this.#error = isThemisError(error)
       ? error
       : new ThemisError('THEMIS_IO', `The state cannot be opened (${messageOf(error)}).`, error);
     this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
@@ -78,7 +90,7 @@ export class StateTrouble {
       this.#rebuilds++;
       this.#lastDamage = this.#damage;
     }
-    this.#failure = null;
+    this.#error = null;
     this.#damage = null;
     this.#retryMs = retryMsMin;
   }
@@ -90,8 +102,8 @@ export class StateTrouble {
       const times = `${this.#rebuilds}x since the start`;
       findings.push(`${where}: the state was rebuilt (${times}). ${this.#lastDamage}`);
     }
-    if (this.#failure !== null) {
-      const why = this.#failure.message;
+    if (this.#error !== null) {
+      const why = this.#error.message;
       findings.push(`${where}: the state cannot serve and is being restored. ${why}`);
     }
     return findings;
