@@ -1,7 +1,7 @@
 /**
- * The thread that applies the states of all stores and replicas in this process. Each state has a loop over its
- * own ring, and none blocks the others: LevelDB's own threads do the writing. While one store alone
- * uses the thread, it runs the tasks of its opening, too.
+ * The thread that applies the states of all stores and replicas in this process. Each state has a
+ * loop over its own ring, and none blocks the others: LevelDB's own threads do the writing. While a
+ * plain store is the only user, the thread also runs the tasks of its open.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { alignedBytes, nodeClock, nodeTimers } from '../../io/index.js';

@@ -86,7 +86,7 @@ test('the thread applies what is committed, counts its batches, and ends when as
   await thread.close();
 });
 
-test('a store and replicas share the thread; each applies its own ring and closes alone', async () => {
+test('a store and replicas share the thread; each has its own ring and closes alone', async () => {
   const thread = await startedThread();
   const states = await Promise.all([0, 1, 2].map((group) => servedBy(thread, group)));
   for (const [stream, { ring, client, statePath }] of states.entries()) {
