@@ -21,17 +21,17 @@ const clock = nodeClock();
 /** Between two attempts to connect, in milliseconds. */
 const retryMs = 10;
 
-/** `ended`: the owner answered and is gone. `silent`: nobody answered, perhaps not yet. */
+/** `ended`: the owner answered and then exited. `silent`: no owner has answered yet. */
 export type Unattached = 'ended' | 'silent';
 
 /**
- * Opens the store of a folder that another process has open, through that process.
+ * Opens the store of a folder through the process that has it open.
  *
- * A command is left alone until it ends, or has run for long: its end would be the end of every
- * call. So commands that begin together take the folder in turns.
+ * If the owner is a command, waits until it exits or has run for a long time, because its exit
+ * would fail every call. So commands that start together take the folder in turns.
  *
- * Throws THEMIS_DEADLINE_EXCEEDED when the process takes the call and does not answer, and
- * THEMIS_FORMAT_NEWER when the two do not understand each other.
+ * Throws THEMIS_DEADLINE_EXCEEDED when the owner accepts the call and does not answer, and
+ * THEMIS_FORMAT_NEWER when the protocol versions are incompatible.
  */
 export async function attach(folder: string): Promise<Themis | Unattached> {
   const release = holdProcess();

@@ -1,9 +1,9 @@
 /**
- * Tells what code was called from the callback of a transaction, over all that it awaits.
+ * Tracks which code runs inside the callback of a transaction, across awaits.
  *
- * From Node.js 24 on an AsyncLocalStorage does that at no cost. Before, one makes every promise of
- * the process several times as slow, so V8's hooks carry the scope from promise to promise. They do
- * not follow it through timers and listeners.
+ * From Node.js 24 on an AsyncLocalStorage does that at no cost. In older versions it makes every
+ * promise of the process several times slower, so V8's promise hooks carry the scope instead. They
+ * do not follow it through timers and listeners.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { promiseHooks } from 'node:v8';
@@ -13,7 +13,7 @@ export interface CallbackScopes<S> {
   readonly current: S | undefined;
   /** Calls a function in a scope, until `disable`. */
   run<T>(scope: S, callback: () => T): T;
-  /** No callback runs any more: promises cost nothing again. */
+  /** Removes the overhead on promises, when no callback runs any more. */
   disable(): void;
 }
 

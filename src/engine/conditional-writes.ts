@@ -1,7 +1,6 @@
 /**
- * Writes that take effect only if a key is as the caller expects: absent, or at the version that
- * `getEntry` gave. Any write may have conditions; those of a batch hold together, or nothing is
- * written.
+ * Writes that take effect only if a key is absent, or at the version that `getEntry` returned. Any
+ * write may have conditions; a batch is written only if all of its conditions hold.
  */
 import { ThemisError } from '../base/index.js';
 import type { TimedOperation } from '../shard/index.js';
@@ -27,7 +26,7 @@ declare module 'abstract-level' {
   interface AbstractBatchDelOperation<TDatabase, K> extends WriteConditions {}
 }
 
-/** Operations as abstract-level hands them over: keys and values are encoded. */
+/** Operations as abstract-level passes them, with encoded keys and values. */
 export type EncodedOperation = WriteConditions & TimedOperation;
 
 export interface BatchOptions {
@@ -44,7 +43,7 @@ export function writeIf(
   transactions: Transactions,
   operations: readonly EncodedOperation[],
 ): Promise<void> {
-  // The caller may use its bytes again after the call.
+  // The caller may reuse its buffers after the call.
   const own = operations.map((operation): EncodedOperation => {
     const key = Uint8Array.from(operation.key);
     if (operation.type === 'del') return { ...operation, key };
@@ -57,7 +56,7 @@ export function writeIf(
   return writeUnder(transactions, conditions, own);
 }
 
-/** The same with conditions on any keys, whose bytes stay as they are. */
+/** The same with conditions on any keys. The caller must not reuse the buffers. */
 export function writeUnder(
   transactions: Transactions,
   conditions: readonly VersionRead[],

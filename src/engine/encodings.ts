@@ -1,4 +1,4 @@
-/** Types of keys and values, read off the encodings that options name. */
+/** Derives the types of keys and values from the encodings in the options. */
 import type { Transcoder } from 'abstract-level';
 import type { EncodingOption } from '../config/index.js';
 

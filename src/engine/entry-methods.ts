@@ -1,4 +1,4 @@
-/** Reads and changes of single entries: databases, sublevels and transactions have them. */
+/** Reads and updates of single entries, common to databases, sublevels and transactions. */
 
 import type { Lifetime } from '../shard/index.js';
 import type { Isolation, ProtocolName } from '../transaction/index.js';
@@ -8,9 +8,9 @@ export interface TransactionOptions {
   readonly timeoutMs?: number;
   /** How often the callback may run. Default 100. */
   readonly attemptsMax?: number;
-  /** How it commits. `percolator` gives snapshot isolation. Default `two-phase`. */
+  /** The commit protocol. `percolator` gives snapshot isolation. Default `two-phase`. */
   readonly protocol?: ProtocolName;
-  /** States the isolation that the protocol gives; another one is refused. */
+  /** The expected isolation; refused unless the protocol gives it. */
   readonly isolation?: Isolation;
 }
 
@@ -26,8 +26,8 @@ export interface EntryMethods<K, V, UpdateOptions = Lifetime> {
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K): Promise<ValueEntry<V> | undefined>;
   /**
-   * Replaces a value by what `change` makes of it, and resolves with that; writes nothing if it is
-   * undefined. A value that expires keeps its time unless another one is given.
+   * Replaces a value by the result of `change`, and resolves with it; writes nothing if it is
+   * undefined. The value keeps its expiry unless another one is given.
    */
   update<T extends V | undefined>(
     key: K,

@@ -11,7 +11,7 @@ type StoredEntry = [Uint8Array | undefined, Uint8Array | BlobReference | undefin
 /** Entries fetched ahead by `next`. */
 const prefetch = 1000;
 
-/** `whole` reads a value that lies on devices, when it is handed out. */
+/** `whole` reads a large value when the iterator returns it. */
 type IteratedStore = Pick<PublicStore, 'leases' | 'whole'>;
 
 export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, Uint8Array> {
@@ -73,12 +73,12 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     await this.#cursor.close();
   }
 
-  /** An expired iterator hands out nothing that it has read ahead. */
+  /** An expired iterator returns no prefetched entries. */
   get #hasCached(): boolean {
     return this.#at < this.#cache.length && !this.#cursor.hasExpired;
   }
 
-  /** Nothing is awaited for a value that is there already. */
+  /** Returns an inline value without a promise. */
   #entryAt(at: number): IteratorEntry | undefined | Promise<IteratorEntry> {
     const entry = this.#cache[at];
     return entry === undefined || isWhole(entry) ? entry : this.#wholeEntry(entry);
@@ -89,7 +89,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return [key, await this.#cursor.use(() => this.#store.whole(value)), ...expiry];
   }
 
-  /** One after the other: how much memory that takes is up to who asked for so many. */
+  /** Reads large values sequentially; the caller's count bounds the memory. */
   async #wholeEntries(entries: StoredEntry[]): Promise<IteratorEntry[]> {
     if (entries.every(isWhole)) return entries;
     const whole: IteratorEntry[] = [];
@@ -115,7 +115,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
       'The iterator was aborted.',
       this.#signal.reason,
     );
-    // As abstract-level and the web name it.
+    // The name that abstract-level and the web platform use.
     error.name = 'AbortError';
     throw error;
   }

@@ -8,14 +8,14 @@ import type { Attempt } from '../transaction/index.js';
 export interface ReadOptions {
   /** The transaction that reads. */
   readonly transaction?: Attempt;
-  /** An explicit snapshot; reads are at its version in the store that it was taken of. */
+  /** An explicit snapshot; reads see its version. */
   readonly snapshot?: AbstractSnapshot & {
     versionIn(store: object): number;
     readonly sinceMs: number;
   };
 }
 
-/** A part of a value, in bytes, and whose version of it. */
+/** A byte range of a value, and the snapshot to read it from. */
 export interface StreamOptions extends ByteRange, ReadOptions {}
 
 export interface ClearOptions extends KeyRange, ReadOptions {
@@ -25,9 +25,9 @@ export interface ClearOptions extends KeyRange, ReadOptions {
 export interface IteratorOptions extends KeyRange, ReadOptions {
   readonly keys: boolean;
   readonly values: boolean;
-  /** False: values that lie on devices are not read; they come as undefined. Default true. */
+  /** False: large values are not read, and are returned as undefined. Default true. */
   readonly largeValues?: boolean;
-  /** True: the entry of a value that expires has the time as a third part. Default false. */
+  /** True: an entry that expires has its expiry time as a third element. Default false. */
   readonly expiries?: boolean;
   readonly limit?: number;
   readonly signal?: AbortSignal;

@@ -1,4 +1,4 @@
-/** Makes a watch of the options that `db.watch` takes: encodings, range and beginning. */
+/** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { bufferOf, ThemisError } from '../base/index.js';
 import { type ChangeFeed, type Versions, versionsOf, type WatchedShard } from '../shard/index.js';
@@ -16,7 +16,7 @@ interface WatchRange<K> {
   readonly lt?: K;
   readonly lte?: K;
   /**
-   * Begins behind the commit of this position (or version, in a range of one shard), or behind this
+   * Begins after the commit of this position (or version, in a range of one shard), or after this
    * snapshot. Default: with the next commit.
    */
   readonly since?: string | number | AbstractSnapshot;
@@ -35,7 +35,7 @@ export interface SublevelWatchOptions<K, V> extends WatchRange<K> {
 export interface WatchedStore {
   changes(range: KeyRange): Promise<ChangeFeed>;
   versionIn(range: KeyRange, snapshot?: number): number | null | Promise<number | null>;
-  /** Those that have keys of the range; absent where there is one log. */
+  /** The shards that own keys of the range; absent in a store with one log. */
   watchedShards?(range: KeyRange): readonly WatchedShard[];
 }
 
@@ -99,7 +99,7 @@ function encodedRange<K, V>(
   });
 }
 
-/** The first key behind all that begin so; null for no prefix. */
+/** The first key after all keys with this prefix; null for an empty prefix. */
 function endOf(prefix: Uint8Array): Uint8Array | null {
   if (prefix.length === 0) return null;
   const end = Uint8Array.from(prefix);
@@ -133,11 +133,11 @@ function sinceOf(
     const snapshot = isSnapshot && opened !== null ? since.versionIn(opened) : undefined;
     const shards = opened === null ? [] : shardsOf(opened, range);
     const versions = knownVersions(shards, snapshot);
-    versions.catch(() => undefined); // The watch gets it when it is read.
+    versions.catch(() => undefined); // The watch's `next` receives the rejection.
     return versions;
   }
   if (typeof since === 'string' || typeof since === 'number') {
-    // While it opens, a database has one log: clusters are handed out open.
+    // A database that is still opening has one log: clusters are returned open.
     const shards = opened === null ? [0] : shardsOf(opened, range).map(({ shard }) => shard);
     const versions = versionsOf(`${since}`, shards);
     if (versions !== null) return versions;

@@ -15,7 +15,7 @@ export function open<KE extends EncodingOption, VE extends EncodingOption, _Infe
   location: string,
   options?: Omit<ThemisOptions, keyof Encodings<KE, VE>> & Encodings<KE, VE>,
 ): Promise<Themis<Decoded<KE>, Decoded<VE>>>;
-/** The same with types that are given: `open<string, User>('./users', { valueEncoding: 'json' })`. */
+/** The same with explicit types: `open<string, User>('./users', { valueEncoding: 'json' })`. */
 export function open<K, V>(location: string, options?: ThemisOptions): Promise<Themis<K, V>>;
 export async function open<K, V>(
   location: string,
@@ -25,14 +25,14 @@ export async function open<K, V>(
   return opened(new Themis<K, V>(location, options));
 }
 
-/** Waits until a database serves, and throws why it does not. */
+/** Waits until a database is open; throws the cause of a failure. */
 export async function opened<Database extends Pick<Themis, 'open'>>(
   db: Database,
 ): Promise<Database> {
   try {
     await db.open();
   } catch (error) {
-    // abstract-level wraps what went wrong into LEVEL_DATABASE_NOT_OPEN; the cause says what to do.
+    // abstract-level wraps the error in LEVEL_DATABASE_NOT_OPEN; the cause says what to do.
     const cause = error instanceof Error ? error.cause : undefined;
     throw isThemisError(cause) ? cause : error;
   }

@@ -1,4 +1,4 @@
-/** Themis over a connection: what cannot be had there is declared as missing. */
+/** Themis over a connection; it declares the features that are missing there. */
 import { Themis } from './themis.js';
 
 export class RemoteThemis<K = string, V = string> extends Themis<K, V> {

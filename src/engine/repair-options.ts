@@ -2,7 +2,7 @@
 import type { RepairJob } from '../blob/index.js';
 
 export interface ProgressOptions {
-  /** Called as the work goes on. */
+  /** Called as the job progresses. */
   readonly onProgress?: (job: RepairJob) => void;
 }
 

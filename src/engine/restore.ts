@@ -1,4 +1,4 @@
-/** Makes a store from a backup, after the whole backup was read and found right. */
+/** Creates a store from a backup, after verifying the whole backup. */
 import { inLanes, must } from '../base/index.js';
 import { type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
@@ -22,8 +22,8 @@ export interface RestoreOptions extends BackupOptions {
 }
 
 /**
- * Makes a store in a new or empty folder from a backup, or from any store that is closed. Nothing
- * is written before everything was checked; the folder gets its name when the store in it is whole.
+ * Creates a store in a new or empty folder from a backup, or from any closed store. Nothing is
+ * written before the source is verified; the folder gets its name when the store is complete.
  */
 export async function restore(
   backup: string,
@@ -52,7 +52,10 @@ export async function restore(
   }
 }
 
-/** Reads every value: each read verifies checksums. Lost fragments do no harm while others do. */
+/**
+ * Reads every value, which verifies its checksums. Lost fragments are tolerated while enough
+ * remain.
+ */
 async function check(store: PublicStore, pace: Pace): Promise<void> {
   const { pace: take, onProgress } = pace.in('check');
   const progress = { entries: 0, bytes: 0, written: 0, deleted: 0 };

@@ -32,16 +32,16 @@ interface TransactionCall<K, V, T> {
 export interface TransactionRecords {
   /** Called before the callback runs, each time. */
   begin(attempt: Attempt): void;
-  /** What is committed with the writes of the callback. */
+  /** Operations that are committed with the writes of the callback. */
   operations(): readonly TransactionOperation[];
 }
 
-/** Longest time that a timer of Node takes, in milliseconds. */
+/** Longest delay of a Node.js timer, in milliseconds. */
 const timeoutMsMax = 2 ** 31 - 1;
 
 const encoded = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 
-/** A callback that runs, and the one that it was called from. */
+/** A running callback, and the one that called it. */
 interface Scope {
   readonly transactions: Transactions;
   readonly attempt: Attempt;
@@ -49,7 +49,7 @@ interface Scope {
 }
 
 const scopes = callbackScopes<Scope>();
-/** Transactions that run: Node makes every promise slower while a scope is in use. */
+/** Running transactions. Scopes slow down every promise, so they are disabled at zero. */
 let running = 0;
 
 export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
@@ -92,8 +92,8 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
 }
 
 /**
- * Whether a batch of the database means more than its operations: hooks, events, the prefix of a
- * sublevel. abstract-level copies each operation for them.
+ * Whether a batch must go through abstract-level, which copies each operation: for hooks, events or
+ * the prefix of a sublevel.
  */
 function isObserved<K, V>(db: Database<K, V>): boolean {
   if ('db' in db || db.status !== 'open') return true;
@@ -101,7 +101,7 @@ function isObserved<K, V>(db: Database<K, V>): boolean {
   return noop !== true || db.listenerCount('write') > 0;
 }
 
-/** Another store's transaction is no obstacle. Throws THEMIS_TRANSACTION_NESTED. */
+/** Throws THEMIS_TRANSACTION_NESTED, unless the outer transaction is of another store. */
 function checkNotNested(outer: Scope | undefined, transactions: Transactions): void {
   for (let scope = outer; scope !== undefined; scope = scope.outer) {
     if (scope.transactions !== transactions || !scope.attempt.isOpen) continue;

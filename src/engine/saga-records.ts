@@ -1,4 +1,4 @@
-/** Records of sagas as reserved keys of the store, also in transactions with the keys of users. */
+/** Stores the records of sagas under reserved keys, also atomically with the user's keys. */
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../io/index.js';
 import { type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../saga/index.js';
 import type { PublicStore } from '../shard/index.js';

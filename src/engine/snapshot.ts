@@ -15,7 +15,7 @@ export class ThemisSnapshot extends Snapshot {
   readonly #lease: SnapshotLease;
 
   constructor(options: { owner: unknown }, store: SnapshotSource) {
-    // First, because it may fail: what the superclass has registered will be closed.
+    // Before `super`, because it may throw, and the superclass registers the snapshot for closing.
     const version = store.acquireSnapshot();
     super(options);
     this.#store = store;

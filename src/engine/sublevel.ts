@@ -1,4 +1,4 @@
-/** A sublevel of a Themis database: abstract-level's, with a time to live for what it holds. */
+/** A sublevel of a Themis database: abstract-level's, with a default time to live. */
 import type { Readable } from 'node:stream';
 import {
   AbstractLevel,
@@ -11,13 +11,13 @@ import { checkTtl, type Lifetime, type PutStreamOptions, type ValueStat } from '
 import type { EntryMethods, TransactionOptions, ValueEntry } from './entry-methods.js';
 import type { StreamOptions } from './level-options.js';
 
-/** Any sublevel with such keys and values; abstract-level's types tell those of two databases apart. */
+/** Any sublevel with these key and value types, of whichever database. */
 export interface Sublevel<K, V> {
   keyEncoding(): Transcoder.Encoding<K, Uint8Array, K>;
   valueEncoding(): Transcoder.Encoding<V, Uint8Array, V>;
 }
 
-/** Throws THEMIS_CONFIG_INVALID when it is none. */
+/** Throws THEMIS_CONFIG_INVALID if it is not a sublevel. */
 export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Array, K, V> {
   if (sublevel instanceof AbstractLevel) return sublevel;
   const message = 'That is no sublevel; give what db.sublevel(name) returned.';
@@ -53,7 +53,7 @@ interface ByteMethods<K> {
   compactRange(start: K | Uint8Array, end: K | Uint8Array): Promise<void>;
 }
 
-/** The database that a sublevel lies in. */
+/** The database that contains a sublevel. */
 interface RootDatabase extends ByteMethods<Uint8Array> {
   transaction<T>(
     callback: (tx: RootTransaction) => Promise<T>,
@@ -69,7 +69,7 @@ export class ThemisSublevel<Parent, K, V>
   extends AbstractSublevel<Parent, Uint8Array, K, V>
   implements SublevelMethods<K, V>
 {
-  /** How long values live that are put without a `ttlMs`; undefined for no end. */
+  /** Time to live of values that are put without a `ttlMs`; undefined for none. */
   readonly ttlMs: number | undefined;
 
   readonly #root: RootDatabase;
@@ -89,7 +89,7 @@ export class ThemisSublevel<Parent, K, V>
     this.hooks.prewrite.add((operation: HookedOperation) => {
       giveTtl(operation, operation.sublevel ?? this);
     });
-    // A batch further up may name this sublevel; what is below gets the key alone.
+    // A batch on an ancestor may name this sublevel; lower levels then receive only the key.
     let above: HookedLevel | null = parent as HookedLevel;
     for (; above !== null; above = above.parent) above.hooks.prewrite.add(giveSublevelTtl);
   }
@@ -148,7 +148,7 @@ export class ThemisSublevel<Parent, K, V>
   }
 }
 
-/** One function for all levels: however many sublevels there are, a level keeps it once. */
+/** One hook function for all sublevels, so that each level registers it once. */
 function giveSublevelTtl(operation: HookedOperation): void {
   giveTtl(operation, operation.sublevel);
 }
@@ -160,7 +160,7 @@ function giveTtl(operation: HookedOperation, level: unknown): void {
   }
 }
 
-/** How long values live that are put into a level without a time. */
+/** The default time to live of a level. */
 export function ttlOf(level: unknown): number | undefined {
   return level instanceof ThemisSublevel ? level.ttlMs : undefined;
 }

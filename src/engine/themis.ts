@@ -52,7 +52,7 @@ import type { Watch } from './watch.js';
  * deferred open. Errors carry a stable `code`: abstract-level's `LEVEL_*` or `THEMIS_*`.
  */
 export class Themis<K = string, V = string> extends StoreLevel<K, V> {
-  /** Other ends have fewer. */
+  /** RemoteThemis declares fewer. */
   protected static readonly features: typeof levelManifest = levelManifest;
 
   readonly #location: string;
@@ -61,8 +61,8 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   #sagas: Sagas<Transaction<K, V>> | null = null;
 
   /**
-   * Options that Themis does not know go to abstract-level's hooks, as its users expect; `open`
-   * refuses them. `openWith` and `clock` are how tests put the store on other ports.
+   * Unknown options go to abstract-level's hooks, as its users expect; `open` refuses them.
+   * `openWith` and `clock` let tests inject another backend.
    */
   constructor(
     location: string,
@@ -83,12 +83,12 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     return this.#location;
   }
 
-  /** What is well and what is not, in sentences and numbers. */
+  /** A verdict, findings in sentences, and the status of devices and shards. */
   async health(): Promise<Health> {
     return this[openedStore]().health();
   }
 
-  /** Kernel, durability, positions, queues and what recovery did. */
+  /** Kernel, durability, positions, queues and the report of the last recovery. */
   async info(): Promise<StoreStatus> {
     return this[openedStore]().status();
   }
@@ -106,7 +106,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     const chunks = new StreamSource(source, options);
     try {
       const expiresMs = expiryOf(options, this.#clock);
-      // A write that is called later comes later: nothing is awaited without need.
+      // Awaits only if needed, so that later writes stay ordered after this one.
       if (this.status === 'opening') await this.#deferred();
       await this[openedStore]().putStream(this.#encodedKey(key), chunks, expiresMs);
     } catch (error) {
@@ -121,25 +121,27 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
    */
   getStream(key: K | Uint8Array, options: StreamOptions = {}): Readable {
     const { start, end, snapshot } = checkedRange(options);
-    // A key that is refused makes the stream fail, not this call.
+    // An invalid key fails the stream, not this call.
     const own = key instanceof Uint8Array ? Uint8Array.from(key) : key;
     const chunks = this.#chunks(own, { start, end }, snapshot);
     return Readable.from(chunks, { objectMode: false });
   }
 
-  /** What a key holds: its length, and how it is kept when it is large; undefined for no value. */
+  /** The length of a value, and its layout if it is large; undefined for no value. */
   async stat(key: K | Uint8Array): Promise<ValueStat | undefined> {
     const own = this.#encodedKey(key);
     return (await this.#ready()).stat(own);
   }
 
-  /** Bytes on disk of the keys in [start, end); what was written last may not be counted yet. */
+  /** Bytes on disk of the keys in [start, end); the newest writes may not be counted yet. */
   async approximateSize(start: K | Uint8Array, end: K | Uint8Array): Promise<number> {
     const { space } = await this.#ready();
     return space.approximateSize(this.#encoded(start), this.#encoded(end));
   }
 
-  /** Frees the disk space of what was deleted or replaced in [start, end). Happens by itself. */
+  /**
+   * Frees the disk space of deleted and replaced values in [start, end). Also runs automatically.
+   */
   async compactRange(start: K | Uint8Array, end: K | Uint8Array): Promise<void> {
     await (await this.#ready()).space.compact(this.#encoded(start), this.#encoded(end));
   }
@@ -151,10 +153,10 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /**
-   * Runs a callback whose reads and writes are one: all of it takes effect in one moment, or none.
-   * When another write comes between, the callback runs again; so it may only read and write `tx`.
+   * Runs a callback whose reads and writes take effect atomically, or not at all. After a conflict
+   * with another write the callback runs again, so it may only read and write `tx`.
    *
-   * Rejects with what the callback threw, after which nothing is written; with
+   * Rejects with the callback's error, after which nothing is written; or with
    * THEMIS_TRANSACTION_CONFLICT, THEMIS_DEADLINE_EXCEEDED or THEMIS_TRANSACTION_NESTED.
    */
   transaction<T>(
@@ -168,9 +170,8 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /**
-   * Replaces a value by what `change` makes of it, in a transaction. If that is undefined, nothing
-   * is written. A value that expires keeps its time unless another one is given. Resolves with what
-   * `change` returned.
+   * Replaces a value by the result of `change`, in a transaction, and resolves with it. Writes
+   * nothing if it is undefined. The value keeps its expiry unless another one is given.
    */
   update<T extends V | undefined>(
     key: K,
@@ -180,7 +181,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     return this.transaction((tx) => tx.update(key, change, options), options);
   }
 
-  /** Names the steps of a saga. Those that an earlier process left unfinished go on at once. */
+  /** Defines the steps of a saga. Sagas that an earlier process left unfinished resume at once. */
   registerSaga<Input = Json, Results extends object = Record<string, Json>>(
     name: string,
     definition: SagaDefinition<Input, Results, Transaction<K, V>>,
@@ -189,9 +190,9 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /**
-   * Runs the steps of a saga, also over crashes, and resolves with their results by name. The same
-   * id gives the same outcome. Rejects with THEMIS_SAGA_COMPENSATED after a step failed, and with
-   * THEMIS_SAGA_PARKED when it cannot go on by itself.
+   * Runs the steps of a saga, resuming after crashes, and resolves with their results by name. The
+   * same id gives the same outcome. Rejects with THEMIS_SAGA_COMPENSATED after a step failed, and
+   * with THEMIS_SAGA_PARKED when it cannot continue without `sagas.resume`.
    */
   saga<Results extends object = Record<string, Json>>(
     name: string,
@@ -201,12 +202,12 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     return this.#sagasHere().run(name, input, id) as Promise<Results>;
   }
 
-  /** Sagas that have not ended, and a way to go on with those that are parked. */
+  /** Lists unfinished sagas, and resumes parked ones. */
   get sagas(): Pick<Sagas<Transaction<K, V>>, 'list' | 'get' | 'resume'> {
     return this.#sagasHere();
   }
 
-  /** Transactions over several shards that have not ended, and a way to end them. */
+  /** Lists unfinished cross-shard transactions, and resolves them. */
   get transactions(): UnfinishedTransactions {
     return whenOpened(() => this.#ready());
   }
@@ -218,10 +219,10 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /**
-   * Commits from a version on, in the order in which they were made, and then each new one. Each is
-   * whole, as far as it is in the range, and has the version to go on from after a restart.
+   * Yields the commits after a version in order, and then each new one. A commit has all of its
+   * changes in the range, and the version to resume from after a restart.
    *
-   * `next` rejects with THEMIS_REVISION_COMPACTED when that version is older than what is kept.
+   * `next` rejects with THEMIS_REVISION_COMPACTED when the log no longer has that version.
    */
   watch<SubK, SubV>(options: SublevelWatchOptions<SubK, SubV>): Watch<SubK, SubV>;
   watch(options?: WatchOptions<K>): Watch<K, V>;
@@ -247,19 +248,19 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     return (await this.#ready()).blobs.addDevice(absolute(path), options.spare === true);
   }
 
-  /** Puts an empty folder in the place of a device; what that held is rebuilt there. */
+  /** Replaces a device by an empty folder, and rebuilds its fragments there. */
   async replaceDevice(device: number, path: string): Promise<DeviceStatus> {
     return (await this.#ready()).blobs.replaceDevice(device, absolute(path));
   }
 
-  /** Forgets a device; what it held is rebuilt on the others. Its folder stays as it is. */
+  /** Removes a device, and rebuilds its fragments on the others. Its folder is left untouched. */
   async removeDevice(device: number): Promise<void> {
     await (await this.#ready()).blobs.removeDevice(device);
   }
 
   /**
-   * Looks whether every large value is whole, by the index or for one key, and makes anew what is
-   * missing. Happens by itself; call it to wait for the end. Resolves with what was found.
+   * Surveys all large values by the index, or the value of one key, and rebuilds missing fragments.
+   * Also runs automatically; call it to wait for the end. Resolves with the findings.
    */
   async repair(options: RepairOptions<K> = {}): Promise<RepairJob> {
     const store = await this.#ready();
@@ -268,7 +269,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     return store.blobs.repair({ kind: 'key', key: this.#encodedKey(key) }, onProgress);
   }
 
-  /** Reads and verifies all large values at full speed, and repairs what is not as it was written. */
+  /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
   async scrub({ onProgress = () => undefined }: ProgressOptions = {}): Promise<RepairJob> {
     return (await this.#ready()).blobs.repair({ kind: 'scrub' }, onProgress);
   }
@@ -279,16 +280,16 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /**
-   * Writes a snapshot of the state, so that the log before the older snapshot can be dropped.
-   * Happens by itself as the log grows; call it before a backup or a planned stop.
+   * Writes a snapshot of the state, so that the log before the older snapshot can be dropped. Also
+   * runs automatically as the log grows; call it before a backup or a planned stop.
    */
   async takeSnapshot(): Promise<void> {
     await this[openedStore]().takeSnapshot();
   }
 
   /**
-   * Copies what the database holds now into a folder that `open` reads, while it is in use. An
-   * earlier backup there is replaced when the new one is complete; only what is new is written.
+   * Copies the current contents into a folder that `open` reads, while the database is in use. An
+   * earlier backup there is replaced when the new one is complete; only differences are written.
    */
   async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
     await this.#deferred();
@@ -310,7 +311,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     );
   }
 
-  /** As in abstract-level; the encodings say what types keys and values have. */
+  /** As in abstract-level; the encodings determine the types of keys and values. */
   override sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
     name: string | string[],
     options?: Omit<AbstractSublevelOptions<string, string>, keyof Encodings<KE, VE>> &
@@ -354,7 +355,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
       clock: this.#clock,
       opened: () => this.#ready(),
       meter: () => this[currentStore]?.sagaMeter ?? null,
-      // What cannot be created from here is behind a connection, and others use it, too.
+      // A database that cannot be created is behind a connection, and has other clients.
       isAlone: this.supports.createIfMissing,
     });
     return this.#sagas;
@@ -370,7 +371,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     yield* leasedChunks(store.leases, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
   }
 
-  /** Waits for an open that is under way, as abstract-level's own methods do. */
+  /** Waits for a pending open, as abstract-level's own methods do. */
   async #deferred(): Promise<void> {
     if (this.status === 'opening') await this.open({ passive: true });
   }

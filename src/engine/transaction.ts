@@ -91,7 +91,7 @@ export class Transaction<K = string, V = string> {
     return { value, version, expiresMs: this.#attempt.expiryOf(encoded) };
   }
 
-  /** Replaces a value by what `change` makes of it: see `Themis.update`. */
+  /** Replaces a value by the result of `change`: see `Themis.update`. */
   async update<T extends V | undefined>(
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
@@ -125,7 +125,7 @@ export class Transaction<K = string, V = string> {
     });
   }
 
-  /** Entries as of the call, what the transaction has written among them. */
+  /** Entries as of the call, including the transaction's own writes. */
   iterator(
     options: AbstractIteratorOptions<K, V> = {},
   ): AbstractIterator<TransactionLevel<K, V>, K, V> {
@@ -144,7 +144,7 @@ export class Transaction<K = string, V = string> {
     return this.#level.values(this.#with(options));
   }
 
-  /** A value that is in memory, or `far`: abstract-level reads it then, and refuses what it has to. */
+  /** A value that is in memory, or `far`: abstract-level then validates the call and reads it. */
   #near(
     key: K,
     options: ReadEncodings & { readonly snapshot?: unknown },
@@ -214,19 +214,19 @@ export class Transaction<K = string, V = string> {
   }
 }
 
-/** The database that a sublevel is of. */
+/** The database that contains a sublevel. */
 function rootOf<K, V>(level: TransactionLevel<K, V>): unknown {
   return 'db' in level ? level.db : level;
 }
 
-/** Options of abstract-level that lead a call to a transaction; it passes on what it does not know. */
+/** Options that route a call to a transaction; abstract-level passes unknown options on. */
 export function within<T extends object>(transaction: Partial<Attempt>, options: T): T {
   return { ...options, transaction };
 }
 
 /**
- * Reads are refused as soon as another write came between, and the callback runs again. One that
- * the callback has not awaited yet must not end the process meanwhile.
+ * A conflict rejects reads at once, and the callback runs again. A read that the callback has not
+ * awaited yet must not become an unhandled rejection.
  */
 function observed<T>(work: Promise<T>): Promise<T> {
   work.catch(() => undefined); // The caller gets the same promise, and the runner the conflict.

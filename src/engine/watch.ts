@@ -1,10 +1,9 @@
 /**
- * A watch: the commits of a store from a version on, in the order of the log, each once and whole.
- * Over several shards each has an order of its own, and a transaction comes as one commit a shard.
+ * A watch: the commits of a store after a version, in log order, each once and complete. Each shard
+ * has its own order, and a cross-shard transaction arrives as one commit per shard.
  *
- * It reads when its consumer asks and not before: a page of the log at a time. So a slow consumer
- * takes no memory, and a watch that nobody reads costs nothing but its object. When it has come to
- * the present, `next` waits for the next commit.
+ * It reads one page of the log at a time, on demand. So a slow consumer takes no memory, and an
+ * idle watch costs only its object. At the end of the log, `next` waits for the next commit.
  */
 import type { AbstractResource } from 'abstract-level';
 import { must, ThemisError } from '../base/index.js';
@@ -22,15 +21,15 @@ import {
 import type { KeyRange } from '../state/index.js';
 
 export type Change<K = string, V = string> =
-  /** `value` is undefined when it lies on devices: read it with `get` or `getStream`. */
+  /** `value` is undefined for a large value: read it with `get` or `getStream`. */
   | { readonly type: 'put'; readonly key: K; readonly value: V | undefined }
   | { readonly type: 'del'; readonly key: K; readonly value?: undefined };
 
 /** Watched changes of one write, batch or transaction. */
 export interface Commit<K = string, V = string> {
-  /** In the log of its shard. Watches of one shard go on behind this commit since this version. */
+  /** Index in its shard's log. As `since`, it resumes a watch of one shard after this commit. */
   readonly version: number;
-  /** Watch since this position to go on behind this commit, in any store. */
+  /** As `since`, it resumes a watch of any store after this commit. */
   readonly position: string;
   readonly changes: readonly Change<K, V>[];
 }
@@ -42,11 +41,11 @@ export interface WatchSource<K, V> {
   /** Null once the database is closed. */
   readonly feeds: () => Promise<ShardFeeds | null>;
   readonly range: KeyRange;
-  /** The versions that the first commits follow; the newest one where there is none. */
+  /** The version of each shard to begin after; the newest one for a shard that is missing. */
   readonly since: Versions | Promise<Versions>;
   readonly decodeKey: (key: Buffer) => K;
   readonly decodeValue: (value: Buffer) => V;
-  /** The database closes the watch with itself from now on, until the returned function is called. */
+  /** Makes the database close the watch with itself, until the returned function is called. */
   readonly attach: (watch: AbstractResource) => () => void;
 }
 
@@ -55,7 +54,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   readonly #commits: AsyncGenerator<Commit<K, V>, undefined, undefined>;
   #isClosed = false;
   #wake: () => void = () => undefined;
-  /** Calls of `next` that wait; they settle in their order. */
+  /** Pending calls of `next`; they settle in order. */
   #waiting = 0;
   #last: Promise<unknown> = Promise.resolve();
   #detach: () => void = () => undefined;
@@ -87,7 +86,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     return { done: true, value: undefined };
   }
 
-  /** Ends the watch; a `next` that waits is done. */
+  /** Ends the watch; a pending `next` resolves as done. */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#wake();
@@ -104,7 +103,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     while (!this.#isClosed) {
       const feeds = await this.#source.feeds();
       if (feeds === null) return;
-      const behind: [shard: number, feed: ChangeFeed][] = [];
+      const lagging: [shard: number, feed: ChangeFeed][] = [];
       const hasBegun = places.size > 0 || since.size > 0;
       for (const [shard, feed] of feeds) {
         const known = places.get(shard)?.after ?? since.get(shard);
@@ -112,14 +111,14 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
         const after = known ?? feed.version;
         if (after > feed.version) throw notReached(after, feed.version);
         if (!places.has(shard)) places.set(shard, { after, position: null });
-        if (after < feed.version) behind.push([shard, feed]);
+        if (after < feed.version) lagging.push([shard, feed]);
       }
-      if (behind.length === 0) await this.#wait(feeds, places);
-      for (const [shard, feed] of behind) yield* this.#commitsOf(shard, feed, places);
+      if (lagging.length === 0) await this.#wait(feeds, places);
+      for (const [shard, feed] of lagging) yield* this.#commitsOf(shard, feed, places);
     }
   }
 
-  /** Those of one page. */
+  /** Yields the commits of one page. */
   async *#commitsOf(
     shard: number,
     feed: ChangeFeed,
@@ -138,7 +137,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     places.set(shard, { after: page.upTo, position: page.position });
   }
 
-  /** Null when the watch was closed meanwhile, and the store with it. */
+  /** Null if the watch and its store were closed meanwhile. */
   async #page(feed: ChangeFeed, place: ChangePlace, range: KeyRange): Promise<ChangePage | null> {
     try {
       return await feed.read(place, range);
@@ -163,8 +162,8 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   }
 
   /**
-   * The log does not say whether an expiry had an effect. Where the key has a value, either it had
-   * none, or a later commit has put that value.
+   * The log does not record whether an expiry took effect. If the key has a value, either the
+   * expiry had no effect, or a later commit has put that value.
    */
   async #expired(
     feed: ChangeFeed,
@@ -176,7 +175,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     return new Set(expiries.filter((_, at) => must(areGone[at], 'one answer a key')));
   }
 
-  /** Until one of the shards has a further commit. */
+  /** Waits until one of the shards has a further commit. */
   async #wait(feeds: ShardFeeds, places: ReadonlyMap<number, ChangePlace>): Promise<void> {
     const ends: (() => void)[] = [];
     await new Promise<void>((resolve) => {

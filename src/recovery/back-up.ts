@@ -1,7 +1,7 @@
 /**
- * Copies a store, as it is at one moment, into a folder that `open` reads. The copy is a store of
- * its own: written, closed, opened again, and read whole before it takes its name. A copy that was
- * interrupted is continued by the next call.
+ * Copies a snapshot of a store into a folder that `open` reads. The copy is a store of its own: it
+ * is written, closed, reopened and verified before it gets its name. The next call continues an
+ * interrupted copy.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { ByteRate } from '../blob/index.js';
@@ -26,7 +26,7 @@ import { backupName, CopiedValues } from './copied-values.js';
 import { digestOf, Mirror, type MirrorProgress } from './mirror.js';
 
 export interface BackupOptions {
-  /** Bytes that are read in a second at most. Default: as fast as it goes. */
+  /** Most bytes read per second. Default: unlimited. */
   readonly bytesPerSecond?: number;
   readonly signal?: AbortSignal;
   readonly onProgress?: (progress: BackupProgress) => void;
@@ -62,13 +62,13 @@ export interface BackupTarget {
   readonly isRestored: boolean;
 }
 
-/** How often a copy begins again at another node of a cluster, and after how many milliseconds. */
+/** How often a copy restarts at another node of a cluster, and the delay in milliseconds. */
 const copiesMax = 5;
 const retryMs = 500;
 
 /**
- * Copies the source into the folder of the target. A node of a cluster that ends takes its
- * snapshots with it; the copy then goes on from a snapshot at the next leader.
+ * Copies the source into the folder of the target. When a node of a cluster stops, its snapshots
+ * are lost; the copy then continues from a snapshot at the next leader.
  */
 export async function backUp(
   ports: BackupPorts,
@@ -134,13 +134,13 @@ class HeldSource {
     this.#lease = store.leases.grant({ kind: 'backup' }, async () => undefined);
   }
 
-  /** Once, when it is not read any more. */
+  /** Call once, after the last read. */
   release(): void {
     if (this.#lease.close()) this.#store.releaseSnapshot(this.version);
   }
 }
 
-/** The store that is being made. */
+/** The store that is being written. */
 class Copy {
   readonly #ports: BackupPorts;
   readonly #folder: string;
@@ -203,7 +203,7 @@ class Copy {
   }
 }
 
-/** Whether anything was written after this version, other than the end of values that expired. */
+/** Whether anything but deletions of expired values was written after this version. */
 async function isWritten(store: PublicStore, version: number): Promise<boolean> {
   const feed = await store.changes({});
   let place: ChangePlace = { after: version, position: null };
@@ -217,13 +217,13 @@ async function isWritten(store: PublicStore, version: number): Promise<boolean> 
     }
     return false;
   } catch (error) {
-    // So much was written that the log does not have all of it.
+    // The log was truncated, so there were many writes.
     if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
     throw error;
   }
 }
 
-/** Throws when a large value cannot be read whole; what is left of others is made whole again. */
+/** Throws when a large value is lost; repairs those that are only degraded. */
 async function scrubLarge(store: PublicStore): Promise<void> {
   if (!store.blobs.inUse) return;
   const { success, errorMessage } = await store.blobs.repair({ kind: 'scrub' }, () => undefined);
@@ -231,7 +231,7 @@ async function scrubLarge(store: PublicStore): Promise<void> {
   throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
 }
 
-/** Holds the work to its rate, and ends it when the caller wants. */
+/** Limits the rate of the work, and aborts it on the caller's signal. */
 export class Pace {
   readonly #options: BackupOptions;
   readonly #rate: ByteRate;
@@ -266,7 +266,7 @@ export class Pace {
   }
 }
 
-/** Says where the work goes on. */
+/** Adds to an error how the copy can be continued. */
 function unfinished(error: unknown, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   const next = `The next call goes on from here; to give up, remove ${workFolderOf(folder)}.`;

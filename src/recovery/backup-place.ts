@@ -1,10 +1,10 @@
 /**
- * The folder that a copy of a store is made in, and how it gets its name when it is whole.
+ * The folder in which a copy of a store is written, and its rename when the copy is complete.
  *
- *   <folder>                        the complete copy; only ever a whole one
- *   <folder>.themis-new/lock        held by the call that works here
- *   <folder>.themis-new/store       the copy that is being made; the next call continues it
- *   <folder>.themis-new/earlier     the copy before it, while the two change places
+ *   <folder>                        the complete copy, never a partial one
+ *   <folder>.themis-new/lock        held by the running call
+ *   <folder>.themis-new/store       the copy in progress; the next call continues it
+ *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  */
 import { dirname, relative, sep } from 'node:path';
 import { codeOf, ThemisError } from '../base/index.js';
@@ -14,7 +14,7 @@ import { backupName } from './copied-values.js';
 
 export interface PlaceOptions {
   readonly fileSystem: FileSystem;
-  /** The folder of the store that is copied; the copy must not lie in it. */
+  /** The folder of the source store; the copy must not be inside it. */
   readonly source: string;
   readonly folder: string;
   /** Whether an earlier backup is replaced; otherwise the folder must be new or empty. */
@@ -36,8 +36,8 @@ export class BackupPlace {
   }
 
   /**
-   * Throws THEMIS_FOLDER_INVALID for a folder that is no place for a copy, before anything is
-   * written, and LEVEL_LOCKED while another call works there or somebody has the backup open.
+   * Throws THEMIS_FOLDER_INVALID for an unsuitable folder, before anything is written, and
+   * LEVEL_LOCKED while another call works there or the backup is open.
    */
   static async take(options: PlaceOptions): Promise<BackupPlace> {
     checkFolder(options);
@@ -51,7 +51,7 @@ export class BackupPlace {
     }
   }
 
-  /** The copy is whole: it takes the name, and what had it before is removed. */
+  /** Renames the complete copy, and removes the previous one. */
   async finish(): Promise<void> {
     const { fileSystem, folder } = this.#options;
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);

@@ -1,14 +1,14 @@
 /**
- * The file `backup` of a backup: marks the folder, and says which large value of the source each of
- * its own is a copy of, so that the next backup copies none twice.
+ * The file `backup` marks a folder as a backup, and maps each of its large values to the source's,
+ * so that the next backup copies none twice.
  *
  *   {"themis":"backup","format":1}
  *   {"blob":4294967297,"from":"0100000001000000a1b2c3d4e5f60718"}     a line for each copy
- *   {"complete":1234}                    the last line of a whole one, null while it changes
+ *   {"complete":1234}                    the last line of a complete one, null while it changes
  *
- * `from` is the number and the nonce in the source's manifest, which no other value ever has. A
- * line that a crash cut off, or that was never written, costs one copy and nothing else. `complete`
- * is the committed index of the backup: writes behind it are somebody else's.
+ * `from` is the number and the nonce in the source's manifest, which are unique. A torn or missing
+ * line costs one more copy and nothing else. `complete` is the committed index of the backup: later
+ * writes were not made by a backup.
  */
 import { messageOf, ThemisError } from '../base/index.js';
 import { type FileSystem, readWhole, writeWhole } from '../io/index.js';
@@ -33,7 +33,7 @@ export class CopiedValues {
     this.#sources = sources;
   }
 
-  /** Reads the file of a folder, or makes it. Throws THEMIS_FORMAT_NEWER and the system's errors. */
+  /** Reads or creates the file of a folder. Throws THEMIS_FORMAT_NEWER and system errors. */
   static open(fileSystem: FileSystem, folder: string): CopiedValues {
     const path = `${folder}/${backupName}`;
     const copied = new CopiedValues(fileSystem, path, new Map());
@@ -46,12 +46,12 @@ export class CopiedValues {
     return copied;
   }
 
-  /** The committed index with which the backup was whole; null while it is not. */
+  /** The committed index at which the backup was completed; null while it is incomplete. */
   get completeAt(): number | null {
     return this.#completeAt;
   }
 
-  /** Which value of the source this is a copy of, as `identityOf` names it. */
+  /** The `identityOf` of the source value that this is a copy of. */
   sourceOf(copy: BlobReference): string | undefined {
     return this.#sources.get(copy.blob);
   }
@@ -61,13 +61,13 @@ export class CopiedValues {
     this.#added.push(JSON.stringify({ blob, from }));
   }
 
-  /** Says that the backup is whole, with this committed index, or that it is not any more. */
+  /** Marks the backup as complete at this committed index, or with null as incomplete. */
   complete(committedIndex: number | null): void {
     this.#added.push(JSON.stringify({ complete: committedIndex }));
     this.save();
   }
 
-  /** Appends what was added; durable when it returns. */
+  /** Appends the added lines durably. */
   save(): void {
     if (this.#added.length === 0) return;
     const file = this.#fileSystem.open(this.#path, { access: 'read-write' });
@@ -116,7 +116,7 @@ function checkHeader(line: string, path: string): void {
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
 }
 
-/** Unique identity of a large value, over all stores. */
+/** Identity of a large value, unique across stores. */
 export function identityOf({ manifest }: BlobReference): string {
   return Buffer.from(manifest.slice(blobOffset, blobOffset + identityBytes)).toString('hex');
 }

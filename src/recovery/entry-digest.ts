@@ -1,4 +1,4 @@
-/** One digest of many entries in their order: of keys, and of values or what stands for them. */
+/** One digest over ordered entries: keys, and values or their identities. */
 import { createHash } from 'node:crypto';
 
 export class EntryDigest {

@@ -11,7 +11,7 @@ import {
 
 export type BackupEntry = Readonly<StoreEntry>;
 
-/** Read at a time: as many entries as have about so many bytes, if they are as those before them. */
+/** Target size of one read; the count is estimated from the previous entries. */
 const readBytes = 1 * MiB;
 const entriesMax = 256;
 const entriesAtFirst = 8;
@@ -23,7 +23,7 @@ export class EntryReader {
   #at = 0;
   #count = entriesAtFirst;
 
-  /** `read` is told of all entries that were read, before the first of them is given out. */
+  /** `read` is called with each page of entries before the first of them is returned. */
   constructor(
     cursor: StoreCursor,
     read: (entries: readonly BackupEntry[], bytes: number) => Promise<void>,
@@ -53,7 +53,7 @@ export class EntryReader {
   }
 }
 
-/** For a copy that is a cluster: it may keep values in its log that are large ones here. */
+/** Reads large values whole, for a target that is a cluster: it may store them inline. */
 export class WholeCursor implements StoreCursor {
   readonly #store: PublicStore;
   readonly #cursor: StoreCursor;
@@ -64,7 +64,7 @@ export class WholeCursor implements StoreCursor {
   }
 
   async nextv(): Promise<StoreEntry[]> {
-    // One at a time: each may be as long as a value can be.
+    // One at a time, because each may have the maximum size.
     const entries = await this.#cursor.nextv(1);
     for (const entry of entries) {
       if (entry[1] instanceof BlobReference) entry[1] = await this.#whole(entry[0], entry[1]);

@@ -1,7 +1,6 @@
 /**
- * Makes one store hold what another one held at a moment. Both are read in the order of their keys,
- * side by side; only what differs is written, so that a copy that was interrupted, or an earlier
- * one, costs what is new.
+ * Makes a target store equal to a snapshot of a source. Both are scanned side by side in key order,
+ * and only differences are written, so an interrupted or earlier copy is reused.
  */
 
 import { compareBytes, KiB } from '../base/index.js';
@@ -26,17 +25,17 @@ export interface MirrorOptions {
   /** Of a snapshot that stays open meanwhile. */
   readonly version: number;
   readonly target: PublicStore;
-  /** The target is one: its log may carry what is a large value in the source. */
+  /** A cluster may store inline what is a large value in the source. */
   readonly isCluster: boolean;
   readonly copied: CopiedValues;
-  /** Resolves when so many more bytes may be read; rejects to end the work. */
+  /** Resolves when this many more bytes may be read; rejects to abort. */
   readonly pace: (bytes: number) => Promise<void>;
   readonly onProgress: (progress: MirrorProgress) => void;
 }
 
-/** After which a batch is written. */
+/** Size at which a batch is written. */
 const batchBytes = 256 * KiB;
-/** Batches on their way to the disk. */
+/** Batches that are written concurrently. */
 const batchesAtOnce = 16;
 
 export class Mirror {
@@ -64,7 +63,7 @@ export class Mirror {
     };
   }
 
-  /** Writes what the target lacks. Resolves to the digest of all that the source has, when durable. */
+  /** Writes the differences. Resolves with the digest of the source once they are durable. */
   async run(): Promise<string> {
     const { source, target, version, isCluster, copied } = this.#options;
     const cursor = source.iterate(userRange({}), version);
@@ -100,7 +99,7 @@ export class Mirror {
     this.#writeBatch();
   }
 
-  /** Of each entry of the source, once. */
+  /** Counts and digests each entry of the source once. */
   async #read(entries: readonly BackupEntry[], bytes: number): Promise<void> {
     for (const [key, value, expiresMs = 0] of entries) {
       const bytes = value instanceof BlobReference ? identityOf(value) : value;
@@ -171,7 +170,7 @@ export class Mirror {
     written.finally(() => this.#writes.delete(written));
   }
 
-  /** A batch is only a faster way to write many: shards take theirs one by one. */
+  /** Batches are only for speed and need no atomicity, so shards may take their keys one by one. */
   async #commit(batch: readonly WriteOperation[]): Promise<void> {
     const { target, isCluster } = this.#options;
     if (isCluster) await Promise.all(batch.map((operation) => target.write([operation])));
@@ -183,7 +182,7 @@ export class Mirror {
   }
 }
 
-/** Reads a copy back: the digest that `Mirror.run` had, when every byte of it is right. */
+/** Reads a copy back; the digest equals that of `Mirror.run` if every byte is right. */
 export async function digestOf(
   { target, copied, pace }: Pick<MirrorOptions, 'target' | 'copied' | 'pace'>,
   onProgress: (entries: number, bytes: number) => void,

@@ -1,11 +1,11 @@
 /**
- * Takes a snapshot of the state whenever the log has grown by `snapshotLogBytes` (or by the size
- * of the last snapshot, if that is more), keeps two, and truncates the log behind the older one.
- * Snapshots come sooner when the log takes a large part of the space that is left; on a full disk
- * one is kept.
+ * Takes a snapshot of the state whenever the log has grown by `snapshotLogBytes` (or by the size of
+ * the last snapshot, if that is more), keeps two, and truncates the log up to the older one.
+ * Snapshots come sooner when the log takes a large part of the free space; on a full disk one is
+ * kept.
  *
- * Order matters: the snapshot is verified and named, then what is applied is synced, then the log
- * is truncated. A crash anywhere leaves more than is needed, never less.
+ * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
+ * truncated. A crash at any point leaves more data than needed, never less.
  */
 import { isThemisError, MiB, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -19,27 +19,27 @@ export interface CheckpointOptions {
   readonly snapshotLogBytes: number;
   /** Snapshots on disk at open, newest first. */
   readonly snapshots: readonly CheckpointResult[];
-  /** Writes a snapshot of what is applied now; `waitFor` is applied before. */
+  /** Writes a snapshot of the applied state. */
   readonly write: () => Promise<CheckpointResult>;
-  /** Removes all snapshots but so many of the newest. */
+  /** Removes all but the newest `kept` snapshots. */
   readonly prune: (kept: number) => Promise<void>;
   /** Resolves when everything committed now is applied. */
   readonly whenApplied: () => Promise<void>;
-  /** Makes the applied state durable; resolves with the index that is. */
+  /** Makes the applied state durable; resolves with its durable index. */
   readonly syncState: () => Promise<number>;
   readonly truncateLog: (index: number) => Promise<void>;
-  /** Bytes of log written so far, ever growing. */
+  /** Bytes of log written since the open; never decreases. */
   readonly logBytes: () => number;
   /** Bytes of log that were there at open. */
   readonly loggedBytes: number;
   readonly taken: (snapshot: CheckpointResult) => void;
-  /** Bytes that may be written before only deletes are accepted; without it any number. */
+  /** Bytes that may be written before the log accepts only deletes. Default: unlimited. */
   readonly spaceLeft?: () => number;
   /** Decides when to call `begin` once a snapshot is due; by default that is at once. */
   readonly due?: () => void;
 }
 
-/** Lack of space is no reason for a snapshot before the log has grown by so many bytes. */
+/** Low space does not trigger a snapshot before the log has grown by this many bytes. */
 const spaceIntervalMin = 4 * MiB;
 
 export class Checkpoint {
@@ -75,25 +75,25 @@ export class Checkpoint {
     return this.#running !== null;
   }
 
-  /** Has the log grown by so many intervals since the last snapshot? */
+  /** Whether the log has grown by `intervals` snapshot intervals since the last snapshot. */
   isDue(intervals = 1): boolean {
     if (this.#running !== null) return false;
     return this.#options.logBytes() - this.#takenAtBytes >= intervals * this.#interval();
   }
 
-  /** The log has grown. */
+  /** Called after each commit. */
   committed(): void {
     if (!this.isDue()) return;
     if (this.#options.due === undefined) this.begin();
     else this.#options.due();
   }
 
-  /** Takes a snapshot; a failure is kept for health(), and tried again after another interval. */
+  /** Starts a snapshot. A failure is stored for health(), and retried after another interval. */
   begin(): void {
     this.take().catch((error: unknown) => this.#failed(error));
   }
 
-  /** Takes a snapshot now, after one that is under way. */
+  /** Takes a snapshot, after the running one if there is any. */
   async take(): Promise<void> {
     return this.alone(() =>
       this.#run().finally(() => {
@@ -102,7 +102,7 @@ export class Checkpoint {
     );
   }
 
-  /** Runs `work` while no snapshot is written: one keeps old values from being compacted. */
+  /** Runs `work` while no snapshot is written: a snapshot keeps old values from being compacted. */
   async alone(work: () => Promise<void>): Promise<void> {
     while (this.#running !== null)
       await this.#running.catch((error: unknown) => this.#failed(error));
@@ -115,7 +115,7 @@ export class Checkpoint {
     return this.#running;
   }
 
-  /** Waits for a snapshot that is under way; its failure is in `failure`. */
+  /** Waits for a running snapshot; its error goes to `failure`. */
   async close(): Promise<void> {
     this.#closed = true;
     await this.#running?.catch((error: unknown) => this.#failed(error));

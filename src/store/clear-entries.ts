@@ -1,4 +1,4 @@
-/** Deletes keys in rounds of bounded batches, and nothing that was written later. */
+/** Deletes keys in bounded batches, except keys that were written after a given version. */
 import { must, ThemisError } from '../base/index.js';
 import type { StoreCursor } from '../state/index.js';
 import { nameOf } from '../transaction/index.js';
@@ -14,8 +14,8 @@ interface ClearedStore {
 const keysMax = 1000;
 
 /**
- * Deletes up to `limit` keys of a cursor that were not written behind the version `upTo`, and
- * closes it; returns how many.
+ * Deletes up to `limit` keys of a cursor that were not written after version `upTo`, and closes the
+ * cursor. Returns the number deleted.
  */
 export async function clearEntries(
   store: ClearedStore,
@@ -37,7 +37,7 @@ export async function clearEntries(
   return deleted;
 }
 
-/** Deletes those of the keys that were not written behind the version `upTo`; returns how many. */
+/** Deletes the keys that were not written after version `upTo`; returns their number. */
 export async function deleteOlder(
   store: ClearedStore,
   keys: readonly Uint8Array[],
@@ -49,7 +49,7 @@ export async function deleteOlder(
   }
 }
 
-/** Null when one of the keys was written meanwhile: none was deleted then. */
+/** Returns null, and deletes nothing, if one of the keys was written concurrently. */
 async function tryToDelete(
   { committer, reader }: ClearedStore,
   keys: readonly Uint8Array[],
@@ -68,7 +68,7 @@ async function tryToDelete(
       throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'A key was written meanwhile.');
     };
     const operations = old.map((key) => ({ type: 'del', key }) as const);
-    // Not through the writer: there it would come behind what was called later than the clearing.
+    // Bypasses the ValueWriter, which would queue it after writes called later than the clear.
     if (old.length > 0) await committer.writeChecked(operations, { check, place: null });
     return old.length;
   } catch (error) {

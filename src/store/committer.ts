@@ -1,10 +1,9 @@
 /**
- * The write path: encodes an atomic batch into the shared ring, proposes it, and answers its writer
- * when it is committed. Writers that find no room wait in order, bounded by their memory.
+ * The write path: encodes an atomic batch into the shared ring, proposes it, and acknowledges it
+ * when it is committed. Writers that find no room wait in a WriterQueue.
  *
- * Invariants: a writer is answered exactly once; nothing is acknowledged that is not committed;
- * writes take effect in the order in which they were called; a failed log rejects every writer
- * whose outcome is open.
+ * Invariants: each write settles exactly once; only committed writes are acknowledged; writes take
+ * effect in call order; a failed log rejects every unsettled write.
  */
 import { assert, isThemisError, messageOf, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -40,7 +39,6 @@ import {
 import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
 import { type OperationsAt, type Waiting, type WaitingWrite, WriterQueue } from './writer-queue.js';
 
-/** Waits until an index is committed. */
 interface CommitWaiter {
   readonly index: number;
   readonly resolve: Resolve;
@@ -52,9 +50,9 @@ export interface CommitterOptions {
   readonly pending: PendingIndex;
   /** Longest command that fits this log, in bytes. */
   readonly commandBytesMax: number;
-  /** Told what a writer was refused with after its call returned; what a call throws is not. */
+  /** Called with errors that reject a write asynchronously, not with those that a call throws. */
   readonly rejected: (error: unknown) => void;
-  /** Called with the time at which a value expires that was proposed. */
+  /** Called with the expiry time of each proposed value that has one. */
   readonly expiring: (expiresMs: number) => void;
   /** Memory of writers that may wait for room. Default limits.writersWaitingBytesMax. */
   readonly waitingBytesMax?: number;
@@ -73,7 +71,7 @@ export class Committer {
   #ended: ThemisError | null = null;
   /** Keys of the commands that were proposed here, while a transaction is open. */
   readonly recentWrites = new RecentWrites();
-  /** Writes of locked keys wait, and so do those behind them. */
+  /** A write of a locked key waits, and so do all later writes. */
   readonly locks = new KeyLocks();
 
   constructor(options: CommitterOptions) {
@@ -88,7 +86,7 @@ export class Committer {
     this.locks.released = () => this.roomFreed();
   }
 
-  /** Why nothing can be written, or null. */
+  /** The error that refuses all writes, or null. */
   get failure(): ThemisError | null {
     return this.#ended;
   }
@@ -128,7 +126,7 @@ export class Committer {
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
   }
 
-  /** Writes an atomic batch that is made for its index, when it is known. */
+  /** Writes an atomic batch that is built for its log index. */
   writeAt(operationsAt: OperationsAt): Promise<void> {
     if (this.#ended !== null) throw this.#ended;
     const operations = operationsAt(this.#log.proposedIndex + 1);
@@ -142,7 +140,7 @@ export class Committer {
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
   }
 
-  /** Writes an atomic batch if the check lets it. The caller does not change its bytes any more. */
+  /** Writes an atomic batch if the check passes. The caller must not reuse the buffers. */
   writeChecked(operations: readonly WriteOperation[], options: WriteCheck): Promise<void> {
     const { check, place, isAhead = false, number: numberOf = noNumber } = options;
     if (this.#ended !== null) throw this.#ended;
@@ -168,19 +166,19 @@ export class Committer {
     return isAhead ? this.#waiting.addAhead(write) : this.#waiting.add(write);
   }
 
-  /** Whether `writeChecked` proposes these operations at once if they go ahead of all who wait. */
+  /** Whether `writeChecked` with `isAhead` would propose these operations at once. */
   hasRoomAhead(operations: readonly WriteOperation[]): boolean {
     if (this.#ended !== null) throw this.#ended;
     const bytes = checkedBytes(operations, this.#commandBytesMax);
     return this.#roomAhead(sizeOf(operations, bytes)) >= 0;
   }
 
-  /** A transaction begins to read what is proposed; writes behind that are recorded for it. */
+  /** Begins a transaction at the proposed index; later writes are recorded for its validation. */
   beginTransaction(): Reader {
     return this.recentWrites.begin(this.#log.proposedIndex);
   }
 
-  /** Takes a place behind the writers that wait; it is reached when all of those are proposed. */
+  /** Reserves a place after the waiting writers; it is reached when all of them are proposed. */
   takePlace(): WritePlace {
     if (this.#ended !== null) throw this.#ended;
     return this.#waiting.addPlace();
@@ -195,7 +193,7 @@ export class Committer {
     });
   }
 
-  /** Answers the writers of everything up to `index`. */
+  /** Acknowledges all writes up to `index`. */
   committed(index: number): void {
     this.#open.resolveUpTo(index);
     if (this.#onCommitted.length > 0) {
@@ -206,7 +204,7 @@ export class Committer {
     if (this.#open.size === 0) this.#onAnswered.wake();
   }
 
-  /** Resolves when every proposal is answered, by a commit or by a failure. */
+  /** Resolves when every proposal is committed or has failed. */
   async answered(): Promise<void> {
     if (this.#open.size > 0) await this.#onAnswered.wait();
   }
@@ -216,7 +214,7 @@ export class Committer {
     return this.#waiting.drained();
   }
 
-  /** Room was freed: lets waiting writers in, in order. */
+  /** Proposes waiting writes in order, as long as there is room. */
   roomFreed(): void {
     const waiting = this.#waiting;
     for (let next = waiting.first; next !== undefined; next = waiting.first) {
@@ -235,8 +233,8 @@ export class Committer {
   }
 
   /**
-   * Refuses all who wait. Commands from `firstUnproposed` on never left this replica; those before
-   * may yet be committed by another leader.
+   * Rejects all unsettled writes. Commands from `firstUnproposed` on never left this replica;
+   * another leader may still commit earlier ones.
    */
   leadershipLost(firstUnproposed: number): void {
     this.recentWrites.reset();
@@ -248,7 +246,7 @@ export class Committer {
     this.#onAnswered.wake();
   }
 
-  /** The log or the state has failed: nothing open will be acknowledged, nothing new is taken. */
+  /** After a failure of the log or the state: rejects unsettled writes and refuses new ones. */
   fail(error: unknown): ThemisError {
     const failure = isThemisError(error)
       ? error
@@ -269,7 +267,7 @@ export class Committer {
     return failure;
   }
 
-  /** The engine is closing: waiting writers are refused, proposed ones are still answered. */
+  /** Rejects waiting writes and refuses new ones; proposed writes still settle. */
   close(): void {
     this.#ended ??= new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
     this.#refuseWaiting(this.#ended);
@@ -290,7 +288,7 @@ export class Committer {
     return this.#reserve(size);
   }
 
-  /** Room for a write that does not wait for locks, nor for those who do. */
+  /** Reserves room for a write that bypasses locks and the writers waiting for them. */
   #roomAhead(size: WriteSize): number {
     return this.#waiting.hasAhead ? -1 : this.#reserve(size);
   }
@@ -300,7 +298,7 @@ export class Committer {
     return locks.areHeld && operations.some(({ key }) => !locks.isWritable(nameOf(key)));
   }
 
-  /** Null when the log refuses this writer (a full disk), who is told so; -1 without room. */
+  /** Returns -1 without room, and null after rejecting the writer (on a full disk, for example). */
   #reserveFor(writer: WaitingWrite): Ready | -1 | null {
     try {
       if (writer.operations !== null && this.#areLocked(writer.operations)) return -1;
@@ -334,17 +332,18 @@ export class Committer {
       const { type, key, expiresMs } = operation;
       const next = writeCommandOperation(memory, at, operation);
       const isExpiry = type === 'del' && expiresMs !== undefined;
-      // Only the state can say whether an expiry deletes the value; reads pass over that anyway.
+      // Only the state decides whether an expiry deletes the value; reads skip expired values
+      // anyway.
       if (!isExpiry) this.#pending.add(at, index);
       if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
-      // No transaction reads the others' records.
+      // No transaction reads the records that stay with the shard.
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
       at = next;
     }
     return this.#log.propose(bytes, number);
   }
 
-  /** The caller may reuse its buffers after the call; what waits needs its own. */
+  /** Copies the operations: the caller may reuse its buffers after the call. */
   #waitWith(
     operations: readonly WriteOperation[],
     bytes: number,
@@ -359,7 +358,7 @@ export class Committer {
 
 const noNumber = (): undefined => undefined;
 
-/** A writer that was let in: what it writes, and where. */
+/** The operations of a waiting writer, and the room reserved for them. */
 interface Ready {
   readonly operations: readonly WriteOperation[];
   readonly offset: number;

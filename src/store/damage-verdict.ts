@@ -1,28 +1,28 @@
 /**
- * Decides whether a damaged log may be used: damaged records that the state has applied already
- * are needed by nobody; anything else stops the start, unless its loss was accepted.
+ * Decides whether a damaged log may be used. Damaged records that the state has applied are not
+ * needed; any other damage fails the open, unless the loss is accepted.
  *
- *   lost range of the command stream    state has applied    verdict
- *   ends at or before what is applied   everything in it     proved unneeded
- *   ends later, or its end is unknown   not everything       refused, or accepted with the option
- *   in a batch with records behind it   not those            refused: the batch is not read again
- *   log ends before what is applied     more than the log    refused, or accepted with the option
+ *   lost range of the command stream     state has applied    verdict
+ *   ends at or before the applied index  all of it            not needed
+ *   ends later, or its end is unknown    not all of it        refused, or accepted with the option
+ *   in a batch with later records        not those records    refused: the batch is not read again
+ *   log ends before the applied index    more than the log    refused, or accepted with the option
  */
 import { ThemisError } from '../base/index.js';
 import { type Damage, segmentSequence } from '../wal/index.js';
 import { commandStream, type LogReport } from './backend/log-service.js';
 
-/** Of the batch that a new log begins with. */
+/** Number of the first batch of a new log. */
 const firstBatchNumber = 1;
 
 export interface LogVerdict {
-  /** A sentence for each thing that was found and may be lived with. */
+  /** One sentence for each tolerated damage. */
   readonly notes: readonly string[];
-  /** True when the log should be replaced by a snapshot soon: it has damage in it. */
+  /** The log is damaged, so a snapshot should replace it soon. */
   readonly snapshotWanted: boolean;
-  /** True when the log's stream must go on behind a gap: at what the state has. */
+  /** The command stream must continue after a gap, at the applied index. */
   readonly restartLog: boolean;
-  /** True when it was accepted that the log ends before the state: the next open must see that. */
+  /** The loss of the log's end was accepted; the next open must find a record of that. */
   readonly isLossAccepted: boolean;
 }
 
@@ -61,14 +61,14 @@ export function judgeLog(
 }
 
 /**
- * Whether the log lacks records that the state has. A log without records may be one that was
- * truncated behind a snapshot; one that never held any, below a state that does, was lost.
+ * Whether the log lacks records that the state has. An empty log may have been truncated after a
+ * snapshot; a log that never held a record, beside a state that has some, was lost.
  */
 function isShort({ lastIndex, tail }: LogReport, appliedIndex: number): boolean {
   return lastIndex < appliedIndex && (lastIndex !== 0 || tail.batchNumber === firstBatchNumber);
 }
 
-/** Whether the batch with the first record that the state lacks is the damaged one. */
+/** Whether the damaged batch holds the first record that the state lacks. */
 function isInTheWay({ file, offset }: Damage, { replayFrom }: LogReport): boolean {
   const sequence = segmentSequence(file.slice(file.lastIndexOf('/') + 1));
   return sequence === replayFrom?.sequence && offset === replayFrom.offset;
@@ -111,7 +111,7 @@ function hasLater({ lost }: Damage, appliedIndex: number): boolean {
   });
 }
 
-/** Where a log is damaged, and how, for people. */
+/** Describes the place and kind of a damage for an operator. */
 export function damageText({ file, offset, bytes, what }: Damage): string {
   return `${file} is damaged at offset ${offset} (${bytes} bytes): ${what}`;
 }

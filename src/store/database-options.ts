@@ -1,4 +1,4 @@
-/** The options of a database as its caller means them: checked, with whole paths. */
+/** Validates the options of a database and makes their paths absolute. */
 import { resolve } from 'node:path';
 import {
   optionTable,
@@ -7,7 +7,7 @@ import {
   validateOptions,
 } from '../config/index.js';
 
-/** Options that Themis does not know are left out. Throws THEMIS_CONFIG_INVALID. */
+/** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
   return wholePaths(validateOptions(absolute(location), knownOptions(options)));
 }
@@ -21,7 +21,7 @@ function wholePaths(options: ValidatedOptions): ValidatedOptions {
   });
 }
 
-/** Files are named by their whole path: the process may change its folder later. */
+/** Paths are made absolute because the process may change its working directory. */
 export function absolute(location: string): string {
   return typeof location === 'string' && location !== '' ? resolve(location) : location;
 }

@@ -1,4 +1,4 @@
-/** The write path of one log, and the sweeper that it tells of values that expire. */
+/** Builds the committer of one log together with its expiry sweeper. */
 import { earliestExpiries, type KeyValueStore } from '../state/index.js';
 import type { Backend } from './backend/backend.js';
 import type { StateClient } from './backend/state-client.js';
@@ -20,7 +20,7 @@ export function createExpiringCommitter({
 }: ExpiringCommitterDeps): { readonly committer: Committer; readonly expiries: ExpirySweeper } {
   const committer = new Committer({
     ...options,
-    expiring: (expiresMs) => expiries.noted(expiresMs),
+    expiring: (expiresMs) => expiries.schedule(expiresMs),
   });
   const expiries = new ExpirySweeper({
     clock: backend.expiryClock,

@@ -1,10 +1,10 @@
 /**
- * Deletes expired values, which reads pass over already. It runs where writes are proposed: in the
+ * Deletes expired values, which reads already skip. It runs where writes are proposed: in a plain
  * store, or at the leader of a shard.
  *
- * One round at a time takes the earliest entries of the list of expiries and proposes their end; it
- * is bounded in keys and bytes. A timer waits for the next value to expire. While no value does,
- * there is no timer. A round that fails, on a full disk for example, is tried again.
+ * One round at a time proposes the deletion of the earliest entries of the expiry list, bounded in
+ * keys and bytes. A timer waits for the next expiry; without one there is no timer. A failed round
+ * (on a full disk, for example) is retried.
  */
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import type { Expiry } from '../state/index.js';
@@ -13,29 +13,29 @@ import { SteadyWall } from './steady-wall.js';
 export interface ExpirySweeperDeps {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** The list of expiries behind an entry, when all that is proposed now is applied. */
+  /** Reads the expiry list after an entry, once everything proposed so far is applied. */
   readonly earliest: (count: number, after: Expiry | null) => Promise<readonly Expiry[]>;
-  /** Writes the end of these values. */
+  /** Writes the deletion of these values. */
   readonly expire: (due: readonly Expiry[]) => Promise<void>;
 }
 
 /** Values of one round ... */
 export const sweepKeysMax = 1_000;
-/** ... and bytes of keys, so that they fit one command of any log. */
+/** ... and bytes of their keys, so that they fit one command of any log. */
 const sweepBytesMax = 16 * 1024;
-/** From the moment when a value expires until it is deleted, at most; rounds come no closer. */
+/** Longest delay from an expiry to its deletion, and shortest interval between rounds. */
 const sweepPauseMs = 1_000;
-/** After a failure. */
+/** Delay after a failed round. */
 const retryMs = 10_000;
-/** The wall clock may be set while a timer waits. */
+/** The wall clock may be adjusted while a timer waits. */
 const timerMsMax = 60_000;
 
 export class ExpirySweeper {
   readonly #deps: ExpirySweeperDeps;
   readonly #wall: SteadyWall;
   #timer: TimerHandle | null = null;
-  /** Monotonic time at which the timer rings. */
-  #ringsAtMs = 0;
+  /** Monotonic time at which the timer fires. */
+  #firesAtMs = 0;
   #isSweeping = false;
   #isRunning = false;
 
@@ -44,18 +44,18 @@ export class ExpirySweeper {
     this.#wall = new SteadyWall(deps.clock);
   }
 
-  /** Looks for what the state has, in a moment, and goes on from there. */
+  /** Schedules a first round, which reads the expiry list of the state. */
   start(): void {
     this.#isRunning = true;
     this.#wakeAfter(sweepPauseMs);
   }
 
-  /** A value was written that expires then. */
-  noted(expiresMs: number): void {
+  /** Called with the expiry time of a written value. */
+  schedule(expiresMs: number): void {
     this.#wakeAfter(expiresMs - this.#deps.clock.wallMs());
   }
 
-  /** A round that is under way writes nothing more. */
+  /** A running round writes nothing after this. */
   stop(): void {
     this.#isRunning = false;
     this.#timer?.cancel();
@@ -67,9 +67,9 @@ export class ExpirySweeper {
     const { clock, timers } = this.#deps;
     const boundedMs = Math.min(timerMsMax, Math.max(sweepPauseMs, delayMs));
     const atMs = clock.monotonicMs() + boundedMs;
-    if (this.#timer !== null && this.#ringsAtMs <= atMs) return;
+    if (this.#timer !== null && this.#firesAtMs <= atMs) return;
     this.#timer?.cancel();
-    this.#ringsAtMs = atMs;
+    this.#firesAtMs = atMs;
     this.#timer = timers.after(boundedMs, () => {
       this.#timer = null;
       this.#sweep();
@@ -83,7 +83,7 @@ export class ExpirySweeper {
     }
     this.#isSweeping = true;
     this.#rounds()
-      // The store counts what a write failed with, and a later round finds the same entries.
+      // The store counts the error, and a later round finds the same entries.
       .catch(() => this.#wakeAfter(retryMs))
       .finally(() => {
         this.#isSweeping = false;
@@ -91,8 +91,8 @@ export class ExpirySweeper {
   }
 
   async #rounds(): Promise<void> {
-    // LevelDB is slow to pass over what it has just deleted. For what is noted before `last`
-    // meanwhile there is a timer.
+    // LevelDB is slow to skip fresh tombstones. A timer covers entries that are added before `last`
+    // meanwhile.
     let last: Expiry | null = null;
     while (this.#isRunning) {
       const earliest: readonly Expiry[] = await this.#deps.earliest(sweepKeysMax, last);
@@ -107,7 +107,7 @@ export class ExpirySweeper {
   }
 }
 
-/** As many as one round may take; one at least. */
+/** The entries that fit one round; at least one. */
 function firstRound(due: readonly Expiry[]): readonly Expiry[] {
   let bytes = 0;
   const end = due.findIndex(({ key }) => {

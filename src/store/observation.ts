@@ -1,4 +1,4 @@
-/** What a running store shows: metrics, their optional port, and its status. */
+/** The metrics of a running store, their optional port, and its status. */
 import type { ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
@@ -27,14 +27,14 @@ export interface ObservedDeps {
   readonly leases: SnapshotLeases;
   readonly checkpoint: Checkpoint;
   readonly recovery: RecoveryReport;
-  /** Since the open; a replica has none of them. */
+  /** Since the open. */
   readonly rebuilds: Pick<StateRenewal, 'rebuilds' | 'lastRebuild'>;
-  /** How the log syncs here. */
+  /** The sync mode of the log. */
   readonly syncMode: string;
   readonly openWriters: () => number;
   /** Why the store cannot serve, or null. */
   readonly failure: () => ThemisError | null;
-  /** Brings the gauges of large values up to date. */
+  /** Updates the gauges of large values. */
   readonly sampleBlobs: () => void;
 }
 

@@ -1,4 +1,4 @@
-/** The writers whose commands were proposed and are not answered, by index: two circular arrays. */
+/** The callbacks of proposed, unsettled writes by log index, in two circular arrays. */
 
 export type Resolve = () => void;
 export type Reject = (error: unknown) => void;
@@ -19,7 +19,7 @@ export class OpenProposals {
     return this.#next - this.#first;
   }
 
-  /** Entries of other kinds, and other leaders', have indexes, too: nobody waits for those. */
+  /** Indexes may have gaps: entries of other kinds or other leaders have no waiting writer. */
   add(index: number, resolve: Resolve, reject: Reject): void {
     if (index !== this.#next) this.#skipTo(index);
     if (this.size > this.#mask) this.#grow();

@@ -9,7 +9,7 @@ import { findInLog, StateReader } from './backend/state-reader.js';
 import type { Recovered, StoreOpening } from './opening.js';
 import type { ReadChanges } from './store-changes.js';
 
-/** Reads of what is pending, in the backlog, or applied; a damaged record of the state is noted. */
+/** Reads pending writes, the backlog and the state; marks the state corrupt on a damaged record. */
 export function createReader(opening: StoreOpening, recovered: Recovered, pending: PendingIndex) {
   const { backend, shared, metrics } = opening;
   const { readHandle: store, marker } = recovered;
@@ -71,7 +71,7 @@ export function createChangeReader(
   const { directory } = setting;
   const { segmentBytes } = report;
   return async (place, range, upTo) => {
-    // After `upTo` was committed: the log is written behind it.
+    // `upTo` is committed, so the log's position is past it.
     const { position: limit } = await log.status<LogWriterStatus>();
     const query = { ...place, range, upTo, stream: commandStream };
     return backend.compute('read-changes', {

@@ -1,13 +1,12 @@
 /**
- * Opens a folder, step by step; every step that was taken is undone when a later one fails.
+ * Opens a folder step by step; a failing step undoes the earlier ones.
  *
  *   1  lock       one process at a time
- *   2  folder     identity, or a new folder
- *   3  prepare    snapshots are looked through, the state is audited, then opened or rebuilt, with
- *                 the handle for reads
- *   4  log        superblock, recovery, ballot; what the state has not yet becomes the backlog
- *   5  decide     is what the log lost, if anything, in the state already?
- *   6  serve      the state thread applies the backlog behind the first reads
+ *   2  folder     read its identity, or create it
+ *   3  prepare    list the snapshots, audit the state, open or rebuild it with the read handle
+ *   4  log        superblock, recovery, ballot; records that the state lacks become the backlog
+ *   5  decide     refuse if the log lost records that the state lacks
+ *   6  serve      the state thread applies the backlog while reads begin
  */
 
 import { bufferOf, isThemisError, Undo } from '../base/index.js';
@@ -114,7 +113,7 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
   if (verdict.restartLog) await log.restart(commandStream);
   const readHandle = new SwitchedStore(await opener.handle());
   const marker = new CorruptionMarker(async (error) => {
-    await backend.compute('doubt-state', { ...setting, why: error.message });
+    await backend.compute('mark-corrupt', { ...setting, why: error.message });
     state.replace(error);
   });
   const renewal = createRenewal(opening, { setting, log, report, readHandle, marker });
@@ -174,8 +173,8 @@ function createRenewal(
 }
 
 /**
- * Sets aside snapshots that are newer than log and state. They are of another life of the folder: a
- * backup was copied over it. New snapshots with lower indexes would be pruned in their place.
+ * Sets aside snapshots that are newer than log and state: a backup was copied over the folder.
+ * Otherwise new snapshots, with lower indexes, would be pruned in their place.
  */
 function withoutNewer(
   { fileSystem }: Backend,
@@ -193,7 +192,7 @@ function withoutNewer(
 }
 
 /**
- * Prepares the state, then starts the log: at once in a new folder, where both are empty. Both
+ * Prepares the state, then starts the log; concurrently in a new folder, where both are empty. Both
  * write, and a quota may refuse that although the system reports free space.
  */
 async function startBoth(
@@ -215,7 +214,7 @@ async function startBoth(
     });
   }
   const starting = [opener.prepare(0), startLog(opening, setting, 0)] as const;
-  // Neither is under way any more when the other's failure is reported.
+  // Both have settled before a failure is reported.
   await Promise.allSettled(starting);
   const [first, started] = await Promise.all(starting);
   return { first, ...started };
@@ -242,13 +241,12 @@ async function startLog(
   return started;
 }
 
-/** `auto` is the fastest that survives measurement here: see docs/ARCHITECTURE.md. */
+/** `auto` is `direct`, the fastest durable mode measured: see docs/ARCHITECTURE.md. */
 function syncModeOf(options: ValidatedOptions) {
   if (options.durability === 'buffered') return 'buffered';
   return options.syncMode === 'auto' ? 'direct' : options.syncMode;
 }
 
-/** Puts the store together from what was recovered. */
 async function assemble(opening: StoreOpening, recovered: Recovered): Promise<Store> {
   const { backend, shared, undo, metrics, options } = opening;
   const { log, report, state, replicated } = recovered;
@@ -307,11 +305,11 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   });
   if (options.readOnly) return store;
   if (recovered.verdict.snapshotWanted) {
-    // Until the snapshot is written, only the state has what the log lacks.
+    // Until the snapshot is written, only the state has the records that the log lacks.
     await state.sync();
     checkpoint.want();
   }
-  // A record behind the gap: without one, the next open would refuse the log again.
+  // Without a record after the gap, the next open would refuse the log again.
   if (recovered.verdict.isLossAccepted) await committer.write([]);
   expiries.start();
   return store;
@@ -357,7 +355,7 @@ function spaceOf({ readHandle: store, state, replicated }: Recovered, { kernel }
   return new ShardSpace({ store, kernel: kernel.kernel, applied });
 }
 
-/** What no command of this log can carry goes to the devices, whatever the options say. */
+/** A value that fits no command of this log goes to the devices, whatever the options say. */
 function inlineBytesMaxOf(options: ValidatedOptions, commandBytesMax: number): number {
   const carried = Math.max(0, commandBytesMax - limits.keyBytesMax - commandOverheadBytes);
   return Math.min(options.inlineBytesMax, carried);

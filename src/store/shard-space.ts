@@ -14,7 +14,7 @@ export interface ShardSpaceDeps {
   readonly applied: () => Promise<void>;
 }
 
-/** Keys that are counted one by one; 50 ms. Of more, the rest is computed from their size. */
+/** Keys that are counted one by one, in about 50 ms. The rest is estimated from its size. */
 const countedKeysMax = 100_000;
 /** Large values that are read from the state in one call. */
 const listedMax = 256;
@@ -53,7 +53,7 @@ export class ShardSpace implements StoreSpace {
     return { ...(await this.#keys()), largeValues: count, largeBytes: bytes };
   }
 
-  /** Counts keys; of many it counts the first and compares the sizes of both ranges. */
+  /** Counts the first keys, and extrapolates by the size of their range. */
   async #keys(): Promise<Pick<StoreContents, 'keys' | 'isExact'>> {
     const { store } = this.#deps;
     const { keys, last } = await store.countKeys({ lt: keysEnd }, countedKeysMax);

@@ -1,9 +1,9 @@
 /**
  * Frees space while the disk is full and the log accepts deletes only.
  *
- * A delete alone frees nothing: LevelDB keeps the value until it compacts the table that holds it,
- * and the log keeps its record until a snapshot follows. Both happen by themselves after many
- * writes, which a full disk refuses. So deletes start them here.
+ * A delete alone frees nothing: LevelDB keeps the value until it compacts its table, and the log
+ * keeps the record until a snapshot follows. Both normally need many more writes, which a full disk
+ * refuses. So deletes trigger them here.
  */
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import type { KeyValueStore } from '../state/index.js';
@@ -18,21 +18,21 @@ export interface SpaceReliefOptions {
   readonly committedIndex: () => number;
   readonly whenApplied: (index: number) => Promise<void>;
   readonly state: Pick<KeyValueStore, 'compact'>;
-  /** Writes to the state, which shows whether LevelDB still takes writes. */
+  /** Writes to the state, which shows whether LevelDB still accepts writes. */
   readonly syncState: () => Promise<void>;
   /** Takes a snapshot and truncates the log. */
   readonly checkpoint: Pick<Checkpoint, 'alone' | 'take'>;
   readonly failed: (error: unknown) => void;
 }
 
-/** Deletes of so many milliseconds are handled together ... */
+/** Deletes within this many milliseconds are handled together ... */
 const gatherMs = 100;
-/** ... and later ones after a pause of so many times the duration of the work. */
+/** ... and later ones after a pause of this multiple of the work's duration. */
 const pauseFactor = 4;
-/** LevelDB keeps a table that a reader had in use, and deletes it with the next compaction. */
+/** LevelDB keeps a table that a reader was using until the next compaction. */
 const timesMax = 2;
 
-/** Around every key of the state. */
+/** Bounds that enclose every key of the state. */
 const firstKey = new Uint8Array(0);
 const lastKey = Uint8Array.of(0xff, 0xff);
 
@@ -43,7 +43,7 @@ export class SpaceRelief {
     | { readonly kind: 'waiting'; readonly timer: TimerHandle }
     | { readonly kind: 'working'; readonly done: Promise<void> }
     | { readonly kind: 'closed' } = { kind: 'idle' };
-  /** Records up to this one are part of what was done, so many times. */
+  /** The last index that a compaction covered, and how many compactions covered it. */
   #doneIndex = -1;
   #doneTimes = 0;
   #pauseMs = gatherMs;
@@ -52,7 +52,7 @@ export class SpaceRelief {
     this.#options = options;
   }
 
-  /** Frees space soon, unless all that is committed was compacted. */
+  /** Schedules a compaction, unless all committed records were compacted. */
   start(): void {
     if (this.#state.kind !== 'idle') return;
     const isDone = this.#options.committedIndex() === this.#doneIndex;
@@ -63,7 +63,7 @@ export class SpaceRelief {
     this.#state = { kind: 'waiting', timer };
   }
 
-  /** Waits for work that has begun. */
+  /** Waits for running work. */
   async close(): Promise<void> {
     const state = this.#state;
     this.#state = { kind: 'closed' };
@@ -83,7 +83,7 @@ export class SpaceRelief {
     this.#pauseMs = Math.max(gatherMs, pauseFactor * (clock.monotonicMs() - beganMs));
     if (isFull()) this.start();
   }
-  /** Rewrites the state without what was deleted up to `index`, then shortens the log. */
+  /** Compacts the deletions up to `index` out of the state, then truncates the log. */
   async #free(index: number): Promise<void> {
     const { whenApplied, state, syncState, checkpoint } = this.#options;
     await whenApplied(index);

@@ -1,17 +1,17 @@
 /**
- * Wall time for what cannot be taken back. A clock that is set forward is followed when that has
- * lasted a minute; one that is set back, at once. A machine that slept looks like the former.
+ * Wall time for irreversible actions. A forward step of the clock is followed once it has lasted a
+ * minute, a backward step at once. A resume from sleep looks like a forward step.
  */
 import type { Clock } from '../io/index.js';
 
 /** How long a step forward must last. */
 export const steadyMs = 60_000;
-/** Between two readings the wall clock may gain so much without being set. */
+/** A larger gain of the wall clock between two readings counts as a step. */
 const gainMsMax = 1_000;
 
 export class SteadyWall {
   readonly #clock: Clock;
-  /** Wall time minus monotonic time, as it is believed. */
+  /** The accepted difference of wall time and monotonic time. */
   #offsetMs: number;
   /** Monotonic time when a step forward was first seen, or null. */
   #steppedAtMs: number | null = null;

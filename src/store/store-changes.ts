@@ -1,4 +1,4 @@
-/** The changes of the store of one log. */
+/** The change feed of a store with one log. */
 import type { ReplicatedLog } from '../consensus/index.js';
 import type { ChangeFeed, ChangePage, ChangePlace } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
@@ -6,7 +6,7 @@ import type { Backend } from './backend/backend.js';
 import type { StateClient } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 
-/** Reads commands from a place on up to a committed version. */
+/** Reads the commands from a position up to a committed version. */
 export type ReadChanges = (
   place: ChangePlace,
   range: KeyRange,

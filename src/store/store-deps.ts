@@ -28,11 +28,11 @@ export interface StoreDeps {
   readonly observation: Pick<Observation, 'status' | 'metricsText'>;
   readonly metrics: EngineMetrics;
   readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock'>;
-  /** Resolves when this replica has shown that it leads. */
+  /** Resolves when this replica has confirmed its leadership. */
   readonly confirm: () => Promise<unknown>;
   readonly readChanges: ReadChanges;
   readonly blobs: BlobSource;
-  /** Writes what was proposed, as far as there is space, and ends the log. */
+  /** Writes the proposed records, as far as there is space, and closes the log. */
   readonly endLog: () => Promise<void>;
   /** Ends threads and releases files and locks, in order. */
   readonly shutDown: () => Promise<void>;

@@ -1,6 +1,6 @@
 /**
- * The redundancy of large values: what the options say, otherwise what the store had at its last
- * open. The table of devices holds it as JSON.
+ * The redundancy of large values: from the options, or else from the last open. The table of
+ * devices stores it as JSON.
  */
 import { must } from '../base/index.js';
 import { RedundancyRules } from '../blob/index.js';
@@ -14,12 +14,12 @@ import { readTable } from '../device/index.js';
 import type { StoreStatus } from '../shard/index.js';
 import type { Backend } from './backend/backend.js';
 
-/** In words, as `redundancyOf` reads them. */
+/** In the text form that `redundancyOf` parses. */
 export type StoreRedundancy = Pick<StoreStatus, 'redundancy' | 'redundancyByPrefix'>;
 
 const atFirst: StoreRedundancy = { redundancy: '4+2', redundancyByPrefix: {} };
 
-/** The folder is locked. Throws THEMIS_FORMAT_NEWER and the system's errors. */
+/** The caller holds the folder's lock. Throws THEMIS_FORMAT_NEWER and system errors. */
 export function storeRedundancy(
   { fileSystem, kernel }: Pick<Backend, 'fileSystem' | 'kernel'>,
   { location, redundancy, redundancyByPrefix }: ValidatedOptions,

@@ -86,7 +86,7 @@ export class StoreShard implements TransactionShard {
     return this.#deps.committer.locks;
   }
 
-  /** Below zero once the shard may have other keys than those who use this know of. */
+  /** Negative once the shard's slots may have changed since this object was created. */
   get ballot(): number {
     return this.#isOver ? -this.#deps.log.ballot : this.#deps.log.ballot;
   }
@@ -95,7 +95,7 @@ export class StoreShard implements TransactionShard {
     return this.#openedIndex;
   }
 
-  /** The same for transactions that begin from now on; others have to begin anew. */
+  /** Replaces this object for new transactions; running ones must restart. */
   next(): StoreShard {
     this.#isOver = true;
     return new StoreShard(this.#store, this.#deps, this);
@@ -147,7 +147,7 @@ export class StoreShard implements TransactionShard {
   async versionOf(key: Uint8Array, hasExpired: HasExpired): Promise<number> {
     const { state, reader, log } = this.#deps;
     await this.locks.whenReleased([nameOf(key)]);
-    // Versions are in the state and among what is pending, and not in the backlog of a start.
+    // The state and the pending index have versions; the backlog of a start has none.
     await state.whenApplied(this.#openedIndex);
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
     const [version = 0] = await reader.newestVersions([key], hasExpired);

@@ -1,10 +1,9 @@
 /**
- * The store: puts the parts together that one open folder consists of. Writes go through the
- * committer to the replicated log and nowhere else; the state thread applies what is committed;
- * reads look at pending writes first, then at the state.
+ * The store of one log. Writes go through the committer to the replicated log and nowhere else; the
+ * state thread applies committed records; reads check pending writes first, then the state.
  *
- * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly what
- * was committed when it was created; the ring is freed only behind what is applied.
+ * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly the
+ * writes committed when it was created; the ring is freed only up to the applied position.
  */
 import { inLanes, must, type ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
@@ -124,8 +123,8 @@ export class Store {
   }
 
   /**
-   * Writes an atomic batch that is made for the index that it gets. The call is refused, or the
-   * promise rejects, with what `operationsAt` throws. No value of it goes to devices.
+   * Writes an atomic batch that is built for its log index. An error of `operationsAt` is thrown or
+   * rejects the promise. All values stay inline.
    */
   writeAt(operationsAt: OperationsAt): Promise<void> {
     this.#count.batch.inc();
@@ -146,7 +145,7 @@ export class Store {
     return snapshot;
   }
 
-  /** What is committed now: the version that reads see when they name none. */
+  /** The version that reads see by default. */
   get committedIndex(): number {
     return this.#deps.log.committedIndex;
   }
@@ -156,7 +155,7 @@ export class Store {
     return this.#deps.log.ballot;
   }
 
-  /** Calls back whenever more is committed, until the returned function is called. */
+  /** Calls the listener after each commit, until the returned function is called. */
   follow(listener: (index: number) => void): () => void {
     this.#followers.add(listener);
     return () => {
@@ -165,15 +164,15 @@ export class Store {
   }
 
   /**
-   * Deletes up to `limit` keys of a range as it is at the call, in rounds of bounded batches; each
-   * round is atomic, the whole is not. What is written later stays.
+   * Deletes up to `limit` keys that a range has at the call, in bounded batches. Each batch is
+   * atomic, the whole is not. Later writes are kept.
    */
   clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     this.#count.clear.inc();
     return this.#deps.writer.held(() => this.#clear(range, limit, version));
   }
 
-  /** Writes a command without operations: its index parts earlier writes from later ones. */
+  /** Writes an empty command; its index separates earlier writes from later ones. */
   async mark(): Promise<number> {
     let markedAt = 0;
     await this.#committer.writeAt((index) => {
@@ -183,7 +182,7 @@ export class Store {
     return markedAt;
   }
 
-  /** Deletes keys that were not written behind the version `upTo`; resolves with how many. */
+  /** Deletes keys that were not written after version `upTo`; resolves with their number. */
   clearUpTo(what: KeyRange | readonly Uint8Array[], upTo: number): Promise<number> {
     if (isList(what)) return deleteOlder(this.#deps, what, upTo);
     const cursor = this.#versions.cursor(what, this.#deps.log.committedIndex);
@@ -206,15 +205,14 @@ export class Store {
     return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
   }
 
-  /** Writes a value that comes in chunks. */
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     this.#count.put.inc();
     return this.#deps.writer.putStream(key, source, expiresMs);
   }
 
   /**
-   * The value, or a part of it, in chunks: what it is at the first read, whatever is written
-   * meanwhile, or at a snapshot's version. Throws THEMIS_KEY_NOT_FOUND.
+   * Streams a byte range of the value as of the first read, or of a snapshot's version. Throws
+   * THEMIS_KEY_NOT_FOUND.
    */
   async *getStream(
     key: Uint8Array,
@@ -225,7 +223,7 @@ export class Store {
     yield* this.#versions.stream(key, range, version ?? this.committedIndex);
   }
 
-  /** What a key holds, without reading it; undefined for no value. */
+  /** The size and layout of a value; undefined if the key has none. */
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {
     this.#count.get.inc();
     const value = await this.#deps.reader.get(key, this.#deps.log.committedIndex);
@@ -234,7 +232,6 @@ export class Store {
     return { bytes: value.length, large: null };
   }
 
-  /** Disk usage. */
   get space(): StoreSpace {
     return this.#deps.space;
   }
@@ -244,13 +241,13 @@ export class Store {
     return this.#deps.blobs;
   }
 
-  /** True when the key has a value; a value on devices is not read for that. */
+  /** Does not read a large value from its devices. */
   async has(key: Uint8Array, version = this.#deps.log.committedIndex): Promise<boolean> {
     this.#count.get.inc();
     return (await this.#deps.reader.get(key, version)) !== undefined;
   }
 
-  /** Large values are read a few at a time: a call of any length is not refused for itself. */
+  /** Reads large values a few at a time, so that one call cannot overflow the read queue. */
   async getMany(
     keys: readonly Uint8Array[],
     version = this.#deps.log.committedIndex,
@@ -278,7 +275,7 @@ export class Store {
     return values.map((value) => value !== undefined);
   }
 
-  /** The bytes of a value that lies on devices and that a cursor has shown. */
+  /** Reads a large value that a cursor has returned by reference. */
   async whole(reference: BlobReference): Promise<Buffer> {
     try {
       return await this.#deps.blobs.read(reference);
@@ -288,8 +285,8 @@ export class Store {
   }
 
   /**
-   * A cursor over what is committed now (or at a snapshot's version). It waits until the state has
-   * applied that much; meanwhile the version is held alive, so that nothing of it is overwritten.
+   * A cursor at the committed version, or at a snapshot's. It waits until the state has applied
+   * that version, and pins it meanwhile.
    */
   iterate(
     range: KeyRange,
@@ -300,7 +297,7 @@ export class Store {
     return this.#versions.iterate(range, version, hasExpired);
   }
 
-  /** Keeps the present version readable until it is released; returns it. */
+  /** Pins a version until it is released, and returns it. */
   acquireSnapshot(version = this.#deps.log.committedIndex): number {
     this.#count.snapshot.inc();
     this.#versions.hold(version);
@@ -329,7 +326,7 @@ export class Store {
     return healthOf(this.#deps, this.#failure);
   }
 
-  /** Answers what was proposed, and lets go of the folder. What is not applied is in the log. */
+  /** Settles proposed writes and releases the folder. Unapplied records stay in the log. */
   async close(): Promise<void> {
     const { writer, blobs, checkpoint, expiries, state, endLog, shutDown } = this.#deps;
     expiries.stop();
@@ -351,7 +348,7 @@ export class Store {
 
   async #clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     const { writer } = this.#deps;
-    // Large values without a place in the log yet are deleted behind their writes.
+    // Large values that are not yet proposed are deleted after their writes.
     const late =
       limit === Number.POSITIVE_INFINITY
         ? writer.waitingKeys().filter((key) => isInRange(nameOf(key), range))
@@ -364,7 +361,7 @@ export class Store {
     await deleted;
   }
 
-  /** Counts what an operation fails with; returns it. */
+  /** Counts an error in the metrics and returns it. */
   #counted(error: unknown): unknown {
     this.#deps.metrics.countFailure(error);
     return error;

@@ -1,9 +1,9 @@
-/** A store that refuses every change, over one that would make it. */
+/** Wraps a store so that it refuses every change. */
 
 import type { PublicStore } from '../shard/index.js';
 import { readOnlyError } from './backend/read-only-log.js';
 
-/** `location` is what the store is called, whatever folder it has. */
+/** `location` names the store in errors; its real folder may be another. */
 export function unchangingStore(
   store: PublicStore,
   { location, close }: Pick<PublicStore, 'close'> & { readonly location: string },

@@ -30,7 +30,7 @@ export class VersionReads {
   /** A cursor whose large values stay readable until it is closed. */
   iterate(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
     if (!this.#deps.blobs.inUse) return this.cursor(range, version, hasExpired);
-    // A value on devices is read when it is handed out; until then nobody may forget it.
+    // A large value is read when the cursor returns it, and must not be deleted before.
     const release = this.hold(version);
     try {
       return new HoldingCursor(this.cursor(range, version, hasExpired), release);
@@ -61,8 +61,8 @@ export class VersionReads {
   }
 
   /**
-   * A value on devices, as of the call or a moment later: when it was replaced and forgotten before
-   * its bytes were read, the value that is there now is the answer.
+   * Reads a large value. If it was replaced and deleted before its bytes were read, returns the
+   * key's current value.
    */
   async readLarge(
     key: Uint8Array,
@@ -85,7 +85,7 @@ export class VersionReads {
     return value;
   }
 
-  /** Keeps a version readable; the returned function lets it go, once. */
+  /** Pins a version; the returned function releases it and is idempotent. */
   hold(version: number): () => void {
     try {
       this.#deps.liveSnapshots.acquire(version);

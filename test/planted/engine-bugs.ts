@@ -49,8 +49,8 @@ export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'a snapshot is said to be in use before it is',
     'src/node/replica/snapshot-receiver.js',
-    `const receiving = this.#takenIn(message);`,
-    `const receiving = this.#takenIn(message);
+    `const receiving = this.#acceptPart(message);`,
+    `const receiving = this.#acceptPart(message);
         this.#options.answer(from.node, ballot, index, totalBytes, true);`,
   ),
   bug(

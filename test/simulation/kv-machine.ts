@@ -222,7 +222,7 @@ export class KvMachine implements GroupListener {
     const isWhole = incoming.size === totalBytes;
     if (isWhole && !this.#install(incoming.bytes)) return;
     if (isWhole) this.#incoming = null;
-    this.#node?.say(from.node, {
+    this.#node?.send(from.node, {
       type: 'snapshotProgress',
       group,
       ballot: message.ballot ?? 0,
@@ -299,7 +299,7 @@ export class KvMachine implements GroupListener {
     const { bytes, offset, stored } = sending;
     const part = bytes.subarray(offset, offset + partBytes);
     const parts = ++sending.parts;
-    this.#node?.say(to, {
+    this.#node?.send(to, {
       type: 'snapshot',
       group,
       ballot: role.ballot,

@@ -33,7 +33,7 @@ class World {
     const key = new Uint8Array(keyBytes);
     this.list.push(...Array.from({ length: count }, () => ({ key, expiresMs })));
     this.list.sort((a, b) => a.expiresMs - b.expiresMs);
-    this.sweeper.noted(expiresMs);
+    this.sweeper.schedule(expiresMs);
   }
 
   /** Lets time pass a second at a time, with whatever happens in it. */

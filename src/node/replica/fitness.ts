@@ -1,7 +1,7 @@
 /**
- * May this node lead? Its log makes progress, its disk has room, and its event loop turns: a leader
- * that only looks alive stops every write of its groups (Huang et al., Gray Failure, HotOS '17).
- * Pure: told what happens, asked what that means.
+ * Decides whether this node may lead: its log makes progress, its disk has room, and its event loop
+ * runs. A leader that only appears alive stops every write of its groups (Huang et al., Gray
+ * Failure, HotOS '17). Pure: the driver passes in events and the time.
  */
 import { limits } from '../../config/index.js';
 
@@ -10,7 +10,7 @@ export interface FitnessBounds {
   readonly logStallMs: number;
   /** A timer may come this late, in milliseconds. */
   readonly loopStallMs: number;
-  /** For so long after a stall the node does not lead, in milliseconds. */
+  /** The node does not lead for this long after a stall, in milliseconds. */
   readonly recoveryMs: number;
 }
 
@@ -22,9 +22,9 @@ export const fitnessBounds: FitnessBounds = {
 
 export class Fitness {
   readonly #bounds: FitnessBounds;
-  /** Since when the log owes something; null while it owes nothing. */
-  #owingSinceMs: number | null = null;
-  /** That the log owes something for too long was seen already. */
+  /** Start of the current wait for the log; null while every record is durable. */
+  #waitingSinceMs: number | null = null;
+  /** `checked` has seen the current stall. */
   #isStallSeen = false;
   #isFull = false;
   #unfitUntilMs = Number.NEGATIVE_INFINITY;
@@ -34,15 +34,14 @@ export class Fitness {
     this.#bounds = bounds;
   }
 
-  /** Something was given to the log. */
   appended(nowMs: number): void {
-    this.#owingSinceMs ??= nowMs;
+    this.#waitingSinceMs ??= nowMs;
   }
 
-  /** The log went on; `owes`: it has more to do. */
-  durable(nowMs: number, owes: boolean): void {
+  /** A batch became durable; `hasMore` if further records are waiting. */
+  durable(nowMs: number, hasMore: boolean): void {
     if (this.#stalls(nowMs)) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
-    this.#owingSinceMs = owes ? nowMs : null;
+    this.#waitingSinceMs = hasMore ? nowMs : null;
     this.#isStallSeen = false;
     this.#isFull = false;
   }
@@ -52,12 +51,12 @@ export class Fitness {
     this.#isFull = true;
   }
 
-  /** A timer came so many milliseconds after its time. */
+  /** A timer fired `byMs` milliseconds late. */
   late(byMs: number, nowMs: number): void {
     if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
   }
 
-  /** The node is about to end. */
+  /** The node is about to stop. */
   resign(): void {
     this.#hasResigned = true;
   }
@@ -67,30 +66,30 @@ export class Fitness {
     return !this.#isFull && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
   }
 
-  /** Why the log does not go on, in words that follow the node's name, or null. */
+  /** Why the log is stuck, as a phrase that follows the node's name; or null. */
   finding(nowMs: number): string | null {
     if (this.#isFull) return 'its drive has no space for the log. Free some; it then catches up';
     return this.#stalls(nowMs) ? 'its log waits for a drive that does not answer' : null;
   }
 
-  /** When the answer may be another one although nothing happened. */
+  /** The next time at which `isFit` may change without an event. */
   get checkAtMs(): number {
-    const owingSinceMs = this.#isStallSeen ? null : this.#owingSinceMs;
-    const stallAtMs = (owingSinceMs ?? Number.POSITIVE_INFINITY) + this.#bounds.logStallMs;
+    const waitingSinceMs = this.#isStallSeen ? null : this.#waitingSinceMs;
+    const stallAtMs = (waitingSinceMs ?? Number.POSITIVE_INFINITY) + this.#bounds.logStallMs;
     return this.#unfitUntilMs === Number.NEGATIVE_INFINITY
       ? stallAtMs
       : Math.min(stallAtMs, this.#unfitUntilMs);
   }
 
-  /** The time of `checkAtMs` has come. */
+  /** Called at or after `checkAtMs`. */
   checked(nowMs: number): void {
     if (this.#stalls(nowMs)) this.#isStallSeen = true;
     if (nowMs >= this.#unfitUntilMs) this.#unfitUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   #stalls(nowMs: number): boolean {
-    if (this.#owingSinceMs === null) return false;
-    // The same sum as in checkAtMs: a difference may be rounded to the other side.
-    return nowMs >= this.#owingSinceMs + this.#bounds.logStallMs;
+    if (this.#waitingSinceMs === null) return false;
+    // The same sum as in checkAtMs: a subtraction could round the other way.
+    return nowMs >= this.#waitingSinceMs + this.#bounds.logStallMs;
   }
 }

@@ -1,4 +1,4 @@
-/** Changes of a replicated shard: from the entries that its leader keeps in memory for followers. */
+/** Reads the changes of a replicated shard from the entries that its leader keeps for followers. */
 import { entryKinds, type GroupReplica } from '../../consensus/index.js';
 import {
   type ChangePage,

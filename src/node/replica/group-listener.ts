@@ -1,4 +1,6 @@
-/** What the driver of a node tells whoever a group's replica serves: a state machine, mostly. */
+/**
+ * The events that a node's driver delivers to the consumer of a replica, usually a state machine.
+ */
 import type { ThemisError } from '../../base/index.js';
 import type {
   EntryBlock,
@@ -10,23 +12,25 @@ import type {
 } from '../../consensus/index.js';
 
 export interface GroupListener {
-  /** Further entries are committed, up to `index`. The first call begins behind the base. */
+  /** Entries up to `index` are committed. The first call begins after the base. */
   committed(blocks: readonly EntryBlock[], index: number): void;
   role(role: GroupRole): void;
-  /** What was proposed here from this index on has no answer; nothing more is proposed. */
+  /** Local proposals from this index on have an unknown outcome; no more are accepted. */
   proposalsLost(fromIndex: number): void;
   membership(membership: Membership, isCommitted: boolean): void;
-  /** True while the listener cannot take more; entries of the group are refused meanwhile. */
+  /**
+   * True while the listener has no room; the driver drops incoming entries of the group meanwhile.
+   */
   readonly isBusy: boolean;
   /** A member needs the newest snapshot. */
   sendSnapshot(to: number): void;
-  /** A part of a snapshot from the leader, and what a member says of one that was sent to it. */
+  /** A part of a snapshot from the leader, and a member's progress in receiving one. */
   snapshotPart(from: MemberName, message: SnapshotPart): void;
   snapshotProgress(from: MemberName, message: SnapshotProgress): void;
-  /** The log is to be shortened: a snapshot of the state is wanted. */
+  /** The driver needs a snapshot of the state in order to truncate the log. */
   compactionWanted(): void;
   /** A quorum of the members has another state at this index. */
   stateDiverged(index: number): void;
-  /** This replica takes part no more. */
+  /** The replica has stopped after an error. */
   failed(error: ThemisError): void;
 }

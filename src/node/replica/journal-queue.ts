@@ -1,7 +1,7 @@
 /**
- * Journals of all groups into the node's one log: records go into its ring in the order in which
- * the replicas wrote them. What finds no room waits here, and so does what follows a promise for
- * which the ballot ceiling is raised first.
+ * Appends the journals of all groups to the node's log, in the order in which the replicas wrote
+ * them. Records wait here while the ring is full, or while the ballot ceiling is raised for a
+ * promise.
  */
 import { isThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -20,11 +20,11 @@ export interface JournalQueueOptions {
   readonly kernel: Kernel;
   /** Ballots below it may be promised. */
   readonly ballotCeiling: Ballot;
-  /** Bytes that may wait before the node takes nothing more in. */
+  /** Bytes that may wait before the node refuses new entries. */
   readonly waitingBytesMax?: number | undefined;
   /** The disk has no room for the log. */
   readonly full: () => void;
-  /** The log has ended. */
+  /** The log has failed. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -50,12 +50,11 @@ export class JournalQueue {
     this.#ballotCeiling = options.ballotCeiling;
   }
 
-  /** True while so much waits that nothing more may be taken in. */
+  /** Whether the node must refuse new entries. */
   get isFull(): boolean {
     return this.#waitingBytes >= this.#waitingBytesMax;
   }
 
-  /** True while something waits here. */
   get isWaiting(): boolean {
     return this.#waiting.length > 0;
   }
@@ -67,7 +66,7 @@ export class JournalQueue {
     this.#waitingBytes += bytes;
   }
 
-  /** The ring may have room again: writes what waits, in order. */
+  /** Appends waiting records in order, as far as the ring has room. */
   flush(): void {
     let written = 0;
     for (const waiting of this.#waiting) {
@@ -78,7 +77,7 @@ export class JournalQueue {
     if (written > 0) this.#waiting.splice(0, written);
   }
 
-  /** Nothing is written any more. */
+  /** Stops appending. */
   end(): void {
     this.#isEnded = true;
     this.#waiting = [];
@@ -106,7 +105,10 @@ export class JournalQueue {
     }
   }
 
-  /** Does the record promise a ballot that the superblock does not allow yet? It is raised then. */
+  /**
+   * Whether the record promises a ballot beyond the superblock's ceiling; if so, starts to raise
+   * it.
+   */
   #mustRaise(record: JournalRecord): boolean {
     if (record.type !== 'promise' && record.type !== 'base') return false;
     if (record.promised < this.#ballotCeiling) return false;
@@ -128,7 +130,7 @@ export class JournalQueue {
   }
 }
 
-/** What the log's own record names: for people who look at it. */
+/** The ballot in the header of the log record, for diagnosis only. */
 function ballotOf(record: JournalRecord): Ballot {
   switch (record.type) {
     case 'promise':

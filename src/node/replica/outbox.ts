@@ -1,6 +1,6 @@
 /**
- * What a node has to say, by receiver, until its turn ends: one packet for each of them. Heartbeats
- * travel by themselves, so that bulk data cannot make a node look dead.
+ * Collects a node's messages until the end of the tick, and sends one packet to each receiver.
+ * Heartbeats have packets of their own, so that bulk data cannot make a node appear dead.
  */
 import { type Envelope, encodePacket } from '../../consensus/index.js';
 import type { Transport } from '../../io/index.js';
@@ -10,7 +10,7 @@ export interface OutboxOptions {
   readonly transport: Transport;
   readonly clusterId: Uint8Array;
   readonly kernel: Kernel;
-  /** Runs a task when this turn ends. */
+  /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }
 
@@ -31,7 +31,7 @@ export class Outbox {
     else waiting.push(...envelopes);
   }
 
-  /** What was not sent is not sent any more. */
+  /** Drops unsent messages. */
   close(): void {
     this.#isClosed = true;
     this.#envelopes.clear();

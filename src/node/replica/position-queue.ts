@@ -1,8 +1,8 @@
-/** Where records of a ring end, by index: a circular buffer of numbers. */
+/** The end positions of a ring's records, by index, in a circular buffer. */
 export class PositionQueue {
   #mask = 1023;
   #ends = new Uint32Array(1024);
-  /** Index of the oldest, and of the next one. */
+  /** Index of the oldest record, and of the next one. */
   #first: number;
   #next: number;
 
@@ -17,7 +17,7 @@ export class PositionQueue {
     this.#ends[this.#next++ % (this.#mask + 1)] = end;
   }
 
-  /** Forgets everything up to `index`, which is there; returns where that one ends. */
+  /** Removes all records up to `index`, which must be present; returns its end position. */
   takeUpTo(index: number): number {
     this.#first = index + 1;
     return this.#ends[index % (this.#mask + 1)] as number;

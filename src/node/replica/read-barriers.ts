@@ -25,9 +25,9 @@ export class ReadBarriers {
   }
 
   /**
-   * The version that scans and snapshots of now read, and when it is committed; null for already.
-   * Of a transaction over several shards it has all or nothing, as those of the other shards.
-   * Throws THEMIS_NOT_LEADER while the shards end transactions one by one.
+   * The version for a scan or snapshot that begins now, and a promise of its commit (null if it is
+   * committed). It has all or none of a cross-shard transaction, consistently with the other
+   * shards. Throws THEMIS_NOT_LEADER while the shards resolve transactions one by one.
    */
   readVersion(): { readonly version: number; readonly committed: Promise<void> | null } {
     const { participant, locks } = this.#store.transactionShard;
@@ -40,8 +40,8 @@ export class ReadBarriers {
   }
 
   /**
-   * Acknowledges and shows nothing behind the version of now until `end`, which returns false if
-   * that was over before.
+   * Withholds acknowledgements and reads of later versions until `end`, which returns false if the
+   * pause had already ended.
    */
   pause(): { readonly version: number; readonly end: () => boolean } {
     const pause = this.#log.pause();
@@ -55,12 +55,12 @@ export class ReadBarriers {
     return { version: pause.index, end };
   }
 
-  /** Whether there may be records of transactions over several shards in the state. */
+  /** Whether the state may have records of cross-shard transactions. */
   get hasTransactions(): boolean {
     return this.hasLocks || this.#store.transactionShard.participant.open > 0;
   }
 
-  /** Whether transactions over several shards are committing here. */
+  /** Whether cross-shard transactions are committing here. */
   get hasLocks(): boolean {
     return !this.#committer.locks.isEmpty;
   }
@@ -69,7 +69,7 @@ export class ReadBarriers {
     return this.#committer.locks.writesIn(range).length > 0;
   }
 
-  /** Resolves when reads of the keys see what transactions have committed at other shards. */
+  /** Resolves when reads of the keys see the transactions that other shards have committed. */
   async unlocked(keys: readonly Uint8Array[]): Promise<void> {
     const { locks } = this.#committer;
     const names = keys.map(nameOf);

@@ -1,4 +1,4 @@
-/** Takes part in commits over several shards for coordinators that are not in this process. */
+/** The participant's side of cross-shard commits, for coordinators in other processes. */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
@@ -20,9 +20,9 @@ import {
 export interface ReplicaCommitsDeps {
   /** Throws THEMIS_NOT_LEADER. */
   readonly shard: () => TransactionShard;
-  /** Throws THEMIS_SLOT_MOVED, too: for what begins here, or is read. */
+  /** Also throws THEMIS_SLOT_MOVED; for reads and for transactions that begin here. */
   readonly ownShard: () => TransactionShard;
-  /** Calls the leader, and says so when it is lost meanwhile. */
+  /** Runs `work` at the leader, and rejects if leadership is lost meanwhile. */
   readonly atLeader: <T>(work: (shard: TransactionShard) => Promise<T>) => Promise<T>;
 }
 
@@ -65,7 +65,7 @@ export class ReplicaCommits implements ShardCommits {
           return participant.prepare(transaction, { home, keys, operations }, check);
         });
       }
-      // Another attempt would meet the same locks. Shards are locked in one order.
+      // Waits, because a retry would meet the same locks. Shards are locked in a fixed order.
       await locks.whenFree(keys);
       await whileUnchanged(shard, reads, async (check) => {
         check();
@@ -74,13 +74,13 @@ export class ReplicaCommits implements ShardCommits {
     });
   }
 
-  /** What it fails with may leave the outcome open, whoever leads then. */
+  /** Errors pass unchanged: they may leave the outcome unknown, whichever replica leads next. */
   async decide(transaction: string, others: readonly number[]): Promise<void> {
     const { participant } = this.#deps.shard();
     await participant.decide(transaction, others, { check: () => undefined, place: null });
   }
 
-  /** The same. */
+  /** Errors pass unchanged, as in `decide`. */
   async stage(transaction: string, home: number, others: readonly number[]): Promise<void> {
     const { participant } = this.#deps.shard();
     await participant.stage(transaction, home, others, { check: () => undefined, place: null });
@@ -122,7 +122,7 @@ async function readOnce(
 ): Promise<readonly ValueRead[] | null> {
   const { ballot, recentWrites, wallMs } = shard;
   const names = { keys: keys.map(nameOf), spans: [] };
-  // Otherwise what ends the transaction that holds them would count as written meanwhile.
+  // Otherwise the commit of the lock holder would count as a concurrent write.
   await shard.locks.whenReleased(names.keys);
   const reader = shard.beginTransaction();
   const expiries = new Map<string, number>();
@@ -137,7 +137,7 @@ async function readOnce(
       shard.getMany(keys, hasExpired),
       Promise.all(keys.map((key) => shard.versionOf(key, hasExpired))),
     ]);
-    // The next leader may give the version of a write that was only proposed to another one.
+    // The next leader may reuse the version of a write that was only proposed.
     await shard.whenCommitted(Math.max(...versions, 0));
     if (shard.ballot !== ballot || !recentWrites.isUnchanged(reader.version, names)) return null;
     return keys.map((key, at) => {
@@ -153,7 +153,7 @@ function namesOf({ keys, ranges }: VersionedReads): Reads {
   return { keys: keys.map(({ key }) => nameOf(key)), spans: ranges.map(({ span }) => span) };
 }
 
-/** `check` throws if something was written that was read, up to the time of its call. */
+/** `check` throws if any of the reads was overwritten before its call. */
 async function whileUnchanged(
   shard: TransactionShard,
   reads: VersionedReads,
@@ -166,7 +166,7 @@ async function whileUnchanged(
   const isUnchanged = () =>
     shard.ballot === ballot && recentWrites.isUnchanged(reader.version, names);
   try {
-    // The caller may have locks, too: it must not wait here for those of another transaction.
+    // The caller may hold locks, too, so waiting for another transaction's could deadlock.
     if (!shard.locks.isReadable(names)) throw changed();
     const versions = await Promise.all(
       reads.keys.map(({ key }) => shard.versionOf(key, hasExpired)),

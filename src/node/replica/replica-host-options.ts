@@ -9,18 +9,18 @@ export interface ReplicaHostOptions<Host> {
   readonly backend: Backend;
   readonly group: number;
   readonly setting: ComputeTarget;
-  /** Reads the group's entries from the log on disk, those that memory has dropped among them. */
+  /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
   readonly metrics: EngineMetrics;
-  /** Of the node. */
+  /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
-  /** Members, the role or the service of the group changed here. */
+  /** Called when the membership, the role or the serving status has changed. */
   readonly changed: (host: Host) => void;
-  /** Other shards of the cluster, for transactions over several. */
+  /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
-  /** Memory for what the state has not applied. */
+  /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
   readonly snapshotLogBytes: number;
 }

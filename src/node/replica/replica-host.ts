@@ -1,6 +1,6 @@
 /**
- * The place of one group on one node: its folder, the replica that is there now, and how that is
- * made anew when a snapshot is installed. It is what the node's driver talks to.
+ * Hosts one group on one node: owns its folder and its current replica, and replaces the replica
+ * when a snapshot is installed or the state fails. It is the group's listener at the node's driver.
  */
 import { isThemisError, must, SerialQueue, ThemisError } from '../../base/index.js';
 import {
@@ -37,12 +37,12 @@ export class ReplicaHost implements GroupListener {
   #replica: ShardReplica | null = null;
   /** Of the replica that was opened last. */
   #snapshots: ReplicaSnapshots | null = null;
-  /** Of the state: installs and restores. */
+  /** Serializes installs, restores and retirements. */
   readonly #changes = new SerialQueue();
   readonly #failure: StateFailure;
-  /** The group has told this slot of commits up to here. */
+  /** The last commit that the driver has delivered. */
   #committedIndex = 0;
-  /** Of the entries up to there, at least. */
+  /** The sessions of all entries up to `#committedIndex`, at least. */
   #sessions = new SessionTable();
   #isClosed = false;
 
@@ -76,7 +76,7 @@ export class ReplicaHost implements GroupListener {
     return this.#replica;
   }
 
-  /** The node that leads, as far as is known. */
+  /** The last known leader. */
   get leader(): number | null {
     return this.#node?.isRunning === true ? (this.#node.replica(this.group)?.leader ?? null) : null;
   }
@@ -86,8 +86,8 @@ export class ReplicaHost implements GroupListener {
   }
 
   /**
-   * Both the state and the log go on behind this entry. After a crash that interrupted an install
-   * only the state does.
+   * The last entry that both the state and the log have. After a crash during an install the state
+   * is ahead of the log.
    */
   get #heldIndex(): number {
     if (this.#failure.isActive) return 0;
@@ -117,7 +117,7 @@ export class ReplicaHost implements GroupListener {
     return findings;
   }
 
-  /** Opens the state and takes part. Throws THEMIS_CLOSED when the node is stopped meanwhile. */
+  /** Opens the state and joins the group. Throws THEMIS_CLOSED if the node is stopped meanwhile. */
   async start(
     node: ReplicaNode,
     recovered: RecoveredGroup,
@@ -176,13 +176,13 @@ export class ReplicaHost implements GroupListener {
     this.#replica?.checkpoint.committed();
   }
 
-  /** The node's own owner hears of it, too. */
+  /** The driver reports the error itself to the node's owner. */
   failed(): void {
     this.#replica?.leadershipLost();
     this.#options.changed(this);
   }
 
-  /** Lets go of the state; the node was stopped. */
+  /** Closes the state, after the node was stopped. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -195,8 +195,8 @@ export class ReplicaHost implements GroupListener {
   }
 
   /**
-   * Deletes the data of a replica that its group removed by the membership of this epoch. The order
-   * of steps leaves a crash at most a state ahead of its log, which is deleted the next time.
+   * Deletes the data of a replica that the membership of this epoch removed. A crash leaves at most
+   * a state that is ahead of its log, which the next call deletes.
    */
   retire(epoch: number): Promise<void> {
     return this.#change(() => this.#retire(epoch));
@@ -205,7 +205,7 @@ export class ReplicaHost implements GroupListener {
   async #retire(epoch: number): Promise<void> {
     const replica = this.#paxos;
     if (replica === undefined || this.#isClosed || this.appliedIndex === 0) return;
-    // It was made a member again since.
+    // The group has added it again since.
     if (replica.membership.epoch >= epoch && isIn(replica.membership, this.node.self)) return;
     const { backend, setting } = this.#options;
     const emptied = replica.emptied(epoch);
@@ -216,7 +216,7 @@ export class ReplicaHost implements GroupListener {
     await this.node.whenJournalled(this.group);
     await this.#closeReplica();
     const why = 'The replica moved to another node.';
-    await backend.compute('doubt-state', { ...setting, why, areSnapshotsWrong: true });
+    await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong: true });
     await this.#serve(await this.#reopen(0));
   }
 
@@ -278,13 +278,13 @@ export class ReplicaHost implements GroupListener {
     }
   }
 
-  /** The state is made anew from the snapshot; then the group goes on behind it. */
+  /** Rebuilds the state from the snapshot; the group then continues after it. */
   async #install({ index, sessions, ...rest }: InstalledSnapshot): Promise<void> {
     if (this.#isClosed || !this.node.isRunning || index <= this.#heldIndex) return;
-    // They would go before this one; the leader offers it again.
+    // The rebuild would prefer the wrong snapshots; the leader offers this one again.
     if (this.#failure.areSnapshotsWrong) throw wrongSnapshotsFirst();
     this.node.stateUsable(this.group, false);
-    // A log that goes on behind the snapshot has counted further.
+    // A log that extends past the snapshot has newer sessions.
     if (index > this.#committedIndex) this.#sessions = SessionTable.decode(sessions, this.#kernel);
     const replica = await this.#reopen(index);
     if (!this.#isClosed && this.node.isRunning) {
@@ -296,7 +296,7 @@ export class ReplicaHost implements GroupListener {
     await this.#serve(replica);
   }
 
-  /** The others go on, and this replica's state is brought back beside them. */
+  /** The other replicas keep serving while this state is restored. */
   #stateFailed(replica: ShardReplica, error: ThemisError): void {
     if (replica !== this.#replica || this.#failure.isActive || this.#isClosed) return;
     this.#failure.begin(error);
@@ -326,22 +326,22 @@ export class ReplicaHost implements GroupListener {
     });
   }
 
-  /** Opens the state again, or makes it anew. */
+  /** Reopens or rebuilds the state. */
   async #restore(): Promise<void> {
     const group = this.#paxos;
     if (!this.#failure.isActive || this.#isClosed || group === undefined) return;
     const { backend, setting } = this.#options;
     const { damage: why, areSnapshotsWrong } = this.#failure;
-    // Before its snapshots are looked at: it may be taking one.
+    // First, because the replica may be writing a snapshot.
     await this.#closeReplica();
-    if (why !== null) await backend.compute('doubt-state', { ...setting, why, areSnapshotsWrong });
+    if (why !== null) await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong });
     this.#failure.snapshotsRemoved();
     try {
       await this.#serve(await this.#reopen(group.firstIndex - 1));
     } catch (error) {
       const isAlone = group.membership.members.length === 1;
       if (!isAlone || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
-      // There is nobody else to ask for a snapshot.
+      // No other member can send a snapshot, so replay the journal on disk.
       const { baseIndex: index, baseBallot: ballot, ...rest } = await this.#options.readJournal();
       const log = new GroupLog({ index, ballot, chain: rest.baseChain }, rest.blocks);
       await this.#serve(await this.#reopen(index), log);
@@ -364,7 +364,10 @@ export class ReplicaHost implements GroupListener {
     await before?.close().catch(() => undefined);
   }
 
-  /** Applies what was committed meanwhile, as far as the log has it, and takes part again. */
+  /**
+   * Applies the entries that were committed meanwhile, and serves again. Throws if the log lacks
+   * some.
+   */
   async #serve(replica: ShardReplica, log?: Pick<GroupLog, 'blocksBetween'>): Promise<void> {
     const group = this.#paxos;
     const next = replica.appliedIndex + 1;
@@ -373,7 +376,7 @@ export class ReplicaHost implements GroupListener {
     const isWhole = blocks[0]?.firstIndex === next && blocks.at(-1)?.lastIndex === committed;
     if (next <= committed && !isWhole && group !== undefined) {
       await replica.close();
-      throw logBeginsBehind(next);
+      throw entryTruncated(next);
     }
     this.#replica = replica;
     if (group === undefined || this.#isClosed) return;
@@ -397,12 +400,12 @@ function wrongSnapshotsFirst(): ThemisError {
   return new ThemisError('THEMIS_UNAVAILABLE', message);
 }
 
-function logBeginsBehind(index: number): ThemisError {
-  const message = `The log has let go of entry ${index}, which the state lacks; a snapshot is needed.`;
+function entryTruncated(index: number): ThemisError {
+  const message = `The state lacks entry ${index}, which the log has truncated; a snapshot is needed.`;
   return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }
 
-/** Errors that mean: what lies in a node's folder cannot be used any more. */
+/** Whether an error means that the data in a node's folder is unusable. */
 export function isDamage(error: unknown): error is ThemisError {
   return (
     isThemisError(error, 'THEMIS_FOLDER_INVALID') ||

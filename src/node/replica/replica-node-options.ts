@@ -1,4 +1,4 @@
-/** What the driver of a node is given: its ports, and the groups that it hosts. */
+/** The dependencies of a node's driver, and the groups that it hosts. */
 import type { ThemisError } from '../../base/index.js';
 import type {
   Ballot,
@@ -33,16 +33,16 @@ export interface ReplicaNodeOptions {
   readonly fitness?: FitnessBounds;
   /** Bytes of entries that a group keeps for members that lag behind. */
   readonly keptBytesMax?: number;
-  /** Bytes of entries that are one message and one record, unless one entry is longer. */
+  /** Bytes of entries in one message and one record, unless a single entry is longer. */
   readonly blockBytesMax?: number;
   readonly journalWaitingBytesMax?: number;
-  /** With more segments in the log, groups that hold old ones take a snapshot. Default 0. */
+  /** With more segments in the log, groups that pin old ones take a snapshot. Default 0. */
   readonly logSegmentsMax?: number;
-  /** Runs a task when this turn ends. Default: a microtask. */
+  /** Runs a task at the end of this tick. Default: a microtask. */
   readonly endOfTurn?: (task: () => void) => void;
-  /** Counts what happens to the groups. */
+  /** Counts the events of the groups. */
   readonly observer?: GroupObserver;
-  /** The node takes part no more; its groups' listeners were told. */
+  /** Called when the node has stopped after an error, after the listeners of its groups. */
   readonly failed?: (error: ThemisError) => void;
 }
 
@@ -52,6 +52,6 @@ export interface HostedGroup {
   readonly listener: GroupListener;
   /** Between candidates of one epoch the higher one wins. Default 0. */
   readonly priority?: number;
-  /** Records that are journalled first, behind what was recovered. */
+  /** Records to append to the journal first, after the recovered ones. */
   readonly records?: readonly JournalRecord[];
 }

@@ -1,11 +1,10 @@
 /**
- * The driver of one node: performs what its replicas want over one log, one transport and one
- * timer, and feeds their listeners. Everything is injected, so that the same code runs over threads
- * and files, and in the simulator.
+ * The driver of one node: performs the effects of its replicas over one log, one transport and one
+ * timer. Everything is injected, so that the same code runs in production and in the simulator.
  *
  * Invariants: records of a group reach the log in the order in which its replica wrote them, and
- * the replica hears of them only when they are durable; a promise passes the ballot ceiling only
- * behind it; after a failure or `stop` nothing is sent any more.
+ * are confirmed to it only when durable; the ballot ceiling is raised before a promise passes it;
+ * nothing is sent after a failure or `stop`.
  */
 import { assert, isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -42,7 +41,6 @@ export class ReplicaNode {
   readonly #inbox: Inbox;
   readonly #outbox: Outbox;
   readonly #pinnedCheck: TimerHandle;
-  /** Whether the log and the process of this node let it lead. */
   readonly fitness: Fitness;
   readonly #hosted = new Map<number, HostedReplica>();
   #events: NodeEvent[] = [];
@@ -72,7 +70,7 @@ export class ReplicaNode {
       failed: (error) => this.#fail(error),
     };
     this.#inbox = new Inbox(options, (envelope) => {
-      if (this.#takes(envelope)) this.#step({ type: 'receive', envelope });
+      if (this.#hasRoomFor(envelope)) this.#step({ type: 'receive', envelope });
     });
     this.#pinnedCheck = watchPinnedSegments(options, {
       hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
@@ -92,7 +90,7 @@ export class ReplicaNode {
     return this.#node.view.hears(node);
   }
 
-  /** Packets that were not of this cluster and version, or were damaged. */
+  /** Packets that were damaged, or of another cluster or version. */
   get rejectedPackets(): number {
     return this.#inbox.rejectedPackets;
   }
@@ -101,9 +99,7 @@ export class ReplicaNode {
     return this.#node.group(group);
   }
 
-  /**
-   * Hosts a replica, in the place of one that is there. A new journal begins with its membership.
-   */
+  /** Hosts a replica, replacing an existing one. A new journal begins with its membership. */
   addGroup({ group, recovered, listener, priority = 0, records = [] }: HostedGroup): PaxosGroup {
     assert(this.isRunning, 'a node that runs hosts groups');
     const { self, random, kernel, timing, keptBytesMax, blockBytesMax } = this.#options;
@@ -136,30 +132,29 @@ export class ReplicaNode {
     return replica;
   }
 
-  /** Resolves when the group has a journal that a power cut leaves. */
+  /** Resolves when the group's journal is durable. */
   whenJournalled(group: number): Promise<void> {
-    return this.#of(group).requests.whenJournalled();
+    return this.#hostedOf(group).requests.whenJournalled();
   }
 
   /**
-   * Proposes drafts in order; returns the index of the first. The caller has seen that the replica
-   * leads and `canPropose`.
+   * Proposes drafts in order; returns the index of the first. The caller has checked `canPropose`.
    */
   propose(group: number, drafts: readonly EntryDraft[]): number {
-    const { replica } = this.#of(group);
+    const { replica } = this.#hostedOf(group);
     const first = replica.nextIndex;
     this.#stepGroup(group, { type: 'propose', drafts });
     return first;
   }
 
-  /** True while so much waits for the log that nothing should be proposed. */
+  /** Whether too many records wait for the log to accept proposals. */
   get isOverloaded(): boolean {
     return this.#journal.isFull;
   }
 
   /**
-   * The index that a linearizable read must see applied. Rejects with THEMIS_NOT_LEADER when this
-   * replica cannot say, or stops leading meanwhile.
+   * The index that a linearizable read must see applied. Rejects with THEMIS_NOT_LEADER unless this
+   * replica can confirm its leadership.
    */
   readIndex(group: number): Promise<number> {
     const hosted = this.#hosted.get(group);
@@ -171,9 +166,9 @@ export class ReplicaNode {
     });
   }
 
-  /** Hands leadership over; resolves with whether it came to that. */
+  /** Transfers leadership; resolves with whether that succeeded. */
   async transfer(group: number, to: number): Promise<boolean> {
-    const hosted = this.#of(group);
+    const hosted = this.#hostedOf(group);
     return new Promise((resolve) => {
       hosted.requests.transfers.push(resolve);
       this.#stepGroup(group, { type: 'transfer', to });
@@ -182,25 +177,24 @@ export class ReplicaNode {
 
   /** Resolves when the change is committed; rejects with THEMIS_UNAVAILABLE when it is refused. */
   async changeMembership(group: number, change: MembershipChange): Promise<void> {
-    const hosted = this.#of(group);
+    const hosted = this.#hostedOf(group);
     return new Promise((resolve, reject) => {
       hosted.requests.changes.push({ resolve, reject });
       this.#stepGroup(group, { type: 'changeMembership', change });
     });
   }
 
-  /** The state has a durable snapshot: the log may be shortened. */
+  /** The state has a durable snapshot: the log may be truncated. */
   compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
     const { index, ballot: entryBallot, chain } = snapshot;
     this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });
   }
 
-  /** A snapshot that the leader sent is in use. */
   snapshotInstalled(
     group: number,
     event: Extract<GroupEvent, { type: 'snapshotInstalled' }>,
   ): void {
-    const hosted = this.#of(group);
+    const hosted = this.#hostedOf(group);
     hosted.skipTo(event.index);
     this.#stepGroup(group, event);
   }
@@ -209,7 +203,7 @@ export class ReplicaNode {
     this.#stepGroup(group, { type: 'snapshotEnded', to, installed });
   }
 
-  /** The state behind a replica can serve, or cannot: the replica leads only while it can. */
+  /** A replica leads only while its state is usable. */
   stateUsable(group: number, isUsable: boolean): void {
     this.#stepGroup(group, { type: 'stateUsable', isUsable });
   }
@@ -218,25 +212,25 @@ export class ReplicaNode {
     this.#step({ type: 'stateHash', group, index, hash });
   }
 
-  /** Says something to a member by itself: parts of snapshots, and answers to them. */
-  say(to: number, message: GroupMessage): void {
-    const { replica } = this.#of(message.group);
+  /** Sends a message outside the protocol's steps: a part of a snapshot, or its answer. */
+  send(to: number, message: GroupMessage): void {
+    const { replica } = this.#hostedOf(message.group);
     const toIncarnation = this.#node.incarnationOf(to, replica);
     this.#outbox.add(to, [{ from: this.#options.self, to, toIncarnation, message }]);
   }
 
-  /** Takes part no more; the log and the transport are the owner's to close. */
+  /** The owner closes the log and the transport. */
   stop(): void {
     this.#end(stopped());
   }
 
-  #of(group: number): HostedReplica {
+  #hostedOf(group: number): HostedReplica {
     const hosted = this.#hosted.get(group);
     if (hosted === undefined || !this.isRunning) throw stopped();
     return hosted;
   }
 
-  /** The first record of a journal. */
+  /** Appends the first record of a journal. */
   #begin(group: number, recovered: RecoveredGroup): RecoveredGroup {
     this.#append(group, 1, firstRecord(recovered));
     return { ...recovered, sequence: 1 };
@@ -246,7 +240,7 @@ export class ReplicaNode {
     this.#step({ type: 'group', group, event });
   }
 
-  /** Steps the core; what it brings about may step it again, in order. */
+  /** Steps the core. Events that its effects cause are queued and stepped in order. */
   #step(event: NodeEvent): void {
     if (!this.isRunning) return;
     if (this.#stepping) {
@@ -261,7 +255,7 @@ export class ReplicaNode {
     } finally {
       this.#stepping = false;
     }
-    this.#plan();
+    this.#setTimer();
   }
 
   #stepAll(first: NodeEvent): void {
@@ -286,9 +280,9 @@ export class ReplicaNode {
         this.#outbox.add(effect.to, effect.envelopes);
         break;
       case 'group':
-        this.#performOf(this.#of(effect.group), effect.effect);
+        this.#performOf(this.#hostedOf(effect.group), effect.effect);
         break;
-      case 'memberDiverged': // That member is told by the quorum, too, and ends.
+      case 'memberDiverged': // That member detects the divergence itself.
         break;
     }
   }
@@ -318,7 +312,7 @@ export class ReplicaNode {
 
   #truncate(group: number, sequence: number): void {
     const done = this.#options.log.truncate(group, sequence);
-    // An error ends the log; one that was closed needs nothing.
+    // A closed log needs no truncation; any other error fails the node.
     done.catch((error: unknown) => {
       if (!isThemisError(error, 'THEMIS_CLOSED')) this.#fail(error);
     });
@@ -343,18 +337,18 @@ export class ReplicaNode {
       this.#retry = null;
       if (this.isRunning) this.#journal.flush();
     });
-    this.#judge();
+    this.#updateFitness();
   }
 
-  /** Entries for which there is no room are lost on the way; the leader sends them again. */
-  #takes({ message }: Envelope): boolean {
+  /** Drops entries for which there is no room; the leader sends them again. */
+  #hasRoomFor({ message }: Envelope): boolean {
     if (message.type !== 'accept' || message.block === null) return true;
     const isBusy = this.#hosted.get(message.group)?.listener.isBusy === true;
     return !isBusy && !this.#journal.isFull;
   }
 
-  /** Sets the timer for what comes next; one that fires too early is set again then. */
-  #plan(): void {
+  /** Sets the timer for the next deadline. A timer that fires too early is set again. */
+  #setTimer(): void {
     if (!this.isRunning) return;
     const atMs = Math.min(this.#node.wakeAtMs, this.fitness.checkAtMs);
     if (atMs === Number.POSITIVE_INFINITY || (this.#timer !== null && this.#timer.atMs <= atMs))
@@ -372,11 +366,11 @@ export class ReplicaNode {
     if (timer === null || !this.isRunning) return;
     const nowMs = this.#options.clock.monotonicMs();
     this.fitness.late(nowMs - timer.atMs, nowMs);
-    this.#judge();
+    this.#updateFitness();
     this.#step({ type: 'tick' });
   }
 
-  #judge(): void {
+  #updateFitness(): void {
     const nowMs = this.#options.clock.monotonicMs();
     const fit = this.fitness.isFit(nowMs);
     this.fitness.checked(nowMs);

@@ -1,4 +1,4 @@
-/** What callers wait for at one replica: reads, transfers of leadership, changes of membership. */
+/** Pending requests at one replica: reads, leadership transfers and membership changes. */
 
 import { ThemisError } from '../../base/index.js';
 import { notLeader } from '../../shard/index.js';
@@ -26,7 +26,7 @@ export class Requests {
     return new Promise((resolve, reject) => this.#begins.push({ resolve, reject }));
   }
 
-  /** Told of every record that is durable. */
+  /** Called after each durable record. */
   journalled(): void {
     if (this.#isJournalled) return;
     this.#isJournalled = true;
@@ -47,7 +47,7 @@ export class Requests {
     this.transfers.shift()?.(done);
   }
 
-  /** One change at a time is under way. */
+  /** Only one change runs at a time. */
   changed(): void {
     this.changes.shift()?.resolve();
   }
@@ -57,7 +57,7 @@ export class Requests {
     this.changes.pop()?.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
   }
 
-  /** A change that was begun may yet be committed by somebody else. */
+  /** Another leader may still commit a pending change. */
   leadershipLost(): void {
     if (this.changes.length === 0) return;
     const message = 'Leadership was lost before the change was committed; look at the membership.';

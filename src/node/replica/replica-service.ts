@@ -1,4 +1,4 @@
-/** A group at a node of this process, as routers call it. */
+/** The ShardService of a replica in this process. */
 
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -41,10 +41,10 @@ export class ReplicaService implements ShardService {
   readonly #host: ReplicaHost;
   readonly #generation: number;
   readonly commits: ShardCommits;
-  /** Who holds a version: the replica is another one once the state was made anew. */
+  /** The replicas that pin each version; a rebuild of the state replaces the replica. */
   readonly #held = new Map<number, ShardReplica[]>();
 
-  /** `generation`: of the shard that callers know. */
+  /** `generation` is the shard's generation in the callers' slot map. */
   constructor(host: ReplicaHost, node: number, generation = 0) {
     this.#host = host;
     this.node = node;
@@ -80,7 +80,7 @@ export class ReplicaService implements ShardService {
     if (at.kind !== 'held') {
       const read = (store: Store) => valuesOf(store, keys);
       if (at.kind !== 'newest') return this.#readApplied(at.from, read);
-      // Without keys the caller asks who leads.
+      // A read without keys probes for the leader.
       return keys.length === 0 ? this.#read(read) : this.#readOwned(read, keys);
     }
     const holder = this.#holderOf(at.version);
@@ -145,7 +145,7 @@ export class ReplicaService implements ShardService {
     const resume = async (): Promise<void> => {
       try {
         if (!end()) throw pauseOver();
-        // Nobody else has acknowledged anything meanwhile.
+        // Proves that no other leader has acknowledged a write meanwhile.
         await replica.confirm();
       } catch (error) {
         throw this.#leaderError(replica, error);
@@ -161,7 +161,7 @@ export class ReplicaService implements ShardService {
   mark(): Promise<number> {
     return this.#atLeader(async (replica) => {
       this.#check(replica.territory.generation);
-      // Everything that is committed elsewhere has its place in the log.
+      // Orders the mark after all transactions that other shards have committed.
       replica.barriers.readVersion();
       return replica.store.mark();
     });
@@ -242,7 +242,7 @@ export class ReplicaService implements ShardService {
     throw notLeader(this.#host.leader);
   }
 
-  /** The same, if the shard has the slots that callers of this generation know. */
+  /** The serving replica, if the shard still has the slots of this generation. */
   #owning(): ShardReplica {
     const replica = this.#serving();
     this.#check(replica.territory.generation);
@@ -257,7 +257,7 @@ export class ReplicaService implements ShardService {
     throw new ThemisError('THEMIS_SLOT_MOVED', message);
   }
 
-  /** Reads what the shard owns, up to the end of the read. */
+  /** Reads, and checks that the shard owned the keys until the read ended. */
   #readOwned<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
     return this.#atLeader(async (replica) => {
       this.#check(replica.territory.generation);
@@ -267,7 +267,7 @@ export class ReplicaService implements ShardService {
     });
   }
 
-  /** Reads what is committed, once the replica has shown that it leads. */
+  /** Reads committed data after the replica has confirmed its leadership. */
   #read<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
     return this.#atLeader(async (replica) => {
       if (replica.barriers.hasLocks) await replica.barriers.unlocked(keys);
@@ -281,7 +281,7 @@ export class ReplicaService implements ShardService {
     if (replica?.has(from) !== true) throw lagging(this.#host.leader);
     try {
       const result = await work(replica.store);
-      // Behind the read: what it has of slots that it gave away may be deleted.
+      // Checked after the read: keys of slots that moved away may have been deleted.
       this.#check(await replica.territory.appliedGeneration());
       return result;
     } catch (error) {
@@ -298,12 +298,12 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  /** Whatever fails at a replica that has stopped serving may succeed at another one. */
+  /** After a replica has stopped serving, any error becomes a retry at the next leader. */
   #leaderError(replica: ShardReplica, error: unknown): unknown {
     return isThemisError(error) && !replica.isServing ? notLeader(this.#host.leader) : error;
   }
 
-  /** Of now: others may write before it is read. */
+  /** Scans the current version, which may be outdated by the time it is read. */
   #iterateNewest(replica: ShardReplica, range: KeyRange): StoreCursor {
     const { store } = replica;
     const { version, committed } = replica.barriers.readVersion();
@@ -334,7 +334,7 @@ export class ReplicaService implements ShardService {
     }
   }
 
-  /** A held version ends with the state that has it. */
+  /** A pinned version is lost with the state that has it. */
   #failureOf(holder: ShardReplica, error: unknown): unknown {
     if (!isThemisError(error) || holder.isReadable) return error;
     const message = `Node ${this.node}, which held this snapshot, had to close its state. Take a new one.`;
@@ -362,7 +362,7 @@ function lagging(leader: number | null): ThemisError {
   return new ThemisError('THEMIS_NOT_LEADER', message, undefined, { leader: leader ?? undefined });
 }
 
-/** Without a key it only shows that the replica leads. */
+/** Without keys it only confirms the leadership. */
 async function valuesOf(
   store: Store,
   keys: readonly Uint8Array[],

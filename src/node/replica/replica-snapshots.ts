@@ -1,7 +1,7 @@
 /**
- * Snapshots of a replica's state. They shorten its log, and they show whether the members of its
- * group have the same state: no checksum covers a defect of the applier, or a record that LevelDB
- * lost.
+ * Snapshots of a replica's state. They let it truncate its log, and they show whether the members
+ * of its group have the same state: no checksum covers a defect of the applier, or a record that
+ * LevelDB lost.
  *
  *   leader         proposes a mark when a snapshot is due
  *   every member   takes a snapshot of the state at exactly the mark, and sends its hash
@@ -31,17 +31,17 @@ export interface ReplicaSnapshotsDeps {
   readonly log: ShardLog;
   readonly state: StateClient;
   readonly setting: ComputeTarget;
-  /** Those on disk when the state was opened. */
+  /** The snapshots on disk when the state was opened. */
   readonly found: SnapshotSurvey['snapshots'];
   readonly snapshotLogBytes: number;
   readonly metrics: EngineMetrics;
-  /** Those of the log, encoded. */
+  /** The encoded session table. */
   readonly sessions: () => Uint8Array;
-  /** A snapshot reads the whole state, and has found a damaged record. */
+  /** Called when a snapshot, which reads the whole state, finds a damaged record. */
   readonly stateFailed: (error: ThemisError) => void;
 }
 
-/** A follower waits for the leader's mark for another interval of the log. */
+/** A follower waits one more snapshot interval for the leader's mark. */
 const followerIntervals = 2;
 
 export class ReplicaSnapshots {
@@ -68,7 +68,7 @@ export class ReplicaSnapshots {
         await backend.compute('prune-snapshots', { ...setting, kept });
       },
       syncState: () => state.sync(),
-      // The journal is shortened up to the newest snapshot: other members have the rest, too.
+      // `#compact` truncates the journal, up to the newest snapshot: other members hold copies.
       truncateLog: async () => undefined,
       logBytes: () => log.takenBytes,
       taken: ({ index }) => {
@@ -79,19 +79,18 @@ export class ReplicaSnapshots {
     });
   }
 
-  /** Further entries of the group are committed: the log has them, and the state stops at marks. */
+  /** Passes committed entries to the log, and holds the state at a mark. */
   committed(blocks: readonly EntryBlock[], index: number): void {
     const mark = markIn(blocks);
     if (mark === 0) this.#feed(blocks, index);
     else {
-      const [before, behind] = splitAt(blocks, mark);
+      const [before, later] = splitAt(blocks, mark);
       this.#feed(before, mark);
       this.#reached(mark, before);
-      if (behind.length > 0) this.#feed(behind, index);
+      if (later.length > 0) this.#feed(later, index);
     }
   }
 
-  /** The state is being closed. */
   close(): void {
     this.#held?.release();
   }
@@ -107,7 +106,7 @@ export class ReplicaSnapshots {
       if (this.checkpoint.isDue(followerIntervals)) this.checkpoint.begin();
     } else if (!this.#isMarking && this.#markIndex < log.committedIndex) {
       this.#isMarking = true;
-      // A replica that is being stepped takes no proposal.
+      // A replica accepts no proposal during a step.
       backend.endOfTurn(() => this.#mark());
     }
   }
@@ -122,12 +121,12 @@ export class ReplicaSnapshots {
     this.#markIndex = node.propose(group, [stateMark]);
   }
 
-  /** Everything up to a mark is committed, and nothing behind it yet. */
+  /** Called when the entries up to a mark, and no later ones, were passed to the log. */
   #reached(mark: number, blocks: readonly EntryBlock[]): void {
     const { log, state, backend } = this.#deps;
-    // Logs are told of their commits again at an open.
+    // An open delivers old commits again.
     if (this.checkpoint.isRunning || this.checkpoint.index >= mark) return;
-    // Without room in the ring the state does not get to the mark now; others compare.
+    // With a full ring the state cannot stop at the mark; only the other members compare.
     if (log.committedIndex === mark && state.appliedIndex <= mark) {
       this.#held = new HeldState(state, backend.timers);
       this.#since = blocks.slice(-1);
@@ -156,13 +155,13 @@ export class ReplicaSnapshots {
     }
   }
 
-  /** The entry that the snapshot ends with may have left memory while it was written. */
+  /** The snapshot's last entry may have been evicted from memory while it was written. */
   #compact(index: number): void {
     const { node, group, sessions } = this.#deps;
     const since = this.#since ?? [];
     this.#since = null;
     const replica = node.isRunning ? node.replica(group) : undefined;
-    // After a crash the state may know of commits that the log has yet to hear of.
+    // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;
     const block = since.find(({ firstIndex, lastIndex }) => {
       return firstIndex - 1 <= index && index <= lastIndex;
@@ -172,14 +171,14 @@ export class ReplicaSnapshots {
   }
 }
 
-/** A state waits at a mark for at most so long, in milliseconds: writers need the ring's room. */
+/** Longest hold at a mark, in milliseconds: writers need room in the ring. */
 const holdMsMax = 500;
-/** How often it is checked whether the snapshot has begun, in milliseconds. */
+/** Interval of checking whether the snapshot has begun, in milliseconds. */
 const checkMs = 1;
 
 /** A state that applies nothing until the snapshot of it has begun. */
 class HeldState {
-  /** Set to 1 when the snapshot's records are fixed, whatever is applied from then on. */
+  /** Set to 1 once later writes cannot change the snapshot. */
   readonly begun = new Int32Array(new SharedArrayBuffer(4));
   readonly #state: StateClient;
   readonly #checks: TimerHandle;

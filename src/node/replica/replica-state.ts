@@ -1,6 +1,6 @@
 /**
- * The applied state of a replica: looked through, opened or rebuilt, and applied to from the ring
- * of its shard, beside the main loop, which reads it through a handle of its own.
+ * Opens the state of a replica with the opener and the state thread of a plain store. The thread
+ * applies the shard's ring; the main loop reads through a handle of its own.
  */
 import { type KeyValueStore, LiveSnapshots, StateControl } from '../../state/index.js';
 import {
@@ -30,13 +30,13 @@ export async function prepareReplicaState(
   return { setting, survey, prepared };
 }
 
-/** A state that is being applied to. */
+/** An open state whose loop is running. */
 export interface ReplicaState {
   readonly client: StateClient;
   readonly store: KeyValueStore;
   readonly liveSnapshots: LiveSnapshots;
   readonly ring: Uint8Array;
-  /** What it had when it was opened. */
+  /** The applied index at the open. */
   readonly openedIndex: number;
   close(): Promise<void>;
 }

@@ -1,10 +1,10 @@
-/** Gives a leader the transactions over several shards that earlier ones have left. */
+/** Restores, at a new leader, the cross-shard transactions that earlier leaders left unfinished. */
 import { pagesOf, type VersionedCursor } from '../../state/index.js';
 import type { Participant } from '../../transaction/index.js';
 
 /**
- * Records in a turn of the loop: all at once could cost a leader its followers, and each page is a
- * call to LevelDB's threads, while the shard does not serve.
+ * Records per tick. All at once could block a leader until it loses its followers; small pages cost
+ * more calls to LevelDB's threads while the shard does not serve.
  */
 const recordsAtOnce = 2_048;
 

@@ -1,14 +1,14 @@
 /**
  * The log that the store of a replicated shard proposes to: a ring of commands in shared memory,
- * and a replica of the shard's group behind it.
+ * backed by a replica of the shard's group.
  *
- *   leader      a command is written into the ring and proposed; all of one turn as one block
- *   follower    committed entries are copied into the ring, as it has room
- *   both        what is committed in the ring is applied by the state, then its room is free
+ *   leader      writes commands into the ring, and proposes those of one tick as one block
+ *   follower    copies committed entries into the ring, as far as it has room
+ *   both        the state applies committed records, which frees their room
  *
- * Indexes in the ring are those of the group, without a gap: an entry that is no command stands
- * there as a command of no operations. When leadership is lost the ring is taken back to its
- * committed end; what was proposed behind that may yet be committed by another leader.
+ * Indexes in the ring are those of the group, without a gap: an entry that is no command appears as
+ * an empty command. When leadership is lost the ring is rewound to its committed end; another
+ * leader may still commit the later proposals.
  */
 
 import { assert } from '../../base/index.js';
@@ -28,7 +28,6 @@ import { commandHeaderBytes, writeCommandHeader } from '../../state/index.js';
 import { RingWriter, recordHeaderBytes, recordKinds, writeRecordHeader } from '../../wal/index.js';
 import { PositionQueue } from './position-queue.js';
 
-/** What the log asks of its group's replica. */
 export type LoggedReplica = Pick<
   GroupReplica,
   'canPropose' | 'leader' | 'nextIndex' | 'blocksBetween'
@@ -39,19 +38,18 @@ export interface ShardLogOptions {
   readonly memory: Uint8Array;
   /** The stream that the state's applier reads. */
   readonly stream: number;
-  /** What the state has. */
   readonly appliedIndex: number;
   readonly replica: () => LoggedReplica | undefined;
   readonly propose: (drafts: readonly EntryDraft[]) => number;
   /** Bytes of commands that are proposed together, unless one is longer. */
   readonly blockBytesMax: number;
-  /** True while nothing should be proposed because too much waits. */
+  /** Whether too many records wait to accept proposals. */
   readonly isOverloaded: () => boolean;
-  /** Runs a task when this turn ends. */
+  /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }
 
-/** While it lasts, the log tells of no commit behind its index. */
+/** While it lasts, the log reports no commit after its index. */
 export interface CommitPause {
   readonly index: number;
 }
@@ -64,14 +62,14 @@ export class ShardLog implements ReplicatedLog {
   readonly #ring: RingWriter;
   readonly #view: DataView;
   readonly #record = { length: 0, kind: recordKinds.command, stream: 0, index: 0, ballot: 0 };
-  /** Ends of the records that are in the ring and not committed, or not told. */
+  /** End positions of the ring's records whose commit was not reported yet. */
   readonly #positions: PositionQueue;
   #ballot: Ballot = 0;
   /** The newest index in the ring. */
   #ringIndex: number;
   #committed: number;
   #committedPosition = 0;
-  /** What the group has committed; more than `#committed` while the ring has no room. */
+  /** The group's commit index; ahead of `#committed` while the ring has no room. */
   #groupCommitted: number;
   #unfed: EntryBlock[] = [];
   #drafts: EntryDraft[] = [];
@@ -121,7 +119,7 @@ export class ShardLog implements ReplicatedLog {
     return this.#unfed.length > 0;
   }
 
-  /** What the group has committed is all here: this replica may propose under its ballot. */
+  /** Allows proposals under this ballot. The ring has all committed entries. */
   serve(ballot: Ballot): void {
     assert(this.#unfed.length === 0, 'a leader has fed what is committed');
     this.#ballot = ballot;
@@ -152,7 +150,7 @@ export class ShardLog implements ReplicatedLog {
     return index;
   }
 
-  /** Proposes what this turn wrote. */
+  /** Proposes the commands of this tick. */
   flush(): void {
     if (this.#drafts.length === 0) return;
     const drafts = this.#drafts;
@@ -169,19 +167,18 @@ export class ShardLog implements ReplicatedLog {
     this.#feed();
   }
 
-  /** Further entries of the group are committed. */
   groupCommitted(blocks: readonly EntryBlock[], index: number): void {
     this.#groupCommitted = Math.max(index, this.#groupCommitted);
     if (index > this.#ringIndex) {
       for (const block of blocks) if (block.lastIndex > this.#ringIndex) this.#unfed.push(block);
     }
     this.#feed();
-    this.#tell();
+    this.#reportCommits();
   }
 
   /**
-   * Tells of no commit behind those of now until `resume`. Entries are committed meanwhile, and a
-   * later pause does not hold up those that it has itself.
+   * Reports no further commit until `resume`. The group keeps committing, and a later pause does
+   * not hold back entries up to its own index.
    */
   pause(): CommitPause {
     const pause = { index: Math.min(this.#groupCommitted, this.#ringIndex) };
@@ -189,21 +186,20 @@ export class ShardLog implements ReplicatedLog {
     return pause;
   }
 
-  /** False if the pause was over. */
+  /** Returns false if the pause had already ended. */
   resume(pause: CommitPause): boolean {
     if (!this.#pauses.delete(pause)) return false;
-    this.#tell();
+    this.#reportCommits();
     return true;
   }
 
   resumeAll(): void {
     this.#pauses.clear();
-    this.#tell();
+    this.#reportCommits();
   }
 
   /**
-   * This replica leads no more: what is not committed leaves the ring. Returns the first index that
-   * was never proposed.
+   * Removes uncommitted commands from the ring. Returns the first index that was never proposed.
    */
   leadershipLost(): number {
     this.#ballot = 0;
@@ -217,7 +213,7 @@ export class ShardLog implements ReplicatedLog {
     return firstUnproposed;
   }
 
-  /** Entries that the group appended by itself: the ring has them, too. False without room. */
+  /** Adds the entries that the group appended itself to the ring. Returns false without room. */
   #catchUp(replica: LoggedReplica): boolean {
     if (replica.nextIndex === this.#ringIndex + 1) return true;
     for (const block of replica.blocksBetween(this.#ringIndex + 1, replica.nextIndex - 1)) {
@@ -237,14 +233,14 @@ export class ShardLog implements ReplicatedLog {
     }
     if (fed === 0) return;
     this.#unfed.splice(0, fed);
-    this.#tell();
+    this.#reportCommits();
   }
 
   #feedBlock(block: EntryBlock): boolean {
     for (const entry of block.entries()) {
       if (entry.index <= this.#ringIndex) continue;
       if (!this.#copy(entry)) {
-        this.#tell();
+        this.#reportCommits();
         return false;
       }
     }
@@ -278,7 +274,7 @@ export class ShardLog implements ReplicatedLog {
     return index;
   }
 
-  #tell(): void {
+  #reportCommits(): void {
     const [pause] = this.#pauses;
     const end = Math.min(this.#groupCommitted, this.#ringIndex);
     const index = pause === undefined ? end : Math.min(end, pause.index);

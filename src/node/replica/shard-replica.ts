@@ -1,6 +1,6 @@
 /**
- * One replica of one shard on one node, as long as its state lasts: the shard's log in a ring, the
- * state behind it, and the store over both, which serves while this replica leads.
+ * One replica of one shard, for the lifetime of its state: the shard's log in a ring, the state,
+ * and the store over both, which serves while this replica leads.
  */
 
 import type { ThemisError } from '../../base/index.js';
@@ -49,18 +49,18 @@ export interface ShardReplicaDeps {
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly metrics: EngineMetrics;
-  /** Of the node. */
+  /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
   /** Of the group's committed entries. */
   readonly sessions: SessionTable;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
   readonly checkpoint: (replica: ShardReplica) => Checkpoint;
-  /** Other shards of the cluster, for transactions over several. */
+  /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
-  /** Serves from now on. */
+  /** Called when the replica begins to serve. */
   readonly serves: () => void;
-  /** Its state cannot be read, or nothing can be applied to it any more. */
+  /** Called when its state cannot be read or written any more. */
   readonly stateFailed: (replica: ShardReplica, error: ThemisError) => void;
 }
 
@@ -72,7 +72,7 @@ export class ShardReplica {
   readonly barriers: ReadBarriers;
   readonly #deps: ShardReplicaDeps;
   readonly #pending: PendingIndex;
-  /** Used while this replica serves: what others propose does not go through the pending index. */
+  /** Used only while this replica serves: entries of other leaders bypass the pending index. */
   readonly #cache: ReadCache;
   readonly #committer: Committer;
   readonly #reader: VersionedReader;
@@ -139,12 +139,12 @@ export class ShardReplica {
       confirm: () => this.confirm(),
     });
     this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
-    // The store would take this for its end; a replica lets others serve until its state is back.
+    // A failed state would end the store; a replica instead lets others serve until it is restored.
     const { listener } = state.client;
     state.client.listener = {
       ...listener,
       failed: (error) => this.stateFailed(error),
-      // Another shard may name them since; nodes ask all shards before they delete them.
+      // After a slot move another shard may refer to them; nodes then ask all shards first.
       unreferenced: (blobs) => this.territory.isWhole && listener.unreferenced(blobs),
     };
   }
@@ -165,7 +165,7 @@ export class ShardReplica {
     return this.#deps.state.client.appliedIndex;
   }
 
-  /** Older versions that are in use here, whoever leads now. */
+  /** Pinned versions, whichever replica leads. */
   get liveSnapshots(): number {
     return this.#deps.state.liveSnapshots.count;
   }
@@ -174,23 +174,25 @@ export class ShardReplica {
     return this.#committer.openWriters;
   }
 
-  /** Leads, and has applied what was committed before it led. */
+  /** Whether it leads, and has applied the entries of earlier leaders. */
   get isServing(): boolean {
     return this.log.ballot !== 0 && this.#deps.node.isRunning;
   }
 
-  /** Its state can be read, whoever leads. */
+  /** Whether its state can be read, whichever replica leads. */
   get isReadable(): boolean {
     return !this.#hasStateFailed && !this.#isClosed;
   }
 
-  /** Whether reads see everything up to this version, whoever leads. */
+  /** Whether reads see everything up to this version, whichever replica leads. */
   has(version: number): boolean {
     const seen = this.isServing ? this.log.committedIndex : this.appliedIndex;
     return this.isReadable && seen >= version;
   }
 
-  /** Everything that was acknowledged before the call is committed here; calls of a turn share it. */
+  /**
+   * Resolves when all writes acknowledged before the call are committed here. One round per tick.
+   */
   confirm(): Promise<number> {
     const { backend, node, group } = this.#deps;
     this.#confirming ??= new Promise((resolve, reject) => {
@@ -210,7 +212,7 @@ export class ShardReplica {
     return { client: opened, newest: await this.#sessions.attach(opened, decided) };
   }
 
-  /** Looks after the large values while this replica serves; null while there are none. */
+  /** Repairs the large values while this replica serves; null while there are none. */
   get valueRepair(): ValueRepair | null {
     return this.isServing && this.#values.inUse ? this.#values.upkeep : null;
   }
@@ -254,7 +256,7 @@ export class ShardReplica {
     else if (role.kind !== 'leader') this.leadershipLost();
   }
 
-  /** Commands that are open leave the ring; whoever called sends them to the next leader. */
+  /** Removes uncommitted commands from the ring; their callers retry at the next leader. */
   leadershipLost(): void {
     if (this.#isClosed) return;
     this.log.resumeAll();
@@ -268,12 +270,12 @@ export class ShardReplica {
     this.#committer.leadershipLost(firstUnproposed);
   }
 
-  /** Resolves when what was proposed here is answered. */
+  /** Resolves when all local proposals have settled. */
   answered(): Promise<void> {
     return this.#committer.answered();
   }
 
-  /** The state is closed, and restored beside those that go on. */
+  /** The host closes and restores the state, while the other replicas serve. */
   stateFailed(error: ThemisError): void {
     this.#hasStateFailed = true;
     this.#deps.stateFailed(this, error);
@@ -285,10 +287,10 @@ export class ShardReplica {
     await this.store.close();
   }
 
-  /** The index of its first entry is the session's name. */
+  /** The index of a session's first entry is its id. */
   async #openSession(): Promise<number> {
     const { node, group, backend } = this.#deps;
-    // A replica that is being stepped takes no proposal.
+    // A replica accepts no proposal during a step.
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     this.log.flush();
     if (this.log.ballot === 0) throw notLeader(null);

@@ -1,7 +1,7 @@
 /**
- * The slots of a shard at the replica that leads it, and how they are given to another shard. Who
- * owns a slot is a record of the shard's own log: a leader that was cut off cannot change it, and
- * the next one reads it before it serves.
+ * The slots of a shard at its leader, and their handover to another shard. Ownership is a record of
+ * the shard's own log: a partitioned leader cannot change it, and the next leader reads it before
+ * it serves.
  */
 
 import { isThemisError } from '../../base/index.js';
@@ -29,15 +29,15 @@ export interface ShardTerritoryDeps {
   readonly reader: VersionedReader;
   readonly committer: Committer;
   readonly store: () => Store;
-  /** Resolves when this replica has shown that it leads. */
+  /** Resolves when this replica has confirmed its leadership. */
   readonly confirm: () => Promise<unknown>;
 }
 
-/** Keys that one page looks at, and bytes that it has before its last entry. */
+/** Keys that one page scans, and its bytes before the last entry. */
 const pageKeysMax = 1_000;
 const pageBytesMax = 256 * 1024;
-/** Between two looks whether the transactions have ended, in milliseconds. */
-const lookMs = 2;
+/** Interval of checking whether the transactions have ended, in milliseconds. */
+const pollMs = 2;
 
 export class ShardTerritory {
   readonly #deps: ShardTerritoryDeps;
@@ -47,30 +47,32 @@ export class ShardTerritory {
     this.#deps = deps;
   }
 
-  /** Whether no slots ever moved from or to the shard: its large values have no names elsewhere. */
+  /**
+   * Whether no slots ever moved from or to the shard, so that no other refers to its large values.
+   */
   get isWhole(): boolean {
     return this.#current.generation === 0;
   }
 
-  /** Calls that name an earlier one are refused. */
+  /** Calls with an earlier generation are refused. */
   get generation(): number {
     return this.#current.generation;
   }
 
-  /** Reads what earlier leaders have committed. */
+  /** Reads the record that earlier leaders have committed. */
   async load(): Promise<void> {
     this.#current = await this.#read();
   }
 
-  /** The same for a replica that may not lead. */
+  /** The generation in the applied state, for a replica that may not lead. */
   async appliedGeneration(): Promise<number> {
     return this.#deps.log.ballot === 0 ? (await this.#read()).generation : this.generation;
   }
 
   /**
-   * Begins the next generation, without these slots. From the call on the former one is refused;
-   * resolves when that is committed, and nothing of it is under way any more. The shard may have
-   * that generation already.
+   * Begins the next generation, without these slots. The former one is refused from the call on.
+   * Resolves when the change is committed and no transaction of the former generation holds a lock.
+   * The shard may have that generation already.
    */
   async end(generation: number, slots: readonly number[]): Promise<number> {
     const { committer, log, confirm } = this.#deps;
@@ -78,16 +80,16 @@ export class ShardTerritory {
     const { ballot } = log;
     if (former.generation < generation) await this.#begin(former, generation, slots);
     await committer.allProposed();
-    while (!this.#isQuiet) await pause(this.#deps.backend.timers, lookMs);
+    while (!this.#isQuiet) await pause(this.#deps.backend.timers, pollMs);
     const last = log.proposedIndex;
     await committer.whenCommitted(last);
     await confirm();
-    // A replica that leads no more is quiet, too.
+    // A deposed leader holds no locks either.
     if (ballot === 0 || log.ballot !== ballot) throw notLeader(null);
     return last;
   }
 
-  /** Entries of these slots behind a key; those that the shard has given away among them. */
+  /** A page of the entries of these slots after a key, including slots that have moved away. */
   async entries(slots: ReadonlySet<number>, after: Uint8Array | null): Promise<SlotPage> {
     const { reader, log, state, confirm } = this.#deps;
     const { client, liveSnapshots } = state;
@@ -105,20 +107,20 @@ export class ShardTerritory {
     }
   }
 
-  /** Deletes what it has of slots that it gave away, a page behind a key; returns where that ends. */
+  /** Deletes one page of the moved slots' entries after a key; returns the end of the page. */
   async clear(after: Uint8Array | null): Promise<Uint8Array | null> {
     const slots = new Set(this.#current.lost.flatMap(({ first, last }) => numbersOf(first, last)));
     const { entries, upTo } = await this.entries(slots, after);
     const deletions = entries.map(([key]) => ({ type: 'del', key }) as const);
     if (deletions.length > 0) {
-      // Behind the record, watches see that the owner has them still.
+      // The record comes first, so that watches see that the new owner still has these keys.
       const record = { type: 'put', key: territoryKey, value: this.#current.encode() } as const;
       await this.#deps.committer.write([record, ...deletions]);
     }
     return upTo;
   }
 
-  /** A cursor without entries of slots that the shard had given away at this version. */
+  /** Filters out the entries of slots that had moved away at this version. */
   shown(cursor: StoreCursor, version: number): StoreCursor {
     const territory = this.#current;
     if (territory.lost.length === 0) return cursor;
@@ -135,7 +137,7 @@ export class ShardTerritory {
     return record instanceof Buffer ? Territory.decode(record) : Territory.whole;
   }
 
-  /** Ends early when it has many bytes. */
+  /** Ends the page early at its byte limit. */
   #pageOf(read: readonly StoreEntry[], slots: ReadonlySet<number>): SlotPage {
     const entries: StoreEntry[] = [];
     let bytes = 0;
@@ -152,9 +154,9 @@ export class ShardTerritory {
   async #begin(former: Territory, generation: number, slots: readonly number[]): Promise<void> {
     const { committer, log, store } = this.#deps;
     const { ballot } = log;
-    // Calls behind this one may be proposed behind the record.
+    // Set at once: later calls could be proposed after the record.
     this.#current = former.without(slots, generation, Number.MAX_SAFE_INTEGER);
-    // Transactions that have begun here meet a conflict, unless they hold locks.
+    // Running transactions get a conflict, unless they hold locks.
     store().transactionShard = store().transactionShard.next();
     try {
       await committer.writeAt((index) => {
@@ -162,7 +164,7 @@ export class ShardTerritory {
         return [{ type: 'put', key: territoryKey, value: this.#current.encode() }];
       });
     } catch (error) {
-      // Another leader reads what became of it.
+      // If leadership was lost, the next leader reads the outcome from the log.
       if (isThemisError(error) && log.ballot === ballot) this.#current = former;
       throw error;
     }

@@ -1,6 +1,6 @@
 /**
- * Receives a snapshot from the leader: parts go to a file aside in order, the whole is synced,
- * verified and named, and then installed. See snapshot-sender.ts for what the parts are.
+ * Receives a snapshot from the leader: writes its parts in order to a partial file, then syncs,
+ * verifies, renames and installs it. snapshot-sender.ts describes the parts.
  */
 import { must } from '../../base/index.js';
 import {
@@ -20,11 +20,11 @@ export interface SnapshotReceiverOptions {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   /**
-   * Up to where both the state and the log of the group are whole: no snapshot up to there is
-   * needed. After a crash the state alone may have more, and the log cannot go on behind it.
+   * The last entry that both the state and the log have; no snapshot up to it is needed. After a
+   * crash the state may be ahead of the log, which then still needs a snapshot.
    */
   readonly heldIndex: () => number;
-  /** Tells the leader how much is durable here. */
+  /** Reports the durable bytes to the leader. */
   readonly answer: (
     to: number,
     ballot: number,
@@ -32,9 +32,9 @@ export interface SnapshotReceiverOptions {
     bytes: number,
     isUsed: boolean,
   ) => void;
-  /** Makes the file durable, checks it and names it, beside the main loop. */
+  /** Syncs, verifies and renames the file, off the main loop. */
   readonly adopt: (index: number) => Promise<unknown>;
-  /** Makes the state anew from the snapshot that lies in the folder now. */
+  /** Rebuilds the state from the adopted snapshot. */
   readonly install: (snapshot: InstalledSnapshot) => Promise<void>;
 }
 
@@ -72,8 +72,8 @@ export class SnapshotReceiver {
       this.#options.answer(from.node, ballot, index, totalBytes, true);
       return;
     }
-    const receiving = this.#takenIn(message);
-    // The leader sends it again after a while; an answer would have it sent at once, in a loop.
+    const receiving = this.#acceptPart(message);
+    // The leader retries after a delay; an answer would make it retry at once, in a loop.
     if (receiving === null) return;
     if (receiving.received < totalBytes) {
       this.#options.answer(from.node, ballot, index, receiving.received, false);
@@ -83,7 +83,7 @@ export class SnapshotReceiver {
     this.#install(receiving, message)
       .then(() => this.#options.answer(from.node, ballot, index, totalBytes, true))
       .catch(() => {
-        // It was damaged on the way, or the disk refuses it; the leader offers it again.
+        // Damaged in transit, or the disk refused it; the leader offers it again.
         this.#options.answer(from.node, ballot, index, 0, false);
       })
       .finally(() => {
@@ -96,8 +96,8 @@ export class SnapshotReceiver {
     this.#receiving = null;
   }
 
-  /** Null when the disk refuses it: it begins anew then. */
-  #takenIn({ index, totalBytes, offset, bytes }: SnapshotPart): Receiving | null {
+  /** Returns null if the disk refuses the part; the transfer then restarts. */
+  #acceptPart({ index, totalBytes, offset, bytes }: SnapshotPart): Receiving | null {
     try {
       const receiving = this.#begun(index, totalBytes);
       if (offset === receiving.received) this.#take(receiving, bytes);
@@ -121,7 +121,7 @@ export class SnapshotReceiver {
     return receiving;
   }
 
-  /** The first part is the head, whole. */
+  /** The first part is the whole head. */
   #take(receiving: Receiving, bytes: Uint8Array): void {
     if (receiving.received === 0) receiving.head = Uint8Array.from(bytes);
     else {

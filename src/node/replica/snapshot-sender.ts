@@ -1,6 +1,6 @@
 /**
- * Sends the newest snapshot of a shard to members whose entries are gone: one part after the other,
- * each when the one before is durable there. In front of the file goes what the log adds to it:
+ * Sends the newest snapshot of a shard to members that lack truncated entries. Each part is sent
+ * when the previous one is durable there. A head with data of the log precedes the file:
  *
  *   bytes of the membership u32 | membership (membership-codec.ts)
  *   bytes of the sessions u32   | sessions (session-table.ts)
@@ -29,13 +29,13 @@ export interface SnapshotSenderOptions {
   readonly timers: Timers;
   /** Index of the newest snapshot; takes one when there is none from this index on. */
   readonly newest: (from: number) => Promise<number>;
-  /** Those of the log, encoded. */
+  /** The encoded session table. */
   readonly sessions: () => Uint8Array;
 }
 
 interface Sending {
   readonly to: number;
-  /** Of the entry that the snapshot ends with, which the log may let go meanwhile. */
+  /** The snapshot's last entry, which the log may evict meanwhile. */
   readonly name: EntryName;
   readonly head: Uint8Array;
   readonly fileBytes: number;
@@ -46,7 +46,7 @@ interface Sending {
 
 /** A part that is not answered is sent again after this, in milliseconds ... */
 const retryMs = 500;
-/** ... so many times. */
+/** ... up to this many times. */
 const triesMax = 20;
 
 export class SnapshotSender {
@@ -58,7 +58,7 @@ export class SnapshotSender {
     this.#options = options;
   }
 
-  /** Sends a snapshot that ends at `from` or behind it. */
+  /** Sends a snapshot that ends at or after `from`. */
   send(to: number, from = 0): void {
     if (this.#sending.has(to) || this.#preparing.has(to)) return;
     this.#preparing.add(to);
@@ -69,7 +69,7 @@ export class SnapshotSender {
 
   progress({ node: to }: MemberName, message: SnapshotProgress): void {
     const sending = this.#sending.get(to);
-    // A member that has lost its state asks for one: none of it has come, and none is on its way.
+    // Zero bytes without a transfer is the request of a member that has lost its state.
     if (sending === undefined && message.receivedBytes === 0) this.send(to, message.index);
     if (sending === undefined || message.index !== sending.name.index) return;
     if (message.installed) {
@@ -92,7 +92,7 @@ export class SnapshotSender {
     const replica = this.#replica;
     const found = fileSystem.stat(snapshotPath(directory, index));
     const name = replica?.nameAt(index) ?? null;
-    // One that the log does not follow any more would help nobody.
+    // A snapshot that the log does not continue is useless.
     if (replica === undefined || found === null || name === null) {
       this.#end(to, false);
       return;
@@ -125,7 +125,7 @@ export class SnapshotSender {
       return;
     }
     const { index, ballot: entryBallot, chain } = name;
-    this.#options.node().say(sending.to, {
+    this.#options.node().send(sending.to, {
       type: 'snapshot',
       group,
       ballot: role.ballot,
@@ -141,8 +141,8 @@ export class SnapshotSender {
   }
 
   /**
-   * The bytes from `offset` on: of the head, or of the file. Null when that is gone, because newer
-   * ones took its place, or cannot be read.
+   * The bytes of the head or of the file from `offset` on. Null if the file was pruned or cannot be
+   * read.
    */
   #read({ head, name, fileBytes }: Sending, offset: number): Uint8Array | null {
     if (offset < head.length) return head.subarray(offset);
@@ -171,7 +171,7 @@ export class SnapshotSender {
   }
 }
 
-/** Parts with their lengths in front. */
+/** Prefixes each part with its length. */
 function headOf(parts: readonly Uint8Array[]): Uint8Array {
   const head = new Uint8Array(parts.reduce((sum, part) => sum + 4 + part.length, 0));
   let at = 0;

@@ -60,6 +60,7 @@ export class SnapshotTransfers {
     progress: { ballot: number; index: number; receivedBytes: number; installed: boolean },
   ): void {
     const node = this.#host.node();
-    if (node.isRunning) node.say(to, { type: 'snapshotProgress', group: this.#group, ...progress });
+    if (node.isRunning)
+      node.send(to, { type: 'snapshotProgress', group: this.#group, ...progress });
   }
 }

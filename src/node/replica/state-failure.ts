@@ -1,13 +1,15 @@
-/** Why the state of a replica cannot serve, what that asks for, and when it is tried again. */
+/**
+ * Tracks the failure of a replica's state: its cause, whether it needs a rebuild, and the retry.
+ */
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import type { TimerHandle, Timers } from '../../io/index.js';
 
-/** How long after a failure the state is opened again, in milliseconds; twice as long each time. */
+/** Delay before the state is reopened, in milliseconds; it doubles with each failure. */
 const retryMsMin = 20;
 const retryMsMax = 5_000;
 /**
- * A state that was rebuilt so often and differs again has a cause that rebuilding does not mend:
- * memory, a processor, a defect.
+ * A state that still diverges after this many rebuilds has another cause: memory, a processor, or a
+ * bug.
  */
 const divergencesMax = 3;
 
@@ -31,12 +33,12 @@ export class StateFailure {
     return this.#error !== null;
   }
 
-  /** Why the state has to be made anew, or null. */
+  /** Why the state must be rebuilt, or null. */
   get damage(): string | null {
     return this.#damage;
   }
 
-  /** Snapshots here were taken of a state that differs from the others, and still exist. */
+  /** Whether snapshots of a diverged state still exist. */
   get areSnapshotsWrong(): boolean {
     return this.#areSnapshotsWrong;
   }
@@ -53,8 +55,7 @@ export class StateFailure {
 
   begin(error: ThemisError): void {
     this.#error = error;
-    // After a lack of space LevelDB is as whole as before. After any other error nothing tells what
-    // it has from what it only believes to have.
+    // A full disk leaves LevelDB intact. After any other error its files cannot be trusted.
     if (error.code !== 'THEMIS_DISK_FULL') this.#damage = error.message;
   }
 
@@ -71,12 +72,10 @@ export class StateFailure {
     this.begin(new ThemisError('THEMIS_STATE_CORRUPT', message));
   }
 
-  /** The damage is written down, and wrong snapshots are gone. */
   snapshotsRemoved(): void {
     this.#areSnapshotsWrong = false;
   }
 
-  /** The state could not be brought back. */
   restoreFailed(error: unknown): void {
     this.#error = isThemisError(error)
       ? error
@@ -95,7 +94,7 @@ export class StateFailure {
     this.#retryMs = retryMsMin;
   }
 
-  /** In sentences; `where` names the replica. */
+  /** Sentences for health(); `where` names the replica. */
   findings(where: string): string[] {
     const findings: string[] = [];
     if (this.#rebuilds > 0) {

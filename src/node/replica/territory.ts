@@ -14,7 +14,7 @@ import { readU64, ThemisError, viewOf, writeU64 } from '../../base/index.js';
 export interface LostRun {
   readonly first: number;
   readonly last: number;
-  /** Versions from this entry on do not have the slots. */
+  /** Versions from this entry on lack the slots. */
   readonly index: number;
 }
 

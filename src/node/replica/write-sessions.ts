@@ -1,10 +1,11 @@
 /**
- * Sessions of writes at a leader. It decides before it proposes: what the log has is answered when
- * it is committed, and what does not follow the newest write of its session is refused.
+ * Deduplicates the writes of sessions at a leader, before they are proposed. A write that the log
+ * has is acknowledged when it is committed; one that does not follow the session's newest write is
+ * refused.
  *
- * A session is attached before it writes here. Where it stands is taken from the committed entries
- * when nothing of it is under way any more, so neither a write that was refused nor one that comes
- * late over an earlier connection is taken for written, or written again.
+ * A session attaches before it writes here. Its position is read from the committed entries once
+ * none of its writes is pending. So neither a refused write nor a late one from an earlier
+ * connection is mistaken for written, or written twice.
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -12,11 +13,11 @@ import type { SessionTable } from '../../consensus/index.js';
 import type { SessionWrite } from '../../shard/index.js';
 
 interface Attached {
-  /** Of the newest write that was taken. */
+  /** Of the newest accepted write. */
   sequence: number;
-  /** Its answer. */
+  /** The outcome of that write. */
   written: Promise<void>;
-  /** False from a refusal or a new attachment on, until that is complete. */
+  /** False after a refusal, and while the session attaches. */
   isOpen: boolean;
 }
 
@@ -29,7 +30,7 @@ export class WriteSessions {
     this.#table = table;
   }
 
-  /** Proposes a write unless the log has it. Throws what it is refused with. */
+  /** Proposes a write unless the log has it. Throws if it is refused. */
   write({ client, sequence, after }: SessionWrite, propose: () => Promise<void>): Promise<void> {
     const attached = this.#attached.get(client);
     if (this.#table.get(client) === undefined) throw expired(client);
@@ -62,12 +63,12 @@ export class WriteSessions {
     return session.sequence;
   }
 
-  /** A write that was taken is refused after all, or this replica leads no more. */
+  /** Called when an accepted write is rejected after all, or leadership is lost. */
   refused(): void {
     for (const attached of this.#attached.values()) attached.isOpen = false;
   }
 
-  /** Sessions that were evicted. */
+  /** Removes evicted sessions. */
   #prune(): void {
     if (this.#attached.size <= limits.sessionsMax) return;
     for (const client of this.#attached.keys()) {
@@ -76,7 +77,7 @@ export class WriteSessions {
   }
 }
 
-/** Whoever sent the write has the error. */
+/** The sender of the write receives the error. */
 function ignoreRefusal(error: unknown): void {
   if (!isThemisError(error)) throw error;
 }

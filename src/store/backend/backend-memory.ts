@@ -1,10 +1,10 @@
 /**
- * A store in one thread, over the files and states that are given: in memory for tests and for the
- * simulator, where the same steps come in the same order at every run, so that a failing case is
- * repeated by its seed. Stores that are only read take parts of it (read-only/).
+ * A backend that runs in one thread over injected files and states. Tests and the simulator use it
+ * in memory, where a seed repeats the same steps in the same order. Read-only stores use parts of
+ * it (read-only-backend.ts).
  *
- * Nothing happens by time: what the log's thread does when it finds nothing to write (marks, spare
- * segments, looking for space on a full disk) is done by `tick`.
+ * No timer drives the log: `tick` does the idle work of its thread (marks, spare segments, checks
+ * for space on a full disk).
  */
 import { KiB, ThemisError } from '../../base/index.js';
 import { type BlobCompute, inlineCompute, TaskSetting } from '../../blob/index.js';
@@ -49,32 +49,32 @@ export interface MemoryBackendOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
-  /** When the log and the state take their steps. Default: the next microtask. */
+  /** Schedules the steps of the log and the state. Default: the next microtask. */
   readonly defer?: (task: () => void) => void;
   /** Loaded once for many stores: its self-test costs more than opening a small one. */
   readonly kernel: LoadedKernel;
   /** Size of one file of fragments. Default limits.volumeBytes. */
   readonly volumeBytes?: number;
-  /** The same for coding. Default: the best, loaded when a large value needs it. */
+  /** The coding kernel. Default: the best, loaded when a large value needs it. */
   readonly coding?: LoadedCodingKernel;
 }
 
 export interface MemoryBackend extends Backend {
-  /** What the log does while nothing is written: see LogInlineDriver.background. */
+  /** Does the log's idle work: see LogInlineDriver.background. */
   tick(): void;
 }
 
-/** So little that records make way for others. */
+/** Small enough that records are evicted. */
 const memoryCacheBytes = 32 * KiB;
 
-/** Folders that are open, by what they lie in. */
+/** The locked folders of each simulated disk. */
 const locked = new WeakMap<RepairableStores, Set<string>>();
 
 export function createMemoryBackend(options: MemoryBackendOptions): MemoryBackend {
   const { fileSystem, stores, clock, random } = options;
   const defer = options.defer ?? queueMicrotask;
   const { kernel } = options.kernel;
-  const around: ComputeTaskDeps = {
+  const deps: ComputeTaskDeps = {
     fileSystem,
     stores,
     kernel,
@@ -88,7 +88,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     timers: options.timers,
     random,
     kernel: options.kernel,
-    ...blobPartsOf(options),
+    ...blobDepsOf(options),
     computeQueued: 0,
     defer,
     endOfTurn: queueMicrotask,
@@ -97,7 +97,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     lock: async (directory) => lock(stores, directory),
     startLog: async (start, shared) => {
       const control = new Int32Array(new SharedArrayBuffer(logControlWords * 4));
-      const surroundings = {
+      const logDeps = {
         fileSystem,
         kernel,
         clock,
@@ -106,9 +106,9 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
         control,
         meter: logMeter(attachLane(shared.metrics.layout(), 'log')),
       };
-      // Errors cross as they do from a thread.
+      // Errors are converted as they are between threads.
       const { loop, writer, report } = outcomeValue(
-        await outcomeOf(() => startLog(start, surroundings)),
+        await outcomeOf(() => startLog(start, logDeps)),
         'log',
       );
       logDriver = new LogInlineDriver(loop, writer, defer);
@@ -117,23 +117,23 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     cacheBytes: memoryCacheBytes,
     openReadHandle: (statePath) => stores.open(statePath),
     startState: (serve, shared, renew) => {
-      const start = (started: StateServe) => startStateInline(started, shared, around, defer);
+      const start = (started: StateServe) => startStateInline(started, shared, deps, defer);
       return startState(serve, shared.stateControl, start, renew && rebuildOnly(renew));
     },
     compute: async <T extends keyof ComputeTasks>(task: T, argument: ComputeTasks[T]['argument']) =>
-      outcomeValue(await runTask({ task, argument }, around), task) as ComputeTasks[T]['result'],
+      outcomeValue(await runTask({ task, argument }, deps), task) as ComputeTasks[T]['result'],
     tick: () => logDriver?.background(),
     close: async () => undefined,
   };
 }
 
-/** What large values stand on: their tasks run in this thread, one after the other. */
-function blobPartsOf(
+/** Tasks of large values run in this thread, one after the other. */
+function blobDepsOf(
   options: MemoryBackendOptions,
 ): Pick<Backend, 'coding' | 'fragmentReads' | 'deviceThreads' | 'volumeBytes' | 'blobCompute'> {
   const { fileSystem, volumeBytes = limits.volumeBytes } = options;
   const { kernel } = options.kernel;
-  const around = deviceTaskDeps(fileSystem, kernel);
+  const deps = deviceTaskDeps(fileSystem, kernel);
   let loaded = options.coding ?? null;
   let tasks: BlobCompute | null = null;
   const coding = (): LoadedCodingKernel => {
@@ -146,7 +146,7 @@ function blobPartsOf(
     volumeBytes,
     deviceThreads: {
       run: async (task, argument) => {
-        const outcome = await runDeviceTaskOn({ task, argument }, around);
+        const outcome = await runDeviceTaskOn({ task, argument }, deps);
         return outcomeValue(outcome, task) as DeviceTasks[typeof task]['result'];
       },
     },
@@ -160,7 +160,7 @@ function blobPartsOf(
   };
 }
 
-/** Tables get second names on a real disk only. */
+/** Copying a state needs hard links, which only a real disk has. */
 function rebuildOnly(renew: RenewState): RenewState {
   return async (why, ...wanted) => {
     if (isTransient(why)) throw why;
@@ -171,7 +171,7 @@ function rebuildOnly(renew: RenewState): RenewState {
 async function startStateInline(
   serve: StateServe,
   shared: StateMemory,
-  around: ComputeTaskDeps,
+  deps: ComputeTaskDeps,
   defer: (task: () => void) => void,
 ): Promise<StateInlineDriver> {
   const { ring, stateControl: control, liveSnapshots } = shared;
@@ -181,7 +181,7 @@ async function startStateInline(
   const serving = outcomeValue(
     await outcomeOf(() =>
       serveState(serve, {
-        ...around,
+        ...deps,
         ring,
         control,
         liveSnapshots,

@@ -45,11 +45,11 @@ export interface NodeBackendOptions {
   readonly coder: string | undefined;
   readonly computeThreads: number;
   readonly deviceThreads: number;
-  /** Memory for values of one state that were read, in bytes. */
+  /** Size of the read cache of one state, in bytes. */
   readonly cacheBytes: number;
   /** No value expires: none is read as absent, and none is deleted. Default false. */
   readonly keepsExpired?: boolean | undefined;
-  /** What nodes of one cluster share; whoever gives it closes it. */
+  /** Threads that the nodes of one cluster share; the caller closes them. */
   readonly shared?: SharedThreads;
 }
 
@@ -71,7 +71,7 @@ const deviceThreads = new SharedDeviceThreads({
   clock: nodeClock(),
   timers: nodeTimers(),
 });
-/** Compute threads of all databases with as many of them. */
+/** Compute pools by thread count, shared by all databases of the process. */
 const computePools = new Map<number, ThreadPool>();
 
 export function createNodeBackend(options: NodeBackendOptions): Backend {
@@ -91,7 +91,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     timers: nodeTimers(),
     random: systemRandom(),
     kernel: loadKernel({ force: kernel }),
-    ...blobPartsOf(options, compute, devices),
+    ...blobDepsOf(options, compute, devices),
     defer: setImmediate,
     endOfTurn: atEndOfTick,
     hold: holdProcess,
@@ -110,7 +110,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
       return startState(serve, shared.stateControl, start, renew);
     },
-    // While one store opens, the state thread has nothing else to do; no other one need be started.
+    // The state thread is idle while its only store opens, which saves starting a compute thread.
     compute: (task, argument) =>
       isOpening && states.isAlone
         ? states.run('compute', { task, argument })
@@ -176,7 +176,7 @@ function shareOfCompute(threads: number): ThreadPool {
     pool = createThreadPool({
       name: 'compute',
       url: workerUrls.compute,
-      // One more than large values keep busy: when reads hang on a slow device, others go around.
+      // One spare thread, so that other reads proceed while some hang on a slow device.
       threads: threads + 1,
       queueMax: sharedQueueMax,
     });
@@ -185,8 +185,7 @@ function shareOfCompute(threads: number): ThreadPool {
   return new PoolShare(pool, threads + 1 + limits.computeQueueMax);
 }
 
-/** What large values stand on. */
-function blobPartsOf(
+function blobDepsOf(
   { kernel, coder, computeThreads }: NodeBackendOptions,
   compute: ThreadPool,
   deviceThreads: DeviceThreads,

@@ -1,6 +1,6 @@
 /**
- * What a store stands on: threads and files in production, memory twins in one thread in tests and
- * in the simulator. The sequence of opening (open-store.ts) is the same on both.
+ * The environment of a store: threads and files in production, in-memory versions in one thread in
+ * tests and in the simulator. open-store.ts runs the same steps on both.
  */
 
 import type { ThemisError } from '../../base/index.js';
@@ -20,14 +20,14 @@ import type { StateServe } from './state-service.js';
 export interface Backend {
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
-  /** By its wall time values expire. */
+  /** Values expire by the wall time of this clock. */
   readonly expiryClock: Clock;
   readonly timers: Timers;
   readonly random: Random;
   readonly kernel: LoadedKernel;
-  /** Loaded when it is asked for the first time: only large values need it. */
+  /** Loaded at the first call: only large values need it. */
   coding(): LoadedCodingKernel;
-  /** Reads fragments the short way; null where that cannot be. */
+  /** Direct reads of fragments; null where the addon does not offer them. */
   fragmentReads(): FragmentReads | null;
   /** Threads that write to devices; started when they are needed. */
   readonly deviceThreads: DeviceThreads;
@@ -36,30 +36,30 @@ export interface Backend {
   /** Runs the tasks of large values in compute threads. */
   readonly blobCompute: BlobCompute;
   /**
-   * Takes a folder, of data or of a device, for this process; the returned function gives it back.
-   * Throws LEVEL_LOCKED when another process, or another handle of this one, has it.
+   * Locks the folder of a store or device; the returned function unlocks it. Throws LEVEL_LOCKED
+   * when another process, or another handle of this one, holds the lock.
    */
   lock(directory: string): Promise<() => Promise<void>>;
-  /** Runs a task in a later turn of the loop. */
+  /** Runs a task in a later tick. */
   defer(task: () => void): void;
-  /** Runs a task when this turn ends. */
+  /** Runs a task at the end of this tick. */
   endOfTurn(task: () => void): void;
   /** Keeps the process alive until the returned function is called. */
   hold(): () => void;
-  /** Begins to measure how late the main loop runs, until it is stopped. */
+  /** Measures the delay of the event loop until it is stopped. */
   eventLoopDelay(): EventLoopDelay;
   /** Recovers the log and starts its loop. */
   startLog(
     start: LogStart,
     shared: Pick<SharedDeps, 'ring' | 'metrics'>,
   ): Promise<StartedLogClient>;
-  /** Memory for values of one state that were read. */
+  /** Size of the read cache of one state, in bytes. */
   readonly cacheBytes: number;
   /** Opens the handle that the main loop reads through; before `startState`. */
   openReadHandle(statePath: string): Promise<KeyValueStore>;
-  /** Brings the state up to the log and starts its loop. */
+  /** Starts the loop that applies committed records to a prepared state. */
   startState(start: StateServe, shared: StateMemory, renew?: RenewState): Promise<StateClient>;
-  /** Runs one of the tasks away from the main loop. */
+  /** Runs a task off the main loop. */
   compute<T extends keyof ComputeTasks>(
     task: T,
     argument: ComputeTasks[T]['argument'],
@@ -80,10 +80,10 @@ export interface SharedDeps {
 /** The part that a state's loop uses. */
 export type StateMemory = Omit<SharedDeps, 'metrics'>;
 
-/** A state that has another folder now. */
+/** A state that has moved to another folder. */
 export type RenewedState = Pick<StateServe, 'statePath' | 'meta'>;
 
-/** Gives the state another folder; see StateRenewal. */
+/** Moves the state to another folder; see StateRenewal. */
 export type RenewState = (
   why: ThemisError,
   isWanted: () => boolean,

@@ -1,7 +1,7 @@
 /**
- * What compute threads do for the engine: a table of tasks by name. Arguments and results are
- * plain data; each task opens what it needs and closes it again. What a task stands on is given to
- * it: node's files in a thread, memory twins inline (backend-memory.ts).
+ * The tasks of compute threads, by name. Arguments and results are plain data; each task opens and
+ * closes its own files. Dependencies are injected: real files in a thread, in-memory versions
+ * inline (backend-memory.ts).
  */
 
 import { type BlobMessage, isBlobMessage, runBlobTask } from '../../blob/index.js';
@@ -26,7 +26,11 @@ import {
   pruneSnapshots,
   type SnapshotSetAside,
 } from '../../wal/index.js';
-import { clearDoubt, noteDoubt, readDoubt } from './corruption-marker.js';
+import {
+  readCorruptionMarker,
+  removeCorruptionMarker,
+  writeCorruptionMarker,
+} from './corruption-marker.js';
 import type { JournalFound } from './journal-recovery.js';
 import { type ChangeQuery, readChanges } from './log-changes.js';
 import { examineLog, type LogStart, stagingBytes } from './log-service.js';
@@ -48,7 +52,7 @@ export interface ComputeTarget {
 }
 
 export interface SnapshotSurvey {
-  /** Newest first; headers and footers were checked, contents are when they are used. */
+  /** Newest first. Headers and footers are verified; contents are verified on use. */
   readonly snapshots: readonly { path: string; index: number; bytes: number }[];
   readonly setAside: readonly SnapshotSetAside[];
 }
@@ -56,14 +60,14 @@ export interface SnapshotSurvey {
 export interface SnapshotArgument extends ComputeTarget {
   readonly membershipEpoch: number;
   readonly wallMs: number;
-  /** Folder of the state, where it has left the usual one. */
+  /** Folder of the state, if it has moved. */
   readonly statePath?: string;
-  /** Its first word is set to 1 when the records are fixed, whatever is applied from then on. */
+  /** The task sets its first word to 1 once later writes cannot change the snapshot. */
   readonly begun?: Int32Array;
 }
 
 export interface AdoptArgument extends ComputeTarget {
-  /** Of the snapshot that lies there under its partial name. */
+  /** Index of the received snapshot, which still has its partial name. */
   readonly index: number;
 }
 
@@ -79,13 +83,13 @@ export interface RemoveArgument extends ComputeTarget {
 }
 
 export interface PruneArgument extends ComputeTarget {
-  /** Snapshots that stay, the newest. */
+  /** Number of newest snapshots to keep. */
   readonly kept: number;
 }
 
-export interface DoubtArgument extends ComputeTarget {
+export interface MarkCorruptArgument extends ComputeTarget {
   readonly why: string;
-  /** Snapshots were taken of a wrong state: they are removed. */
+  /** Also removes all snapshots, because they were taken of a wrong state. */
   readonly areSnapshotsWrong?: boolean;
 }
 
@@ -106,38 +110,36 @@ export interface ComputeTasks {
   'rebuild-state': { argument: StateRebuildArgument; result: RebuiltState | null };
   'remove-state': { argument: RemoveArgument; result: null };
   'prepare-state': { argument: PrepareArgument; result: PreparedState };
-  'doubt-state': { argument: DoubtArgument; result: null };
+  'mark-corrupt': { argument: MarkCorruptArgument; result: null };
   'find-in-log': { argument: FindArgument; result: KeyOperation[] };
   'read-changes': { argument: ChangesArgument; result: ChangePage };
   'read-journals': { argument: JournalArgument; result: readonly JournalFound[] };
 }
 
-/** What travels to a thread. */
 export interface ComputeMessage {
   readonly task: keyof ComputeTasks;
   readonly argument: ComputeTasks[keyof ComputeTasks]['argument'];
 }
 
-/** What a task stands on. */
 export interface ComputeTaskDeps {
   readonly fileSystem: FileSystem;
   readonly stores: KeyValueStores;
   readonly kernel: Kernel;
-  /** Checks the files of a state's folder, and removes what a power cut left behind a gap. */
+  /** Audits the files of a state, and removes data that a power cut left after a gap. */
   readonly repair: (statePath: string) => AuditResult;
 }
 
 type ComputeTaskTable = {
   readonly [T in keyof ComputeTasks]: (
     argument: ComputeTasks[T]['argument'],
-    around: ComputeTaskDeps,
+    deps: ComputeTaskDeps,
   ) => ComputeTasks[T]['result'] | Promise<ComputeTasks[T]['result']>;
 };
 
 const tasks: ComputeTaskTable = {
   'audit-state': auditState,
-  'doubt-state': ({ directory, identity, why, areSnapshotsWrong }, { fileSystem, kernel }) => {
-    noteDoubt(fileSystem, directory, why);
+  'mark-corrupt': ({ directory, identity, why, areSnapshotsWrong }, { fileSystem, kernel }) => {
+    writeCorruptionMarker(fileSystem, directory, why);
     if (areSnapshotsWrong === true) {
       const list = listSnapshots(fileSystem, directory, kernel, { verify: 'ends', identity });
       pruneSnapshots(fileSystem, directory, list.valid, 0);
@@ -161,9 +163,9 @@ const tasks: ComputeTaskTable = {
     stores.remove(statePath);
     return null;
   },
-  'prepare-state': async (argument, around) => {
-    const prepared = await prepareState(argument, around);
-    clearDoubt(around.fileSystem, argument.directory);
+  'prepare-state': async (argument, deps) => {
+    const prepared = await prepareState(argument, deps);
+    removeCorruptionMarker(deps.fileSystem, argument.directory);
     return prepared;
   },
   'find-in-log': (query, { fileSystem, kernel }) =>
@@ -177,32 +179,32 @@ const tasks: ComputeTaskTable = {
   },
 };
 
-/** Runs a task on whatever is given; never rejects. */
+/** Never rejects. */
 export function runTask(
   { task, argument }: ComputeMessage,
-  around: ComputeTaskDeps,
+  deps: ComputeTaskDeps,
 ): Promise<Outcome<unknown>> {
-  const implementation = tasks[task] as (argument: unknown, around: ComputeTaskDeps) => unknown;
+  const implementation = tasks[task] as (argument: unknown, deps: ComputeTaskDeps) => unknown;
   return outcomeOf(async () => {
     try {
-      return await implementation(argument, around);
+      return await implementation(argument, deps);
     } catch (error) {
-      // Only typed errors keep their meaning on the way to another thread.
+      // Only typed errors keep their code between threads.
       throw systemFailure(`Task ${task}`, error);
     }
   });
 }
 
-/** Runs in a compute thread: the one function that its entry file exports. */
+/** The entry of a compute thread. */
 export async function runComputeTask(
   message: ComputeMessage | BlobMessage,
 ): Promise<Outcome<unknown>> {
   if (isBlobMessage(message)) return runBlobTask(message);
-  const around = await outcomeOf(() => nodeAround(message.argument.kernel));
-  return around.kind === 'ok' ? runTask(message, around.value) : around;
+  const deps = await outcomeOf(() => nodeTaskDeps(message.argument.kernel));
+  return deps.kind === 'ok' ? runTask(message, deps.value) : deps;
 }
 
-function nodeAround(force: string | undefined): ComputeTaskDeps {
+function nodeTaskDeps(force: string | undefined): ComputeTaskDeps {
   const fileSystem = loadFileSystem(force);
   const { kernel } = loadKernel({ force });
   return {
@@ -213,13 +215,13 @@ function nodeAround(force: string | undefined): ComputeTaskDeps {
   };
 }
 
-/** Damage that a read met counts like damage that the audit finds. */
+/** A corruption marker counts as damage found by the audit. */
 function auditState(
   { directory }: ComputeTarget,
   { repair, fileSystem }: ComputeTaskDeps,
 ): AuditResult {
   adoptMovedState(fileSystem, directory);
-  const why = readDoubt(fileSystem, directory);
+  const why = readCorruptionMarker(fileSystem, directory);
   if (why !== null) return { kind: 'damaged', file: 'state', offset: 0, why };
   return repair(stateDirectory(directory));
 }

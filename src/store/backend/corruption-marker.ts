@@ -1,26 +1,26 @@
 /**
- * A note beside the state that it must be rebuilt: a record failed its checksum while it was read,
- * which an audit of LevelDB's blocks may not find (the block was written again by a compaction,
- * with the damage and a right checksum). Whoever rebuilds the state removes the note: the store
- * while it is open, or the next open.
+ * A marker file beside the state says that it must be rebuilt, because a record failed its checksum
+ * in a read. An audit of LevelDB's blocks may miss that: a compaction rewrites a damaged record
+ * with a valid block checksum. The rebuild removes the marker, while the store is open or at the
+ * next open.
  */
 import { isThemisError, type ThemisError } from '../../base/index.js';
 import { type FileSystem, readWhole, writeWhole } from '../../io/index.js';
 
-const doubtBytesMax = 4096;
+const markerBytesMax = 4096;
 
-function doubtPath(directory: string): string {
+function markerPath(directory: string): string {
   return `${directory}/state.doubt`;
 }
 
-/** Why the state is in doubt, or null. */
-export function readDoubt(fileSystem: FileSystem, directory: string): string | null {
-  const path = doubtPath(directory);
+/** The reason in the marker, or null without one. */
+export function readCorruptionMarker(fileSystem: FileSystem, directory: string): string | null {
+  const path = markerPath(directory);
   const stat = fileSystem.stat(path);
   if (stat === null) return null;
   const handle = fileSystem.open(path, { access: 'read' });
   try {
-    const bytes = Buffer.alloc(Math.min(stat.bytes, doubtBytesMax));
+    const bytes = Buffer.alloc(Math.min(stat.bytes, markerBytesMax));
     const length = readWhole(handle, bytes, bytes.length, 0);
     return bytes.toString('utf8', 0, length);
   } finally {
@@ -28,11 +28,15 @@ export function readDoubt(fileSystem: FileSystem, directory: string): string | n
   }
 }
 
-/** Notes the doubt durably; a note that is there already stays. */
-export function noteDoubt(fileSystem: FileSystem, directory: string, why: string): void {
-  const path = doubtPath(directory);
+/** Writes the marker durably, unless it exists. */
+export function writeCorruptionMarker(
+  fileSystem: FileSystem,
+  directory: string,
+  why: string,
+): void {
+  const path = markerPath(directory);
   if (fileSystem.stat(path) !== null) return;
-  const bytes = Buffer.from(why).subarray(0, doubtBytesMax);
+  const bytes = Buffer.from(why).subarray(0, markerBytesMax);
   const handle = fileSystem.open(path, { access: 'read-write', create: true });
   try {
     writeWhole(handle, bytes, bytes.length, 0);
@@ -43,9 +47,8 @@ export function noteDoubt(fileSystem: FileSystem, directory: string, why: string
   fileSystem.syncDirectory(directory);
 }
 
-/** The state was rebuilt. */
-export function clearDoubt(fileSystem: FileSystem, directory: string): void {
-  const path = doubtPath(directory);
+export function removeCorruptionMarker(fileSystem: FileSystem, directory: string): void {
+  const path = markerPath(directory);
   if (fileSystem.stat(path) === null) return;
   fileSystem.unlink(path);
   fileSystem.syncDirectory(directory);
@@ -56,31 +59,31 @@ export function isStateBroken(error: unknown): error is ThemisError {
   return isThemisError(error, 'THEMIS_STATE_CORRUPT') || isThemisError(error, 'THEMIS_IO');
 }
 
-/** Turns the first read that met damage into a note, away from the reader. */
+/** Writes the marker in the background, after the first read that finds damage. */
 export class CorruptionMarker {
-  readonly #note: (error: ThemisError) => Promise<unknown>;
-  #noting: Promise<unknown> | null = null;
+  readonly #write: (error: ThemisError) => Promise<unknown>;
+  #writing: Promise<unknown> | null = null;
 
-  constructor(note: (error: ThemisError) => Promise<unknown>) {
-    this.#note = note;
+  constructor(write: (error: ThemisError) => Promise<unknown>) {
+    this.#write = write;
   }
 
-  /** Told of every read that failed. */
+  /** Called with the error of every failed read. */
   readFailed(error: unknown): void {
-    if (this.#noting !== null || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) return;
-    // The reader has its error either way; a note that fails is tried again at the next one.
-    this.#noting = this.#note(error).catch(() => {
-      this.#noting = null;
+    if (this.#writing !== null || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) return;
+    // The read fails either way; the next failed read retries the marker.
+    this.#writing = this.#write(error).catch(() => {
+      this.#writing = null;
     });
   }
 
-  /** Another state is read, without damage and without a note. */
+  /** Called when reads have switched to a rebuilt state. */
   stateRebuilt(): void {
-    this.#noting = null;
+    this.#writing = null;
   }
 
-  /** Resolves when a note that was begun is written. */
+  /** Resolves when no marker is being written. */
   async settled(): Promise<void> {
-    await this.#noting;
+    await this.#writing;
   }
 }

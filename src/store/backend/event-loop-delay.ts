@@ -1,14 +1,14 @@
 /**
- * How late the main event loop runs: what a timer that should fire every few milliseconds measures
- * about itself, in native code, without work for the loop.
+ * The delay of the main event loop, measured in native code by a timer that should fire every few
+ * milliseconds.
  */
 import { type IntervalHistogram, monitorEventLoopDelay } from 'node:perf_hooks';
 
-/** Length of the timer's period. Its own length is taken off what it measures. */
+/** Period of the timer; it is subtracted from each measurement. */
 const resolutionMs = 5;
 const nanosecondsPerSecond = 1e9;
 
-/** Quantiles and maximum cover the time since the last sample; count and sum the whole life. */
+/** Quantiles and maximum cover the time since the last sample; count and sum are cumulative. */
 export interface DelaySample {
   readonly quantiles: readonly { readonly quantile: string; readonly seconds: number }[];
   readonly maxSeconds: number;
@@ -21,12 +21,12 @@ export type DelaySource = Pick<
   'enable' | 'disable' | 'reset' | 'percentile' | 'max' | 'mean' | 'count'
 >;
 
-/** The measurement of this thread's loop. */
+/** Measures the event loop of this thread. */
 export function monitorEventLoop(): DelaySource {
   return monitorEventLoopDelay({ resolution: resolutionMs });
 }
 
-/** A loop that is never late, for where time is simulated. */
+/** A loop without delay, for simulated time. */
 export const punctualLoop: DelaySource = {
   enable: () => true,
   disable: () => true,

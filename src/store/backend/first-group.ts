@@ -1,4 +1,4 @@
-/** What a replica knows that never ran: nothing but who its group consists of. */
+/** The initial state of a replica: only the members of its group. */
 import type {
   JournalRecord,
   MemberName,
@@ -29,7 +29,7 @@ export function firstGroup(membership: Membership): RecoveredGroup {
   };
 }
 
-/** The first record of a journal: what its group begins with. */
+/** The first record of a journal, with the initial state of its group. */
 export function firstRecord(begun: RecoveredGroup): JournalRecord {
   return {
     type: 'base',

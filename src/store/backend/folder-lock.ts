@@ -1,16 +1,16 @@
 /**
- * One holder of a folder at a time, in all processes: an exclusive lock on its file `lock/LOCK`.
+ * An exclusive lock on a folder across processes, through its file `lock/LOCK`.
  *
- *   the lock                      where                           lost by
- *   of the open file              macOS; Linux with the addon     nothing but its release
+ *   lock                          where                           lost by
+ *   on the open file              macOS; Linux with the addon     release only
  *   LevelDB's, a record lock      elsewhere; Themis 0.1.0         any close of LOCK in the process
- *   claim of the folder           beside LevelDB's, on Linux      nothing but its release
+ *   claim of the folder           beside LevelDB's, on Linux      release only
  *
- * The first two exclude each other, so versions do, too. LevelDB makes files beside LOCK before it
- * locks. Where there are some, a holder may be left that has only its claim: the claim is then
- * tried, and the files are removed.
+ * The first two exclude each other, so different versions do, too. LevelDB creates files beside
+ * LOCK before it locks. If such files exist, a holder may remain that has only its claim: the claim
+ * is then tried, and the files are removed.
  *
- * LOCK itself is never removed: a lock on a removed file excludes nobody.
+ * LOCK itself is never removed: a lock on a removed file excludes no other process.
  */
 import { ClassicLevel } from 'classic-level';
 import { codeOf, isThemisError, messageOf, must, ThemisError } from '../../base/index.js';
@@ -18,14 +18,13 @@ import { claimFolder, isLockedHere, lockFile, nodeFileSystem } from '../../io/in
 import { loadFileLock } from '../../kernel/index.js';
 
 export interface FolderLock {
-  /** Gives the folder back. */
   release(): Promise<void>;
 }
 
 /**
- * Takes a folder, of data or of a device, which exists. `kernel` is the forced one, if any: some
- * leave the addon alone. Throws LEVEL_LOCKED at once when another process or another handle of this
- * one has the folder, and THEMIS_IO when it cannot be locked at all.
+ * Locks an existing folder of a store or device. `kernel` is the forced kernel, if any: some do not
+ * load the addon. Throws LEVEL_LOCKED at once when another process or another handle of this one
+ * holds the lock, and THEMIS_IO when the folder cannot be locked at all.
  */
 export async function acquireFolderLock(directory: string, kernel?: string): Promise<FolderLock> {
   const path = `${directory}/lock`;
@@ -41,8 +40,8 @@ export async function acquireFolderLock(directory: string, kernel?: string): Pro
 }
 
 /**
- * Keeps writers out of a folder that is only read; any number of readers may have it. Where the
- * system has no such lock, nothing does. Throws LEVEL_LOCKED, and the system's errors.
+ * A shared lock that excludes writers; it does nothing on systems without such locks. Throws
+ * LEVEL_LOCKED and system errors.
  */
 export function acquireReadLock(directory: string, kernel?: string): FolderLock {
   const file = lockFileIn(directory);
@@ -63,10 +62,10 @@ interface LockedUse {
   end: () => void;
 }
 
-/** Of the newest lock of each folder: one that was removed and made anew may have two. */
+/** By the newest lock of each folder: a folder that was removed and recreated may have two. */
 const uses = new Map<string, LockedUse>();
 
-/** Calls `end` before this process gives a folder back that it has locked. */
+/** Calls `end` before this process unlocks the folder. */
 export function useWhileLocked(directory: string, end: () => void): void {
   must(uses.get(directory), 'the folder is locked').end = end;
 }
@@ -83,7 +82,6 @@ function withUse(directory: string, lock: FolderLock): FolderLock {
   };
 }
 
-/** The file whose lock decides. */
 export function lockFileIn(directory: string): string {
   return `${directory}/lock/LOCK`;
 }
@@ -99,7 +97,7 @@ function makeLockFolder(path: string): void {
 /** Null when another holder has it. */
 async function take(path: string, kernel: string | undefined): Promise<FolderLock | null> {
   const file = `${path}/LOCK`;
-  // Looked at first: opening and closing LOCK would drop the record lock of this process.
+  // Checked first: opening and closing LOCK would drop the record lock of this process.
   if (remainsOfLevel(path).length > 0 && isLockedHere(file)) return null;
   const lock = lockFile(file, loadFileLock(kernel));
   switch (lock.kind) {
@@ -116,7 +114,7 @@ async function take(path: string, kernel: string | undefined): Promise<FolderLoc
   }
 }
 
-/** Removes what LevelDB made; false when a holder lives that relied on it. */
+/** Removes LevelDB's files; returns false while a holder that relies on them is running. */
 async function retireLevel(path: string): Promise<boolean> {
   if (remainsOfLevel(path).length === 0) return true;
   const release = await claimFolder(path);
@@ -126,7 +124,7 @@ async function retireLevel(path: string): Promise<boolean> {
   return true;
 }
 
-/** The claim comes first: whoever finds LevelDB's files finds the claim as well. */
+/** Claims first, so that a process that finds LevelDB's files also finds the claim. */
 async function takeByLevel(path: string): Promise<FolderLock | null> {
   const release = await claimFolder(path);
   if (release === null) return null;
@@ -145,7 +143,9 @@ async function takeByLevel(path: string): Promise<FolderLock | null> {
   }
 }
 
-/** Opens the database, anew when it is damaged: LevelDB came past LOCK, so nobody else uses it. */
+/**
+ * Opens the database, or recreates a damaged one: LevelDB got LOCK, so no other process uses it.
+ */
 async function openOrReplace(path: string): Promise<ClassicLevel> {
   try {
     return await hold(path);
@@ -156,7 +156,7 @@ async function openOrReplace(path: string): Promise<ClassicLevel> {
   return hold(path);
 }
 
-/** Opens the database; its own error when that fails, without abstract-level's wrapping. */
+/** Opens the database; throws LevelDB's own error, without abstract-level's wrapping. */
 async function hold(path: string): Promise<ClassicLevel> {
   const level = new ClassicLevel(path, { compression: false, cacheSize: 0 });
   try {

@@ -1,7 +1,6 @@
 /**
- * The journals of all groups, folded while the log is recovered, where that happens: in the log
- * thread in production. What a replica knows crosses to the main loop as plain data; entries lie in
- * shared memory and are not copied again.
+ * Folds the journals of all groups during log recovery, in production in the log thread. The result
+ * crosses to the main loop as plain data; entries are in shared memory and are not copied again.
  */
 import { isThemisError, KiB, MiB, type ThemisError } from '../../base/index.js';
 import {
@@ -16,12 +15,11 @@ import {
 import type { Kernel } from '../../kernel/index.js';
 import type { Damage, LogRecord } from '../../wal/index.js';
 
-/** What is known of a group before its journal is read; plain data. */
+/** The state of a group before its journal is read; plain data. */
 export interface KnownGroup {
   readonly group: number;
-  /** What the state has. */
   readonly appliedIndex: number;
-  /** What the newest snapshot says of the entry that it ends with. */
+  /** The last entry of the newest snapshot. */
   readonly snapshot: BaseRecord | null;
 }
 
@@ -32,7 +30,7 @@ export interface JournalOptions {
   readonly keptBytesMax: number;
 }
 
-/** Plain data: `reviveGroup` makes a RecoveredGroup of it. */
+/** Plain data: `reviveGroup` turns it into a RecoveredGroup. */
 export interface JournalFound {
   readonly group: number;
   /** Null when nothing was ever journalled. */
@@ -59,7 +57,7 @@ export class JournalRecovery {
     this.#known = new Map(options.groups.map((known) => [known.group, known]));
   }
 
-  /** The next intact record of the log. */
+  /** Adds the next intact record of the log. */
   add(record: LogRecord): void {
     const { stream, index } = record;
     if (this.#broken.has(stream)) return;
@@ -73,7 +71,7 @@ export class JournalRecovery {
     }
   }
 
-  /** Everything was read: what each group's replica knows. */
+  /** Returns the recovered state of each group, after the last record. */
   finish(damages: readonly Damage[], ballotCeiling: Ballot): JournalFound[] {
     const groups = new Set([
       ...this.#known.keys(),
@@ -110,11 +108,11 @@ export class JournalRecovery {
     return replay;
   }
 
-  /** Blocks are views of records, which are valid only during the call that brings them. */
+  /** Copies a payload: blocks are views of records, which are valid only during `add`. */
   #keep(payload: Uint8Array): Uint8Array {
     const start = (this.#used + 7) & ~7;
     if (start + payload.length > this.#piece.length) {
-      // Small journals take little; long ones few pieces.
+      // Pieces grow, so that short journals take little memory and long ones few pieces.
       const size = Math.max(Math.min(pieceBytes, 4 * this.#piece.length), payload.length, 16 * KiB);
       this.#piece = new Uint8Array(new SharedArrayBuffer(size));
       this.#used = 0;
@@ -126,12 +124,14 @@ export class JournalRecovery {
   }
 }
 
-/** What came across a thread's border, with the methods of its blocks. */
+/** Restores the methods of blocks, which are lost between threads. */
 export function reviveGroup(plain: RecoveredGroup): RecoveredGroup {
   return { ...plain, blocks: plain.blocks.map((block) => new EntryBlock(block)) };
 }
 
-/** What damage may have cost of a group's journal; all of it where its stream shows nothing. */
+/**
+ * The part of a group's journal that damage may have destroyed; all of it if no record was seen.
+ */
 function lostOf(group: number, damages: readonly Damage[], isSeen: boolean): LostSequences[] {
   const lost: LostSequences[] = [];
   for (const damage of damages) {

@@ -1,6 +1,6 @@
 /**
- * Reads changes from the files of a log while it is written. It runs in a compute thread and opens
- * what it needs each time, so a watch that is not read holds no file and keeps no segment.
+ * Reads changes from the files of a log that is being written. It runs in a compute thread and
+ * opens the files for each call, so an idle watch holds no file and pins no segment.
  */
 
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../shard/index.js';
@@ -14,18 +14,18 @@ export interface ChangeQuery {
   readonly log: LogPlace;
   readonly stream: number;
   readonly range: KeyRange;
-  /** Changes behind this version ... */
+  /** Changes after this version ... */
   readonly after: number;
   /** ... up to this one, which is committed and before `log.limit`. */
   readonly upTo: number;
-  /** As the page before said; null to look for the place. */
+  /** From the previous page; null to search for it. */
   readonly position: number | null;
 }
 
-/** Log that one call reads, at most, while it finds little of the range. */
+/** Most bytes of log that one call scans while few changes are in the range. */
 const scannedBytesMax = 16 << 20;
 
-/** Throws THEMIS_REVISION_COMPACTED when changes in between are not kept. */
+/** Throws THEMIS_REVISION_COMPACTED when the log no longer has all of the changes. */
 export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
   let position = query.position;
   for (;;) {
@@ -35,7 +35,7 @@ export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
     try {
       return readPage(query, deps, position ?? startOf(query, deps, sequences));
     } catch (error) {
-      // Truncation takes segments away and uses their files again: it may look like damage.
+      // Truncation removes segments and reuses their files, which may look like damage.
       if (sequencesOf(query, deps)[0] === oldest) throw error;
     }
   }
@@ -57,7 +57,7 @@ function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangeP
         else uncommitted ??= record.batchPosition;
       });
     }
-    // Behind accepted damage the log may begin anew, with a higher index.
+    // After accepted damage the log may restart at a higher index.
     if (!isMore && page.upTo < upTo) throw changesGone(page.upTo, upTo);
     return page.build(uncommitted ?? reader.position);
   } finally {
@@ -65,7 +65,7 @@ function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangeP
   }
 }
 
-/** Start of the newest segment that begins at or before the change behind `after`. */
+/** Start of the newest segment that begins at or before the first change after `after`. */
 function startOf(query: ChangeQuery, deps: LogFiles, sequences: readonly number[]): number {
   let [from, to] = [0, sequences.length];
   while (to - from > 1) {
@@ -99,7 +99,7 @@ export function firstIndexIn(
   }
 }
 
-/** Of the segments of a log, ascending. */
+/** The sequence numbers of a log's segments, ascending. */
 export function sequencesOf(
   { log }: Pick<ChangeQuery, 'log'>,
   { fileSystem }: Pick<LogFiles, 'fileSystem'>,

@@ -1,4 +1,4 @@
-/** What the log counts in its own lane of the metrics. */
+/** The metrics that the log thread updates, in its own lane. */
 import type { MetricsLane } from '../../telemetry/index.js';
 import type { LogMeter } from '../../wal/index.js';
 

@@ -1,7 +1,7 @@
 /**
- * Reads of the log's backlog by key, after a start. Keys of one turn share tasks, few tasks run at
- * once, and further keys wait in order: a call of any length is answered, and never fills the queue
- * of the compute threads. Only a call that comes when too many keys wait already is refused.
+ * Reads the log's backlog by key, after a start. Keys of one tick share tasks, few tasks run at
+ * once, and further keys wait in order, so no call can fill the queue of the compute threads. A
+ * call is refused only if too many keys are waiting already.
  */
 
 import { must, ThemisError } from '../../base/index.js';
@@ -10,7 +10,7 @@ import { queueMicrotask } from '../../io/index.js';
 import type { KeyOperation } from '../../state/index.js';
 
 export interface LogSearchOptions {
-  /** Reads the log in a compute thread: one answer a key, in order. */
+  /** Reads the log in a compute thread: one result per key, in order. */
   readonly find: (keys: readonly Uint8Array[]) => Promise<readonly KeyOperation[]>;
   /** False once the state has applied the backlog; the log need not be read then. */
   readonly isNeeded: () => boolean;
@@ -24,7 +24,7 @@ interface WaitingKey {
 
 export class LogSearch {
   readonly #options: LogSearchOptions;
-  /** Keys of this turn. */
+  /** Keys requested in this tick. */
   #arriving: WaitingKey[] = [];
   #waiting: WaitingKey[] = [];
   #next = 0;
@@ -34,7 +34,7 @@ export class LogSearch {
     this.#options = options;
   }
 
-  /** The newest operation on the key; `absent` leaves the answer to the state. */
+  /** The newest operation on the key; `absent` means that the state decides. */
   find(key: Uint8Array): Promise<KeyOperation> {
     const waiting = this.#waiting.length - this.#next;
     if (waiting >= limits.logReadsWaitingMax) {

@@ -1,6 +1,6 @@
 /**
- * Starts the log where it runs: recovers it, raises the ballot, and builds its loop. In the log
- * thread in production (workers/log.ts), inline over the memory file system in tests.
+ * Starts the log: recovers it, raises the ballot, and builds its loop. Runs in the log thread in
+ * production (workers/log.ts), and inline over the memory file system in tests.
  */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -32,7 +32,7 @@ import { type JournalFound, type JournalOptions, JournalRecovery } from './journ
 /** The stream of the engine's own commands. */
 export const commandStream = 0;
 
-/** Plain data: travels to the log thread. */
+/** Plain data, sent to the log thread. */
 export interface LogStart {
   readonly directory: string;
   readonly identity: Identity;
@@ -40,20 +40,20 @@ export interface LogStart {
   /** Default: that of the log, limits.segmentBytes for a new one. */
   readonly segmentBytes?: number | undefined;
   readonly acceptLoss: boolean;
-  /** What the state has; records behind it go into the backlog. */
+  /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
   /** Streams are journals of groups: they are folded, and there is no backlog. */
   readonly journals?: JournalOptions;
 }
 
 export interface BatchLocation {
-  /** Of the segment, and where in it the batch begins. */
+  /** Sequence number of the segment, and offset of the batch in it. */
   readonly sequence: number;
   readonly offset: number;
 }
 
 export interface LogReport {
-  /** The ballot of this run, higher than of any before. */
+  /** The ballot of this run, higher than that of any earlier run. */
   readonly ballot: number;
   readonly incarnation: number;
   readonly membershipEpoch: number;
@@ -79,18 +79,18 @@ export interface LogReport {
   readonly batchBytesMax: number;
   readonly records: number;
   readonly bytes: number;
-  /** What the state does not have yet, or null. */
+  /** The records that the state lacks, or null. */
   readonly backlog: BacklogData | null;
   /** The first batch with a record that the state does not have, or null. */
   readonly replayFrom: BatchLocation | null;
-  /** What the replicas of this node know; none where streams are no journals. */
+  /** The recovered replicas of this node; empty for a plain store. */
   readonly journals: readonly JournalFound[];
 }
 
 export interface LogFiles {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
-  /** Memory that batches are read and formed in, page aligned. */
+  /** Page-aligned buffer in which batches are read and assembled. */
   readonly staging: Uint8Array;
 }
 
@@ -111,16 +111,16 @@ export interface StartedLog {
 export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 * 1024;
 
 /** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
-export function startLog(start: LogStart, around: LogDeps): StartedLog {
-  const { options, recovered, reportOf } = readLog(start, around);
+export function startLog(start: LogStart, deps: LogDeps): StartedLog {
+  const { options, recovered, reportOf } = readLog(start, deps);
   const writer = new LogWriter(options, recovered.tail);
-  const promised = beginRun(start, around, writer, recovered.damages.length > 0);
+  const promised = beginRun(start, deps, writer, recovered.damages.length > 0);
   const loop = new LogLoop({
-    memory: around.memory,
-    control: around.control,
+    memory: deps.memory,
+    control: deps.control,
     writer,
-    monotonicMs: () => around.clock.monotonicMs(),
-    meter: around.meter,
+    monotonicMs: () => deps.clock.monotonicMs(),
+    meter: deps.meter,
   });
   const { batchBytesMax } = writer;
   return {
@@ -130,9 +130,9 @@ export function startLog(start: LogStart, around: LogDeps): StartedLog {
   };
 }
 
-/** Reads a log that nothing is written to; its file system drops what recovery would change. */
-export function examineLog(start: LogStart, around: LogFiles): LogReport {
-  const { before, reportOf } = readLog(start, around);
+/** Reads a log without writing to it: its file system drops the changes of recovery. */
+export function examineLog(start: LogStart, deps: LogFiles): LogReport {
+  const { before, reportOf } = readLog(start, deps);
   const batchBytesMax = limits.commandBytesMax;
   return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
 }
@@ -140,13 +140,13 @@ export function examineLog(start: LogStart, around: LogFiles): LogReport {
 /** Only a log that can be written reports these. */
 type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax'>;
 
-function readLog(start: LogStart, around: LogFiles) {
-  const { fileSystem, kernel } = around;
-  const { superblock: before, repaired } = typed(start, () => superblockOf(start, around));
+function readLog(start: LogStart, deps: LogFiles) {
+  const { fileSystem, kernel } = deps;
+  const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
   const segmentBytes = start.segmentBytes ?? segmentBytesOf(fileSystem, start.directory, kernel);
   let replayFrom: LogReport['replayFrom'] = null;
-  // Those of recovery and of the writer that goes on behind it.
+  // Shared by recovery and by the writer that continues the log.
   const options = {
     fileSystem,
     kernel,
@@ -154,7 +154,7 @@ function readLog(start: LogStart, around: LogFiles) {
     identity: { ...start.identity, incarnation: before.incarnation },
     syncMode: start.syncMode,
     segmentBytes,
-    staging: around.staging,
+    staging: deps.staging,
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
     reached: (position: number) => {
       raiseLogPosition(fileSystem, start.directory, kernel, position);
@@ -195,16 +195,11 @@ function readLog(start: LogStart, around: LogFiles) {
 }
 
 /** Makes the ballot of this run durable. The writer is closed when that fails. */
-function beginRun(
-  start: LogStart,
-  around: LogDeps,
-  writer: LogWriter,
-  isDamaged: boolean,
-): Promises {
+function beginRun(start: LogStart, deps: LogDeps, writer: LogWriter, isDamaged: boolean): Promises {
   try {
-    // Damage is judged first: what is written now would only hide how little is left.
+    // Writing to a damaged log before the verdict would hide how much was lost.
     if (!isDamaged) writer.forceMark();
-    return typed(start, () => raiseBallot(start, around, writer.position));
+    return typed(start, () => raiseBallot(start, deps, writer.position));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
     void outcomeOf(() => writer.close());
@@ -212,7 +207,7 @@ function beginRun(
   }
 }
 
-/** What the records of the log are made into. */
+/** The consumer of the recovered records. */
 type Reading =
   | { readonly kind: 'commands'; readonly builder: BacklogBuilder }
   | { readonly kind: 'journals'; readonly builder: JournalRecovery };
@@ -229,7 +224,9 @@ function placeOf(position: number, segmentBytes: number): BatchLocation {
   return { sequence, offset: position - sequence * segmentBytes };
 }
 
-/** The system's errors at the superblock, typed; in a thread they would lose their names. */
+/**
+ * Converts system errors at the superblock to typed ones, which keep their code between threads.
+ */
 function typed<T>(start: LogStart, work: () => T): T {
   try {
     return work();
@@ -238,9 +235,9 @@ function typed<T>(start: LogStart, work: () => T): T {
   }
 }
 
-/** What this node promised. A new folder is given a superblock before its log is begun. */
-function superblockOf(start: LogStart, around: LogFiles) {
-  const { fileSystem, kernel } = around;
+/** Reads the promises of this node. A new folder gets its superblock before its log. */
+function superblockOf(start: LogStart, deps: LogFiles) {
+  const { fileSystem, kernel } = deps;
   const path = superblockPath(start.directory);
   const read = readSuperblock(fileSystem, path, kernel, start.identity);
   if (read.kind === 'valid') return read;
@@ -257,12 +254,12 @@ function superblockOf(start: LogStart, around: LogFiles) {
 }
 
 /**
- * Every run writes under a ballot of its own, durable before its first record, and says how far the
- * log has come.
+ * Every run writes under a new ballot, which is durable before its first record. The superblock
+ * also stores the log's position.
  */
-function raiseBallot(start: LogStart, around: LogDeps, logPosition: number) {
-  const { fileSystem, kernel } = around;
-  const { superblock: before } = superblockOf(start, around);
+function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number) {
+  const { fileSystem, kernel } = deps;
+  const { superblock: before } = superblockOf(start, deps);
   const next = {
     ...before,
     sequence: before.sequence + 1,

@@ -1,6 +1,6 @@
 /**
- * Starts the log of one database in a thread. Stores on one disk share a thread; a store with much
- * log has one of its own, and so has every node of a cluster.
+ * Starts the log of one database in a thread. Stores on one disk share a thread; a store with a
+ * large log has its own, and so has every node of a cluster.
  */
 import { availableParallelism } from 'node:os';
 import { MiB } from '../../base/index.js';
@@ -17,7 +17,7 @@ import type { SharedDeps } from './backend.js';
 import type { LogReport, LogStart } from './log-service.js';
 import type { LogThreadArgument } from './log-thread-start.js';
 
-/** With fewer, log threads that spin for records take the cores from each other. */
+/** With fewer cores, spinning log threads take processor time from each other. */
 const coresOfClusterMin = 4;
 /**
  * A store with more log than this has a thread of its own: recovery takes long, and a busy store
@@ -25,7 +25,7 @@ const coresOfClusterMin = 4;
  */
 const sharedLogBytesMax = 16 * MiB;
 
-/** By file system: a disk that hangs in a sync holds up the stores on it, and no others. */
+/** By file system, so that a hanging sync blocks only the stores on that disk. */
 const threads = new Map<string, SharedThread>();
 
 export interface LogStarterOptions {
@@ -45,7 +45,7 @@ export class LogStarter {
     this.#options = options;
   }
 
-  /** Has the thread load its code, while the rest of the folder is examined. */
+  /** Starts the thread early, so that it loads its code while the folder is examined. */
   warm(directory: string): void {
     if (!this.#options.isNode) this.#user ??= threadFor(directory).use();
   }
@@ -68,7 +68,7 @@ export class LogStarter {
     return { log, report: await user.open(part, open) };
   }
 
-  /** May be called again. */
+  /** Idempotent. */
   leave(): void {
     this.#user?.leave();
   }

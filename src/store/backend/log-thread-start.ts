@@ -1,7 +1,6 @@
 /**
- * The thread that makes logs durable. Each log is a part of the thread with a ring of its own, and
- * the logs take turns. A log that fails or is stopped ends alone: its files are closed, its
- * requests are refused, and the thread goes on with the others.
+ * The thread that makes logs durable. Each log has its own ring, and the logs take turns. When a
+ * log fails or is stopped, its files are closed and its requests are refused; the others continue.
  */
 import type { MessagePort } from 'node:worker_threads';
 import { ThemisError } from '../../base/index.js';
@@ -38,7 +37,7 @@ export interface LogThreadMessage {
   readonly argument: Int32Array;
 }
 
-/** Leaves the thread waiting for logs. */
+/** The entry of the thread; it then waits for logs. */
 export function runLogThread({ port, argument }: LogThreadMessage): Promise<Outcome<null>> {
   return outcomeOf(() => {
     const logs = new ServedLogs(createThreadPort(port), argument);
@@ -58,11 +57,11 @@ class ServedLogs {
   readonly #port: ThreadPort;
   readonly #words: Int32Array;
   readonly #clock = nodeClock();
-  /** One for all logs: each keeps descriptors. */
+  /** Shared by all logs, because each instance reserves descriptors. */
   #fileSystem: FileSystem | null = null;
-  /** By the part of the thread that the log is. */
+  /** By part number. */
   readonly #served = new Map<number, ServedLog>();
-  /** Those that take turns. */
+  /** The logs that take turns. */
   readonly #logs = new Set<LogThread>();
 
   constructor(port: ThreadPort, words: Int32Array) {
@@ -70,7 +69,9 @@ class ServedLogs {
     this.#words = words;
   }
 
-  /** Takes a request while no log is served. When it opens one, returns after the last has ended. */
+  /**
+   * Handles a request while no log runs. If it opens a log, returns after the last log has ended.
+   */
   receive(request: ThreadRequest): void {
     this.#take(request);
     const left = (log: LogThread, failure: { readonly error: unknown } | null) => {
@@ -127,13 +128,13 @@ class ServedLogs {
     this.#served.delete(part);
     if (failure !== null) {
       this.#port.report({ ended: packed(failure.error) }, part);
-      // The failure is reported; one of the close frees the descriptors as well.
+      // The first failure is reported; a failing close frees the descriptors as well.
       void outcomeOf(() => served.writer.close());
     }
     for (const request of served.requests) this.#port.refuse(request, endedError());
   }
 
-  /** The logs block the thread, so each receives the requests to the others, too. */
+  /** The logs block the thread, so each one also receives the requests for the others. */
   #portOf(part: number): ThreadPort {
     return {
       ...this.#port,

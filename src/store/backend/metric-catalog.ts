@@ -1,9 +1,9 @@
 /**
  * Every metric of the embedded engine: name, unit, help and buckets, defined once at start.
  *
- * Names are `themis_<subsystem>_<what>_<unit>[_total]` in base units (seconds, bytes). What other
- * threads count they find by name in their lane (telemetry's attachLane): themis_log_* with
- * instruments in lane `log`, themis_state_* in lane `state`.
+ * Names are `themis_<subsystem>_<what>_<unit>[_total]` in base units (seconds, bytes). Other
+ * threads find their instruments by name in their lane (telemetry's attachLane): themis_log_* in
+ * lane `log`, themis_state_* in lane `state`.
  */
 import { codeOf, errorCodes } from '../../base/index.js';
 import { defineRepairMetrics, type RepairMetrics, shardId } from '../../blob/index.js';
@@ -19,7 +19,7 @@ import {
 } from '../../telemetry/index.js';
 import { defineTransactionMetrics, type TransactionMeter } from '../../transaction/index.js';
 
-/** What a caller can ask the engine for; the label `operation`. */
+/** The values of the label `operation`. */
 export const operationKinds = [
   'put',
   'delete',
@@ -47,7 +47,7 @@ export interface EngineMetrics {
   readonly recoverySeconds: Gauge;
   readonly recoveryRecords: Gauge;
   readonly recoveryCutBytes: Gauge;
-  /** Brings the ages of what is open up to date. */
+  /** Updates the age gauges of open snapshots, iterators and streams. */
   showLeases(leases: Pick<SnapshotLeases, 'agesMs'>): void;
   readonly snapshotsTaken: Counter;
   readonly stateRebuilds: Counter;
@@ -58,9 +58,9 @@ export interface EngineMetrics {
   readonly repair: RepairMetrics;
   readonly sagas: SagaMeter;
   readonly transactions: TransactionMeter;
-  /** Counts an error by its code; a code that Themis does not have counts as `other`. */
+  /** Counts an error by its code; an unknown code counts as `other`. */
   countError(code: string): void;
-  /** Counts what an operation failed with; a damaged record of the state also as such. */
+  /** Counts the error of an operation; a damaged record also counts as a checksum failure. */
   countFailure(error: unknown): void;
 }
 

@@ -8,11 +8,13 @@ export interface MetricsServerOptions {
   readonly port: number;
   readonly host: string;
   readonly metricsText: () => Promise<string>;
-  /** Null while requests can be served, or why they cannot. */
+  /** Returns the reason why requests cannot be served, or null. */
   readonly notReadyBecause: () => string | null;
 }
 
-/** THEMIS_PORT_UNAVAILABLE when the port is taken, not permitted or the host is not ours. */
+/**
+ * Rejects with THEMIS_PORT_UNAVAILABLE if the port is taken or forbidden, or the host is not local.
+ */
 export function startMetricsServer(options: MetricsServerOptions): Promise<HttpServer> {
   const { host, port, metricsText, notReadyBecause } = options;
   return serveHttpPages(host, port, {

@@ -1,9 +1,9 @@
 /**
- * Prometheus text from the arena, made when somebody asks and at no other time.
+ * Renders the arena as Prometheus text, only on request.
  *
- * prom-client's Registry writes the text; the metrics in it are objects that read the arena in
- * `get()`. Numbers that the engine has anyway (room in the ring, lag) are sampled then, too. The
- * first call loads prom-client, which takes a third of the time that the package takes to load.
+ * prom-client's Registry writes the text; its metrics are objects that read the arena in `get()`.
+ * Values that the engine keeps anyway (room in the ring, lag) are sampled at the same time. The
+ * first call loads prom-client, which would add a third of the package's load time.
  */
 import type { Metric, Registry } from 'prom-client';
 import type { ValidatedOptions } from '../../config/index.js';
@@ -26,7 +26,7 @@ interface SampleValue {
   readonly value: number;
 }
 
-/** What Registry asks of a metric; prom-client's own classes are metrics of this shape. */
+/** The interface that Registry needs of a metric. */
 interface Collected {
   readonly name: string;
   readonly help: string;
@@ -40,7 +40,7 @@ interface Collector {
 
 export class Metrics {
   readonly #options: MetricsOptions;
-  /** Made for the first reader: measuring the event loop wakes it 200 times a second. */
+  /** Created at the first scrape: measuring the event loop wakes it 200 times a second. */
   #eventLoop: EventLoopDelay | null = null;
   #delay: DelaySample = { quantiles: [], maxSeconds: 0, count: 0, sumSeconds: 0 };
   #registry: Promise<Registry> | null = null;
@@ -61,8 +61,8 @@ export class Metrics {
   }
 
   /**
-   * Opens the port when the options name one; `notReadyBecause`: null while requests can be served,
-   * or why they cannot. Throws THEMIS_PORT_UNAVAILABLE.
+   * Opens the port if the options name one. `notReadyBecause` returns the reason why requests
+   * cannot be served, or null. Throws THEMIS_PORT_UNAVAILABLE.
    */
   async listen(
     { metricsPort: port, metricsHost: host }: ValidatedOptions,

@@ -1,10 +1,10 @@
 /**
- * The parts below a read-only store. They write nothing to its folder or its devices.
+ * The backend of a read-only store. It writes nothing to the store's folder or devices.
  *
- *   files     changes are dropped: what an open repairs is repaired in memory
- *   log       recovered over such files, in this thread; it takes no record
- *   state     a copy in a temporary folder, which the rest of the log is applied to
- *   devices   refuse what would write, as those on a read-only disk do
+ *   files     changes are dropped, so an open repairs in memory only
+ *   log       recovered over those files, in this thread; it accepts no record
+ *   state     a copy in a temporary folder, to which the rest of the log is applied
+ *   devices   refuse writes, as a read-only disk does
  */
 import type { DeviceTasks, DeviceThreads } from '../../device/index.js';
 import {
@@ -66,7 +66,7 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
       return { log: new ReadOnlyLog(ring), report };
     },
     openReadHandle: inline.openReadHandle,
-    // Nothing is written that a rebuilt state could be kept in.
+    // No renewal: there is no folder to write a rebuilt state to.
     startState: (start, shared) => inline.startState(start, shared),
     compute: inline.compute,
   };

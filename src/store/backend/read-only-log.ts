@@ -1,8 +1,8 @@
-/** The log of a store that is only read: it has what recovery found, and takes no record. */
+/** The log of a read-only store: it accepts no record. */
 import { ThemisError } from '../../base/index.js';
 import { Log, type LogDriver, logControlWords } from '../../wal/index.js';
 
-/** There is no loop behind it: requests have nothing to do, and nothing ever becomes durable. */
+/** A driver without a loop: requests do nothing, and no record becomes durable. */
 const idleDriver: LogDriver = {
   wake: () => undefined,
   watch: () => undefined,

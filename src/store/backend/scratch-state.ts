@@ -1,6 +1,6 @@
 /**
- * The state of a store that is only read. LevelDB writes when it opens, so it opens a copy: a
- * temporary folder with links to the tables, which it never changes, and copies of the rest.
+ * The state of a read-only store. LevelDB writes when it opens, so it opens a temporary folder with
+ * links to the tables, which it never changes, and copies of the other files.
  */
 import {
   type FileSystem,
@@ -37,7 +37,7 @@ export class ScratchState {
     await removeFolder(this.#path);
   }
 
-  /** Whatever folder of the state is named, the copy is meant; one set aside is given up. */
+  /** Maps every path to the copy; setting the state aside deletes the copy. */
   get stores(): RepairableStores {
     const stores = levelStores(this.#files, this.#kernel.name);
     return {

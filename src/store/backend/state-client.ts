@@ -1,6 +1,6 @@
 /**
- * The state as the engine sees it: applied behind the log, in a thread or inline. Positions are
- * the ring's.
+ * The main loop's interface to the state, which a thread or an inline loop applies after the log.
+ * Positions refer to the ring.
  */
 
 import { isThemisError, ThemisError } from '../../base/index.js';
@@ -11,32 +11,32 @@ import { unitBytes, unitsBetween } from '../../wal/index.js';
 import { isStateBroken } from './corruption-marker.js';
 
 export interface StateListener {
-  /** Everything up to `index` is applied and visible to store reads; the ring is free behind it. */
+  /** Everything up to `index` is applied and readable; the ring may be freed up to `position`. */
   applied(index: number, position: number): void;
-  /** No readable value names these blobs any more, and never will. */
+  /** No readable value refers to these blobs any more, and none will. */
   unreferenced(blobs: readonly BlobReference[]): void;
-  /** The state can apply nothing any more; reads of what is applied may still work. */
+  /** The state has stopped applying; reads of applied records may still work. */
   failed(error: ThemisError): void;
 }
 
 /** Where the state's loop runs: in its thread, or inline in tests. */
 export interface StateDriver {
-  /** Shared words changed: let the loop look at them. */
+  /** Wakes the loop after shared words have changed. */
   wake(): void;
-  /** The same within `limits.applyLingerMs`: so that little work is done together. */
+  /** Wakes it within `limits.applyLingerMs`, so that small writes are applied together. */
   wakeSoon(): void;
   /** Calls `changed` once when the control's signal is no longer `seen`. */
   watch(seen: number, changed: () => void): void;
   /** Called with blobs that lost their last reference. */
   unreferenced: (blobs: readonly BlobReference[]) => void;
-  /** Why the loop ended, once the control says that it failed. */
+  /** The error that ended the loop, once the control reports a failure. */
   failure(): Promise<ThemisError>;
   close(): Promise<void>;
 }
 
 /**
- * Starts the loop again on another LevelDB, while it is wanted; rejects with why it cannot. With
- * `canStay` it starts on the same one if there can be no other.
+ * Restarts the loop on another LevelDB, retrying while `isWanted`. With `canStay` it falls back to
+ * the same LevelDB.
  */
 export type RestartState = (
   why: ThemisError,
@@ -64,10 +64,10 @@ export class StateClient {
   #isHeld = false;
   #interruption: ThemisError | null = null;
   #restarting: Promise<void> | null = null;
-  /** LevelDB takes writes: a read found damage. */
+  /** A read found damage, but LevelDB still accepts writes. */
   #canStay = false;
   #isClosing = false;
-  /** The folder belongs to its next user soon. */
+  /** No restart may begin: the folder is about to be unlocked. */
   #isClosed = false;
   /** The newest commit since the state is held. */
   #next: { readonly position: number; readonly index: number } | null = null;
@@ -77,7 +77,7 @@ export class StateClient {
     failed: () => undefined,
   };
 
-  /** `committedIndex`: what the log holds, which the state may not have applied yet. */
+  /** `committedIndex` is the end of the log, which the state may not have applied yet. */
   constructor(
     control: StateControl,
     driver: StateDriver,
@@ -99,7 +99,7 @@ export class StateClient {
     return this.#appliedIndex;
   }
 
-  /** Why the state applies nothing for now; null while it does. */
+  /** The error that suspends applying until a restart, or null. */
   get interruption(): ThemisError | null {
     return this.#interruption;
   }
@@ -112,7 +112,7 @@ export class StateClient {
     }
     this.#committedIndex = index;
     this.#control.publishCommitted(position);
-    // Nobody waits for it: reads find what is pending.
+    // Applying can wait, because reads find pending writes.
     const mayWait =
       this.#waiters.length === 0 &&
       index - this.#appliedIndex < limits.applyEagerRecords &&
@@ -122,7 +122,7 @@ export class StateClient {
     this.#watch();
   }
 
-  /** A read found damage: the loop goes on with a state that is built anew, if it can be. */
+  /** Restarts the loop on a rebuilt state, if possible, after a read found damage. */
   replace(why: ThemisError): void {
     const hasEnded = this.#failure !== null || this.#isClosing || this.#control.failed;
     if (this.#restart === null || hasEnded) return;
@@ -156,7 +156,7 @@ export class StateClient {
     });
   }
 
-  /** Makes what is applied durable; resolves with the index that is. */
+  /** Makes the applied records durable; resolves with the durable index. */
   async sync(): Promise<number> {
     if (this.#failure !== null) throw this.#failure;
     const request = this.#control.requestSync();
@@ -169,17 +169,17 @@ export class StateClient {
     return this.#control.syncedIndex;
   }
 
-  /** The store is about to close: whoever waits for a state without space is told so. */
+  /** Before a close: ends restarts that wait for disk space, which rejects their waiters. */
   async stopWaiting(): Promise<void> {
     this.#isClosing = true;
-    // One that has just ended may have been followed by another.
+    // Another restart may follow the one that has just ended.
     for (let last: Promise<void> | null = null; last !== this.#restarting; ) {
       last = this.#restarting;
       await last;
     }
   }
 
-  /** Ends the loop after what is committed was applied. */
+  /** Ends the loop after it has applied all committed records. */
   async close(): Promise<void> {
     await this.stopWaiting();
     this.#isClosed = true;
@@ -196,14 +196,14 @@ export class StateClient {
     if (this.#appliedIndex >= this.#committedIndex && this.#syncs.size === 0) return;
     this.#watching = true;
     const seen = this.#control.signal;
-    if (this.#news()) {
+    if (this.#hasProgress()) {
       queueMicrotask(() => this.#changed());
       return;
     }
     this.#driver.watch(seen, () => this.#changed());
   }
 
-  #news(): boolean {
+  #hasProgress(): boolean {
     if (this.#control.failed) return true;
     if (this.#control.appliedPosition !== this.#appliedPosition) return true;
     if (this.#control.appliedIndex !== this.#appliedIndex) return true;
@@ -236,14 +236,14 @@ export class StateClient {
     this.#watch();
   }
 
-  /** The loop has ended: LevelDB takes no writes any more, or there is no way to go on. */
+  /** Restarts the loop if LevelDB refused writes; any other error fails the state. */
   async #ended(why: ThemisError): Promise<void> {
     if (this.#restart === null || this.#isClosed || !(isTransient(why) || isStateBroken(why))) {
       this.#fail(why);
       return;
     }
     this.#interruption = why;
-    // As while a driver is watched: what is committed is still to be applied.
+    // Keeps the process alive: committed records remain to be applied.
     const release = holdProcess();
     try {
       await this.#driver.close();
@@ -261,13 +261,13 @@ export class StateClient {
     }
   }
 
-  /** The new LevelDB may be refused space, too, before its loop runs. */
+  /** Retries, because the new LevelDB may also run out of space before its loop runs. */
   async #restarted(first: ThemisError, restart: RestartState): Promise<StateDriver> {
     for (let why = first; ; ) {
       try {
         return await restart(why, () => !this.#isClosing, this.#canStay);
       } catch (error) {
-        // A copy has the damage of the state that it was made of.
+        // A copy has the same damage as its source.
         this.#canStay = false;
         const isNext = isTransient(error) || (isTransient(why) && isStateBroken(error));
         if (this.#isClosing || !isNext) throw error;

@@ -10,7 +10,7 @@ import { stateDirectory } from './state-service.js';
 
 const movedName = /^state\.(\d+)$/;
 
-/** Folder of a state that is being made, for now. */
+/** Temporary folder of a state that is being copied or rebuilt. */
 export function copyingPath(directory: string): string {
   return `${stateDirectory(directory)}.copying`;
 }
@@ -24,14 +24,14 @@ function movedNumbers(fileSystem: FileSystem, directory: string): number[] {
     .sort((a, b) => a - b);
 }
 
-/** The folder that the state is in. */
+/** The current folder of the state. */
 export function findState(fileSystem: FileSystem, directory: string): string {
   const newest = movedNumbers(fileSystem, directory).at(-1);
   const path = stateDirectory(directory);
   return newest === undefined ? path : `${path}.${newest}`;
 }
 
-/** Before a state is opened: the newest folder is the state, and the others go. */
+/** Before an open: gives the newest folder the usual name and removes the others. */
 export function adoptMovedState(fileSystem: FileSystem, directory: string): void {
   const numbers = movedNumbers(fileSystem, directory);
   fileSystem.removeTree(copyingPath(directory));
@@ -49,13 +49,15 @@ export interface StateCopy {
   readonly directory: string;
   readonly from: string;
   readonly to: string;
-  /** Deletes what the failed LevelDB left: there was no space for a copy beside it. */
+  /**
+   * Deletes the unused tables of the failed LevelDB first, because an earlier copy found no space.
+   */
   readonly isSpaceShort: boolean;
 }
 
 /**
- * Gives the files of a LevelDB that failed a second name in another folder; LevelDB never changes
- * its tables, and only the MANIFEST is copied. Returns false when LevelDB changed them meanwhile.
+ * Hard-links the tables and logs of a failed LevelDB into another folder, and copies its MANIFEST;
+ * LevelDB never changes a table. Returns false if LevelDB changed the MANIFEST meanwhile.
  */
 export async function copyState(
   { directory, from, to, isSpaceShort }: StateCopy,

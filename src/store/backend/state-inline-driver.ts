@@ -1,6 +1,6 @@
 /**
- * Drives the state in the thread that uses it: for tests and for the simulator, with the same loop
- * and the same batches. Turns run when the injected scheduler says so.
+ * Drives the state in the calling thread, for tests and the simulator, with the same loop and
+ * batches. The injected scheduler runs each turn of the loop.
  */
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import type { BlobReference, KeyValueStore, StateControl, StateLoop } from '../../state/index.js';
@@ -47,7 +47,7 @@ export class StateInlineDriver implements StateDriver {
     return this.#failure ?? new ThemisError('THEMIS_CLOSED', 'The state has ended; open it again.');
   }
 
-  /** The loop was asked to stop: takes its last turn and closes the store. */
+  /** After a stop request: runs the last turn and closes the store. */
   async close(): Promise<void> {
     await this.#turning;
     if (!this.#stopped) await this.#turn(null);
@@ -56,7 +56,7 @@ export class StateInlineDriver implements StateDriver {
     await this.#options.store.close();
   }
 
-  /** One turn after the one that is under way; never rejects. */
+  /** Runs one turn after the current one; never rejects. */
   async #turn(before: Promise<void> | null): Promise<void> {
     await before;
     this.#scheduled = false;

@@ -51,7 +51,7 @@ export class StateOpener {
     }
   }
 
-  /** Prepares a state again that ends before the log begins: from a snapshot that does not. */
+  /** If the state ends before the log begins, rebuilds it from a snapshot that reaches the log. */
   async closeGap(report: LogReport, prepared: PreparedState): Promise<PreparedState> {
     const logStart = report.firstIndex === 0 ? 0 : report.firstIndex - 1;
     if (prepared.meta.appliedIndex >= logStart) return prepared;

@@ -2,9 +2,9 @@
  * Reads while the state still applies the log's backlog after a start: pending writes first, then
  * the backlog, then the state. When the backlog is applied, reads go straight to the state.
  *
- * A value of the backlog is read from the log, in its batch, whose checksums are verified again.
- * Asynchronous reads do that in a compute thread. `getSync` does it where it is called, as it does
- * with LevelDB's files.
+ * A value of the backlog is read from its batch in the log, whose checksums are verified again.
+ * Asynchronous reads do that in a compute thread; `getSync` blocks the caller, as it does for
+ * LevelDB's files.
  */
 import { bufferOf } from '../../base/index.js';
 import type { FileSystem } from '../../io/index.js';
@@ -26,11 +26,11 @@ import {
 } from '../../state/index.js';
 import { LogReader } from '../../wal/index.js';
 
-/** Where the log lies; plain data. */
+/** The location of a log; plain data. */
 export interface LogPlace {
   readonly directory: string;
   readonly segmentBytes: number;
-  /** Log position behind the last record of the backlog. */
+  /** Log position after the last record of the backlog. */
   readonly limit: number;
 }
 
@@ -41,7 +41,6 @@ export interface LogQuery {
   readonly keys: readonly Uint8Array[];
 }
 
-/** A key that is being looked for. */
 interface KeySearch {
   readonly key: Uint8Array;
   readonly places: Iterator<BacklogPlace>;
@@ -107,9 +106,9 @@ export interface StateReaderOptions {
   readonly findSync: (key: Uint8Array) => KeyOperation;
   /** Reads the log in another thread. */
   readonly find: (key: Uint8Array) => Promise<KeyOperation>;
-  /** Told what a look into the log failed with. */
+  /** Called with the error of a failed read of the log. */
   readonly failed: (error: unknown) => void;
-  /** Leaves out entries that the state has and its owner does not show. Default: all are shown. */
+  /** Filters out entries that the state has but its shard does not own. Default: no filter. */
   readonly shown?: (cursor: StoreCursor, version: number) => StoreCursor;
 }
 
@@ -150,7 +149,7 @@ export class StateReader {
   get(key: Uint8Array, version: number, hasExpired?: HasExpired): Promise<StoredValue | undefined> {
     const backlog = this.#backlogFor(key, version);
     if (backlog?.mayHold(key) !== true) return this.#reader.get(key, version, hasExpired);
-    return this.#getBehind(key, version, hasExpired);
+    return this.#getThroughBacklog(key, version, hasExpired);
   }
 
   getMany(
@@ -167,7 +166,7 @@ export class StateReader {
     return this.#reader.wallMs;
   }
 
-  /** See VersionedReader; everything that the log had at the open is applied. */
+  /** See VersionedReader. The backlog must be applied. */
   newestVersions(keys: readonly Uint8Array[], hasExpired?: HasExpired): Promise<number[]> {
     return this.#reader.newestVersions(keys, hasExpired);
   }
@@ -177,7 +176,7 @@ export class StateReader {
     return this.#options.shown?.(cursor, version) ?? cursor;
   }
 
-  /** The backlog, when it is to be asked before the state and no pending write answers. */
+  /** The backlog, if it must be searched before the state and no pending write has the key. */
   #backlogFor(key: Uint8Array, version: number): Backlog | null {
     if (this.#backlog === null || this.#options.pending.find(key, version) >= 0) return null;
     return this.#backlog;
@@ -201,8 +200,8 @@ export class StateReader {
     }
   }
 
-  async #getBehind(key: Uint8Array, version: number, hasExpired?: HasExpired) {
-    // The caller may use its key's bytes again before the answer is there.
+  async #getThroughBacklog(key: Uint8Array, version: number, hasExpired?: HasExpired) {
+    // The caller may reuse the key's buffer before the read ends.
     const own = Uint8Array.from(key);
     const found = await this.#find(own);
     if (found.kind === 'absent') return this.#reader.get(own, version, hasExpired);

@@ -1,12 +1,12 @@
 /**
- * Builds a state anew beside a damaged one that is still read: from a snapshot and the log, up to
- * the record that the damaged one had applied, with the replaced values that open snapshots read.
+ * Rebuilds a state beside a damaged one that still serves reads. It applies a snapshot and the log
+ * up to the damaged state's last record, and keeps the replaced values that open snapshots read.
  */
 import { ThemisError } from '../../base/index.js';
 import { alignedBytes } from '../../io/index.js';
 import { Applier, LiveSnapshots, LogReplay } from '../../state/index.js';
 import { type Identity, LogReader, listSnapshots } from '../../wal/index.js';
-import { clearDoubt } from './corruption-marker.js';
+import { removeCorruptionMarker } from './corruption-marker.js';
 import { firstIndexIn, sequencesOf } from './log-changes.js';
 import { commandStream, stagingBytes } from './log-service.js';
 import { copyingPath } from './state-copy.js';
@@ -37,7 +37,7 @@ export interface RebuiltState {
   readonly historyRecords: number;
 }
 
-/** A place where the log can be read from, and the first command behind it. */
+/** A position to read the log from, and the first command after it. */
 interface ReplayStart {
   readonly position: number;
   readonly firstIndex: number;
@@ -62,7 +62,7 @@ export async function rebuildState(
     const built = await buildIn(statePath, rebuild, { ...deps, checkStop });
     stores.rename(statePath, to);
     fileSystem.syncDirectory(directory);
-    clearDoubt(fileSystem, directory);
+    removeCorruptionMarker(fileSystem, directory);
     return built;
   } catch (error) {
     // The unfinished state may be all that fills the disk.
@@ -108,7 +108,7 @@ async function buildIn(
   return { from, firstVersion, historyRecords: live.historyRecords };
 }
 
-/** Applies the log up to what the damaged state had. */
+/** Applies the log up to the damaged state's last record. */
 async function replay(
   applier: Applier,
   { position }: ReplayStart,
@@ -141,14 +141,14 @@ function logStarts(log: LogPlace, { fileSystem, kernel }: StateDeps): ReplayStar
       const firstIndex = firstIndexIn(sequence, query, deps);
       if (firstIndex !== null) starts.push({ position: sequence * log.segmentBytes, firstIndex });
     } catch {
-      // Damaged, or truncated meanwhile: a snapshot may make it needless.
+      // Damaged, or truncated meanwhile; a snapshot may cover it.
       break;
     }
   }
   return starts;
 }
 
-/** Newest first, but those that have what all open snapshots read come before the others. */
+/** Newest first, but snapshots that are no newer than any pinned version come before the others. */
 function snapshotsFor(
   { directory, identity, appliedIndex, versions }: StateRebuild,
   { fileSystem, kernel }: StateDeps,

@@ -1,12 +1,12 @@
 /**
- * Another LevelDB for a state whose own takes no writes any more.
+ * Replaces the LevelDB of a state when it no longer accepts writes.
  *
- * After a table that it could not write, or found damaged when it merged it, LevelDB refuses writes
- * until all handles of its folder are closed. Reads need theirs. So the state moves to a folder of
- * its own, and reads follow:
+ * After LevelDB fails to write a table, or finds one damaged in a compaction, it refuses writes
+ * until all handles of its folder are closed. Reads need their handle. So the state moves to a new
+ * folder, and reads follow:
  *
- *   refused space   the same tables, which a new LevelDB opens there
- *   damage          built anew from a snapshot and the log (state-rebuild.ts)
+ *   no space   a new LevelDB opens the same tables there
+ *   damage     the state is rebuilt from a snapshot and the log (state-rebuild.ts)
  */
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import { isTransient, pause, systemFailure } from '../../io/index.js';
@@ -17,10 +17,10 @@ import type { ComputeTarget } from './compute-tasks.js';
 import type { LogPlace } from './state-reader.js';
 import { stateDirectory } from './state-service.js';
 
-/** Time until the second attempt; it doubles up to the longest. */
+/** Delay before the second attempt; it doubles up to the maximum. */
 const retryMs = 50;
 const retryMsMax = 1_000;
-/** After a state was built it rests so many times as long: a drive may damage each new one. */
+/** Pause after a rebuild, as a multiple of its duration: a drive may damage each new state. */
 const restFactor = 4;
 
 export interface StateRenewalDeps {
@@ -28,11 +28,11 @@ export interface StateRenewalDeps {
   readonly setting: ComputeTarget;
   readonly handle: SwitchedStore;
   readonly liveSnapshots: LiveSnapshots;
-  /** Gives up what the log keeps in reserve. */
+  /** Releases the log's reserved space. */
   readonly makeRoom: () => Promise<void>;
-  /** The log up to everything that is committed. */
+  /** Locates the log, including all committed records. */
   readonly findLog: () => Promise<LogPlace>;
-  /** Called after each state that was built anew. */
+  /** Called after each rebuild. */
   readonly rebuilt: () => void;
 }
 
@@ -54,36 +54,34 @@ export class StateRenewal {
     return this.#pathOf(this.#number);
   }
 
-  /** Whether there is no space for the state that is being made. */
+  /** Whether the new state is waiting for disk space. */
   get isSpaceShort(): boolean {
     return this.#isSpaceShort;
   }
 
-  /** Times that the state was built anew. */
   get rebuilds(): number {
     return this.#rebuilds;
   }
 
-  /** The last one of them. */
   get lastRebuild(): StateRebuildReport | null {
     return this.#last;
   }
 
-  /** Resolves when the folders before are removed; the handle is closed. */
+  /** Resolves when the earlier folders are removed. The caller has closed the handle. */
   async close(): Promise<void> {
     await Promise.all(this.#leaving);
   }
 
   /**
-   * Builds the state anew where a read found damage and LevelDB still takes writes; the state stays
-   * as it is if that cannot be done at once.
+   * Rebuilds the state after a read found damage while LevelDB still accepts writes. Keeps the
+   * current state if the first attempt fails.
    */
   async replace(
     why: ThemisError,
     appliedIndex: number,
     isWanted: () => boolean,
   ): Promise<RenewedState> {
-    // The next open has the note of the damage, and says why it cannot be mended.
+    // The next open finds the corruption marker, and reports why it cannot rebuild.
     const renewed = await this.#rebuild(why, appliedIndex, isWanted).catch(() => null);
     if (renewed !== null) return renewed;
     const { backend, handle } = this.#deps;
@@ -93,9 +91,9 @@ export class StateRenewal {
   }
 
   /**
-   * Tries until there is space; rejects with `why` when it is not wanted any more. Throws
-   * THEMIS_SNAPSHOT_CORRUPT and THEMIS_LOG_CORRUPT when the state is damaged and cannot be built
-   * anew up to `appliedIndex`.
+   * Retries until there is space; rejects with `why` once `isWanted` is false. Throws
+   * THEMIS_SNAPSHOT_CORRUPT and THEMIS_LOG_CORRUPT when the state is damaged and cannot be rebuilt
+   * up to `appliedIndex`.
    */
   async renew(
     why: ThemisError,
@@ -119,7 +117,7 @@ export class StateRenewal {
     }
   }
 
-  /** Null when the system refused something for now. */
+  /** Returns null after a transient error. */
   async #attempt(work: () => Promise<RenewedState | null>): Promise<RenewedState | null> {
     try {
       return await work();
@@ -147,9 +145,9 @@ export class StateRenewal {
     while (clock.monotonicMs() < this.#restsUntilMs && isWanted()) await pause(timers, retryMs);
     const beganMs = clock.monotonicMs();
     const stop = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
-    const looks = timers.every(retryMs, () => Atomics.store(stop, 0, isWanted() ? 0 : 1));
+    const stopChecks = timers.every(retryMs, () => Atomics.store(stop, 0, isWanted() ? 0 : 1));
     try {
-      // Snapshots that are opened from now on read what is not in the new state yet.
+      // Snapshots opened from now on pin versions that the new state has yet to replace.
       const versions = liveSnapshots.versions().filter((version) => version < appliedIndex);
       const state = { ...setting, to: this.#nextPath, appliedIndex, versions, stop };
       const built = await backend.compute('rebuild-state', { ...state, log: await findLog() });
@@ -157,7 +155,7 @@ export class StateRenewal {
       const { from, firstVersion, historyRecords } = built;
       const renewed = await this.#moveOn(appliedIndex, () => {
         liveSnapshots.startAt(firstVersion);
-        // Reads that are under way look for the history of the state before.
+        // Running reads still use the history of the old state.
         const records = Math.max(historyRecords, liveSnapshots.historyRecords);
         liveSnapshots.setHistoryRecords(records);
       });
@@ -168,13 +166,13 @@ export class StateRenewal {
     } catch (error) {
       throw isTransient(error) ? error : cannotRebuild(why, error);
     } finally {
-      looks.cancel();
+      stopChecks.cancel();
       const nowMs = clock.monotonicMs();
       this.#restsUntilMs = nowMs + restFactor * (nowMs - beganMs);
     }
   }
 
-  /** Reads go to the next folder; `before` is called in the same turn. */
+  /** Switches reads to the next folder; `before` is called in the same tick. */
   async #moveOn(appliedIndex: number, before = (): void => undefined): Promise<RenewedState> {
     const { backend, handle } = this.#deps;
     const [from, statePath] = [this.path, this.#nextPath];
@@ -192,7 +190,7 @@ export class StateRenewal {
     return { statePath, meta };
   }
 
-  /** Removes a folder behind its last reader. */
+  /** Removes a folder after its last reader has closed. */
   #leave(path: string, closed: Promise<void>): void {
     const { backend, setting } = this.#deps;
     const left: Promise<unknown> = closed

@@ -1,10 +1,10 @@
 /**
- * Brings the state up where it runs: opened or rebuilt, then brought up to the end of the log. In
- * the state thread in production (workers/state.ts), inline over memory twins in tests.
+ * Opens or rebuilds the state, and builds its loop. Runs in the state thread in production
+ * (workers/state.ts), and inline over in-memory files in tests.
  *
  * Two phases, because the handle that the main loop reads through must be the first to open the
  * LevelDB folder (it owns the cache that all handles share):
- *   prepare   audit's verdict, open or rebuild, close again; says what index the state has. The
+ *   prepare   open or rebuild by the audit's verdict, report the applied index, close. The
  *             main loop's handle is open meanwhile, unless the state is set aside (StateOpener).
  *   serve     open as a second handle; the loop applies the rest of the log, then the ring
  */
@@ -44,25 +44,24 @@ export function stateDirectory(directory: string): string {
 }
 
 export interface StatePrepare {
-  /** The data folder, and the state's in it. */
+  /** The data folder, and the state's folder in it. */
   readonly directory: string;
   readonly statePath: string;
   readonly identity: Identity;
-  /** What the audit found wrong, or null. */
+  /** The damage that the audit found, or null. */
   readonly damage: string | null;
-  /** The log has the records behind this index; 0 while nothing is known of it. */
+  /** The log has the records after this index; 0 if it was not read yet. */
   readonly logStart: number;
   /** Newest first. */
   readonly snapshots: readonly { readonly path: string; readonly index: number }[];
   /**
-   * `open`: another handle has the state open, so that it cannot be set aside; THEMIS_STATE_CORRUPT
-   * says that it has to be. `new`: the same, and nothing was written to it. Default: `closed`.
+   * `open`: another handle has the state open, so it cannot be set aside; THEMIS_STATE_CORRUPT says
+   * that it must be. `new`: the same, and nothing was written to it. Default: `closed`.
    */
   readonly folder?: 'closed' | 'open' | 'new';
 }
 
 export interface PreparedState {
-  /** What the state contains. */
   readonly meta: StateMeta;
   readonly rebuilt: { readonly why: string; readonly from: string } | null;
   /** Snapshots that were moved aside because they failed their checks. */
@@ -73,19 +72,19 @@ export interface StateDeps {
   readonly fileSystem: FileSystem;
   readonly stores: KeyValueStores;
   readonly kernel: Kernel;
-  /** Called after each batch of a build; what it throws ends that. */
+  /** Called after each batch of a rebuild; throwing aborts it. */
   readonly checkStop?: () => void;
 }
 
 /** Opens or rebuilds the state and closes it again. */
-export async function prepareState(start: StatePrepare, around: StateDeps): Promise<PreparedState> {
+export async function prepareState(start: StatePrepare, deps: StateDeps): Promise<PreparedState> {
   const setAside: string[] = [];
   let unusable: string | null = null;
-  // The log does not go on behind one that ends before it begins.
+  // The log cannot continue a snapshot that ends before the log begins.
   const usable = start.snapshots.filter(({ index }) => index >= start.logStart);
   for (const snapshot of [...usable, null]) {
     try {
-      const opened = await openFrom(start, around, snapshot, (reason) => {
+      const opened = await openFrom(start, deps, snapshot, (reason) => {
         if (start.folder === 'open') throw new ThemisError('THEMIS_STATE_CORRUPT', reason);
         unusable ??= reason;
       });
@@ -98,8 +97,8 @@ export async function prepareState(start: StatePrepare, around: StateDeps): Prom
       };
     } catch (error) {
       if (snapshot === null || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
-      setAside.push(setSnapshotAside(around.fileSystem, start.directory, snapshot.path));
-      around.stores.remove(start.statePath);
+      setAside.push(setSnapshotAside(deps.fileSystem, start.directory, snapshot.path));
+      deps.stores.remove(start.statePath);
     }
   }
   throw new ThemisError('THEMIS_ASSERTION', 'the list of sources ends with none');
@@ -107,22 +106,22 @@ export async function prepareState(start: StatePrepare, around: StateDeps): Prom
 
 async function openFrom(
   start: StatePrepare,
-  around: StateDeps,
+  deps: StateDeps,
   snapshot: { readonly path: string; readonly index: number } | null,
   onUnusable: (why: string) => void,
 ): Promise<OpenedState> {
   return openState({
-    stores: around.stores,
+    stores: deps.stores,
     path: start.statePath,
-    kernel: around.kernel,
+    kernel: deps.kernel,
     clusterId: start.identity.clusterId,
     isNew: start.folder === 'new',
     damage: start.damage,
     logStart: start.logStart,
-    // A state that is ahead of the log has what the log lost; the engine decides about that.
+    // A state may be ahead of a log that lost records; damage-verdict.ts decides that case.
     logEnd: Number.MAX_SAFE_INTEGER,
-    source: lazySource(start, around, snapshot),
-    onProgress: () => around.checkStop?.(),
+    source: lazySource(start, deps, snapshot),
+    onProgress: () => deps.checkStop?.(),
     onUnusable,
   });
 }
@@ -130,13 +129,13 @@ async function openFrom(
 /** Opens the snapshot only when the state must be rebuilt from it. */
 function lazySource(
   start: StatePrepare,
-  around: StateDeps,
+  deps: StateDeps,
   snapshot: { readonly path: string; readonly index: number } | null,
 ): RebuildSource {
   if (snapshot === null) return { index: 0, ballot: 0, entries: () => noEntries(start) };
   let reader: ReturnType<typeof openSnapshot> | null = null;
   const open = () => {
-    reader ??= openSnapshot(around.fileSystem, snapshot.path, around.kernel, start.identity);
+    reader ??= openSnapshot(deps.fileSystem, snapshot.path, deps.kernel, start.identity);
     return reader;
   };
   return {

@@ -42,8 +42,8 @@ export class StateThreadDriver implements StateDriver {
   }
 
   /**
-   * Wakes the thread at the end of this turn of the event loop: a wake-up is a system call, and the
-   * writers whose commits are told now need not wait for it.
+   * Wakes the thread at the end of this tick: a wake-up is a system call, and the writers that are
+   * being acknowledged need not wait for it.
    */
   wake(): void {
     if (this.#waking) return;
@@ -81,7 +81,7 @@ export class StateThreadDriver implements StateDriver {
     return error ?? new ThemisError('THEMIS_CLOSED', 'The state thread has ended; open again.');
   }
 
-  /** The loop was asked to stop: waits until it closed its store. */
+  /** After a stop request: waits until the loop has closed its store. */
   async close(): Promise<void> {
     this.#closing = true;
     this.#soon?.cancel();

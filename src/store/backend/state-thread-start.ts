@@ -28,7 +28,7 @@ export interface StateThreadArgument {
   readonly liveSnapshots: SharedArrayBuffer;
 }
 
-/** Leaves the thread waiting for states, each a part of it, and for tasks. */
+/** The entry of the thread; it then waits for tasks, and for states, each of which is a part. */
 export function runStateThread(message: { readonly port: MessagePort }): Promise<Outcome<null>> {
   return outcomeOf(() => {
     const port = createThreadPort(message.port);
@@ -63,7 +63,7 @@ async function openState(argument: StateThreadArgument, port: ThreadPort, part: 
   return null;
 }
 
-/** Runs the loop to its end and says how it ended; never rejects. */
+/** Runs the loop to its end and returns the outcome; never rejects. */
 function serve({ loop, store }: ServingState): Promise<Outcome<null>> {
   return outcomeOf(async () => {
     try {

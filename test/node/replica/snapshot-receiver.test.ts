@@ -62,7 +62,7 @@ function world() {
   const node = {
     isRunning: true,
     replica: () => replica as Pick<PaxosGroup, keyof typeof replica> as PaxosGroup,
-    say: (_to: number, message: GroupMessage) => {
+    send: (_to: number, message: GroupMessage) => {
       if (message.type === 'snapshot') parts.push(message);
     },
     snapshotEnded: (_group: number, _to: number, isUsed: boolean) => ended.push(isUsed),

@@ -57,7 +57,7 @@ test('an audit is of the folder of the state', async () => {
 
 test('damage that a read met counts as damage until the state is prepared anew', async () => {
   const it = world({ kind: 'sound', files: 1, bytes: 1 });
-  await it.run('doubt-state', { ...setting, why: 'a record fails its checksum' });
+  await it.run('mark-corrupt', { ...setting, why: 'a record fails its checksum' });
   const doubted = await it.run('audit-state', setting);
   assert.is(doubted.kind, 'damaged');
   assert.match(JSON.stringify(doubted), 'a record fails its checksum');

@@ -6,7 +6,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { open } from '../../../src/index.js';
 import { nodeFileSystem } from '../../../src/io/index.js';
-import { clearDoubt, noteDoubt, readDoubt } from '../../../src/store/backend/corruption-marker.js';
+import {
+  readCorruptionMarker,
+  removeCorruptionMarker,
+  writeCorruptionMarker,
+} from '../../../src/store/backend/corruption-marker.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
@@ -18,14 +22,14 @@ test('a note survives a power cut, the first one stays, and clearing removes it'
   const disk = new MemoryFileSystem();
   disk.makeDirectory('/data');
   disk.syncDirectory('/');
-  assert.is(readDoubt(disk, '/data'), null);
-  noteDoubt(disk, '/data', 'first');
-  noteDoubt(disk, '/data', 'second');
+  assert.is(readCorruptionMarker(disk, '/data'), null);
+  writeCorruptionMarker(disk, '/data', 'first');
+  writeCorruptionMarker(disk, '/data', 'second');
   const after = disk.crash('drop-unsynced');
-  assert.is(readDoubt(after, '/data'), 'first');
-  clearDoubt(after, '/data');
-  clearDoubt(after, '/data');
-  assert.is(readDoubt(after.crash('drop-unsynced'), '/data'), null);
+  assert.is(readCorruptionMarker(after, '/data'), 'first');
+  removeCorruptionMarker(after, '/data');
+  removeCorruptionMarker(after, '/data');
+  assert.is(readCorruptionMarker(after.crash('drop-unsynced'), '/data'), null);
 });
 
 test('a record that rotted under a right block checksum is refused, then healed', async () => {
@@ -51,7 +55,7 @@ test('a record that rotted under a right block checksum is refused, then healed'
   assert.is(await db.get('key-7'), 'value-7');
   await db.close();
   assert.not.ok(existsSync(join(folder, 'state.doubt')));
-  noteDoubt(nodeFileSystem(), folder, 'The store was closed before it was rebuilt.');
+  writeCorruptionMarker(nodeFileSystem(), folder, 'The store was closed before it was rebuilt.');
   db = await open(folder, { segmentBytes });
   assert.ok((await db.info()).recovery.rebuilt !== null);
   for (let i = 0; i < 50; i++) assert.is(await db.get(`key-${i}`), `value-${i}`);
