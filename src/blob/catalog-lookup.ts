@@ -8,6 +8,20 @@ import type { BlobEntry } from '../state/index.js';
 import type { BlobListing } from './repair-ports.js';
 import { TaskLine } from './task-line.js';
 
+/** The entries after the blob `first`, in pages of `surveyBatch`. */
+export async function* catalogPages(
+  catalog: BlobListing,
+  first: number,
+): AsyncGenerator<readonly BlobEntry[]> {
+  for (let after = first; ; ) {
+    const entries = await catalog.list(after, limits.surveyBatch);
+    const last = entries.at(-1);
+    if (last === undefined) return;
+    yield entries;
+    after = last.blob;
+  }
+}
+
 export class CatalogLookup {
   readonly #catalog: BlobListing;
   readonly #line: TaskLine<number, BlobEntry | null>;

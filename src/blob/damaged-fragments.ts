@@ -1,60 +1,40 @@
-/** Fragments that reads or the scrub found damaged and that were not made anew yet. */
+/** Fragments that a read or the scrub found damaged, until they are rebuilt. */
 import { limits } from '../config/index.js';
-import type { FragmentPlace } from '../device/index.js';
-
-interface Damaged {
-  readonly device: number;
-  readonly volume: number;
-  readonly offset: number;
-}
+import type { FragmentName } from '../device/index.js';
 
 export class DamagedFragments {
-  /** By blob, then by `stripe/number`. */
-  readonly #byBlob = new Map<number, Map<string, Damaged>>();
+  /** The device of each, by blob and then by `stripe/number`. */
+  readonly #byBlob = new Map<number, Map<string, number>>();
   #size = 0;
 
-  get size(): number {
-    return this.#size;
-  }
-
-  /** False when so many are known that no more are kept; the scrub finds it again. */
-  add(blob: number, stripe: number, number: number, place: FragmentPlace): boolean {
-    if (this.#size >= limits.damagedFragmentsMax) return false;
-    let ofBlob = this.#byBlob.get(blob);
-    if (ofBlob === undefined) {
-      ofBlob = new Map();
-      this.#byBlob.set(blob, ofBlob);
-    }
+  /** Ignored beyond `damagedFragmentsMax`; the scrub finds the fragment again. */
+  add({ blob, stripe, number }: FragmentName, device: number): void {
+    if (this.#size >= limits.damagedFragmentsMax) return;
+    const ofBlob = this.#byBlob.get(blob) ?? new Map<string, number>();
+    this.#byBlob.set(blob, ofBlob);
     const name = `${stripe}/${number}`;
     if (!ofBlob.has(name)) this.#size += 1;
-    const { device, volume, offset } = place;
-    ofBlob.set(name, { device, volume, offset });
-    return true;
+    ofBlob.set(name, device);
   }
 
-  has(blob: number, stripe: number, number: number): boolean {
+  has({ blob, stripe, number }: FragmentName): boolean {
     return this.#byBlob.get(blob)?.has(`${stripe}/${number}`) ?? false;
   }
 
-  remove(blob: number, stripe: number, number: number): void {
+  remove({ blob, stripe, number }: FragmentName): void {
     const ofBlob = this.#byBlob.get(blob);
     if (ofBlob?.delete(`${stripe}/${number}`) !== true) return;
     this.#size -= 1;
     if (ofBlob.size === 0) this.#byBlob.delete(blob);
   }
 
-  /** The blob is not needed any more. */
   removeBlob(blob: number): void {
     this.#size -= this.#byBlob.get(blob)?.size ?? 0;
     this.#byBlob.delete(blob);
   }
 
-  /** Devices that hold one of them. */
+  /** Devices that hold a damaged fragment. */
   devices(): Set<number> {
-    const devices = new Set<number>();
-    for (const ofBlob of this.#byBlob.values()) {
-      for (const { device } of ofBlob.values()) devices.add(device);
-    }
-    return devices;
+    return new Set([...this.#byBlob.values()].flatMap((ofBlob) => [...ofBlob.values()]));
   }
 }

@@ -3,7 +3,8 @@
  *
  *   writing   blob-store -> blob-writes -> blob-writer -> stripe-encoder, stripe-write
  *   reading   blob-store -> blob-reader (or sync-reader) -> piece-plan, read-judge
- *   repairing shard-repair-engine -> catalog-survey, scrub, repair-queue -> blob-repair, hot-spare
+ *   repairing shard-repair -> repair-queue -> blob-repair -> stripe-plan, fragment-places
+ *   devices   device-repair -> shard-repair, device-places, scrub, hot-spare
  *   threads   blob-tasks -> encode-stripes, read-pieces
  *
  * Invariants:
@@ -20,6 +21,7 @@
 export { type BlobExtent, BlobPins } from './blob-pins.js';
 export type { BlobDevices, WriteDevices } from './blob-ports.js';
 export { readInChunks } from './blob-read-stream.js';
+export { isInterruption } from './blob-repair.js';
 export type { BlobNames } from './blob-session.js';
 export { BlobStore, type BlobStoreDeps, type ByteRange } from './blob-store.js';
 export {
@@ -34,8 +36,21 @@ export type { BlobWriteStream } from './blob-write-stream.js';
 export type { BlobDraft } from './blob-writer.js';
 export { BlobWrites } from './blob-writes.js';
 export { ByteRate } from './byte-rate.js';
-export { deviceBytes } from './catalog-survey.js';
-export { decodeManifest, encodeManifest, lengthOf, type Manifest, nonceBytes } from './manifest.js';
+export { DeviceRepair, shardId } from './device-repair.js';
+export type {
+  CatalogValue,
+  FragmentCopy,
+  FragmentPlaces,
+  LocatedValue,
+} from './fragment-places.js';
+export {
+  decodeManifest,
+  digestOf,
+  encodeManifest,
+  lengthOf,
+  type Manifest,
+  nonceBytes,
+} from './manifest.js';
 export type { FragmentDamage } from './read-judge.js';
 export {
   type Code,
@@ -45,19 +60,18 @@ export {
   type Redundancy,
   RedundancyRules,
 } from './redundancy.js';
-export { type RepairJob, RepairJobs } from './repair-jobs.js';
+export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 export { defineRepairMetrics, type RepairMetrics, showRedundancy } from './repair-metrics.js';
-export { RepairTally } from './repair-tally.js';
+export { Scrub, type ScrubStep } from './scrub.js';
 export {
-  countLacking,
   type ShardHealthReport,
-  statusOf,
   sumOfReports,
 } from './shard-health-report.js';
-export { ShardRepairEngine, shardId } from './shard-repair-engine.js';
+export { ShardRepair } from './shard-repair.js';
 export { SharedSlab } from './shared-slab.js';
 export { abortedStream } from './stream-turns.js';
 export {
+  deviceBytes,
   fragmentLength,
   type StripeRange,
   slotBytes,

@@ -24,7 +24,7 @@
  *
  * Example: 1 MiB under 4 + 2 is one stripe with 6 digests: 76 bytes. 4 GiB: 24,628 bytes.
  */
-import { readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
+import { must, readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { blobOffset } from '../state/index.js';
@@ -153,4 +153,11 @@ function longestBlob({ data, parity, stripeBytes }: BlobLayout): number {
 function damaged(why: string): ThemisError {
   const message = `The manifest of a value is damaged: ${why}; close and reopen to rebuild the state.`;
   return new ThemisError('THEMIS_STATE_CORRUPT', message);
+}
+
+export function digestOf(
+  { data, parity, digests }: Manifest,
+  { stripe, number }: { readonly stripe: number; readonly number: number },
+): number {
+  return must(digests[stripe * (data + parity) + number], 'a digest for each fragment');
 }

@@ -1,7 +1,12 @@
-/** The jobs that somebody asked for: what they are, how far, and how they ended. Bounded. */
-import { must, ThemisError } from '../base/index.js';
+/** Requested repairs and scrubs: their progress, time left and result. */
+import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import { asThemisError } from './task-error.js';
+
+export type RepairRequest =
+  | { readonly kind: 'survey' | 'scrub' }
+  | { readonly kind: 'key'; readonly key: Uint8Array };
 
 export interface RepairJob {
   readonly jobId: string;
@@ -15,22 +20,20 @@ export interface RepairJob {
   readonly documentsScanned: number;
   readonly documentsRepaired: number;
   readonly documentsFailed: number;
-  /** Documents that it is about, once it knows. */
+  /** Documents that the job covers; 0 until they are counted. */
   readonly documentsTotal: number;
-  /** Documents that lack something and were not tried yet, as far as it knows. */
+  /** Documents that are known to lack fragments and wait for their repair. */
   readonly documentsLeft: number;
-  /** Bytes that were read for it, and that are to be read. */
+  /** Bytes read so far, and in total. */
   readonly bytes: number;
   readonly bytesTotal: number;
-  /** Time until all is read, or all was tried, at the rate so far; null while nobody can tell. */
+  /** Time left at the rate so far; null while there is no rate. */
   readonly etaSeconds: number | null;
   readonly completed: boolean;
-  /** True only for a job that went to its end and after which nothing was wrong. */
+  /** True if the job ran to its end and no document failed. */
   readonly success: boolean;
   readonly errorMessage: string | null;
 }
-
-export type JobKind = Pick<RepairJob, 'shardId' | 'documentId' | 'isFullScan'>;
 
 export type JobProgress = Partial<
   Pick<
@@ -45,109 +48,92 @@ export type JobProgress = Partial<
   >
 >;
 
-interface TrackedJob {
-  job: RepairJob;
-  readonly beganMs: number;
-  readonly onChange: (job: RepairJob) => void;
-  readonly ended: Promise<RepairJob>;
-  readonly end: (job: RepairJob) => void;
-}
+/** Resolves with the reason why the last failed document failed, or null. */
+type JobWork = (progress: (changes: JobProgress) => void) => Promise<string | null>;
+
+const noProgress = {
+  documentsScanned: 0,
+  documentsRepaired: 0,
+  documentsFailed: 0,
+  documentsTotal: 0,
+  documentsLeft: 0,
+  bytes: 0,
+  bytesTotal: 0,
+  etaSeconds: null,
+  completedAt: null,
+  completed: false,
+  success: false,
+  errorMessage: null,
+};
 
 export class RepairJobs {
   readonly #clock: Clock;
-  readonly #entries = new Map<string, TrackedJob>();
+  readonly #shardId: string;
+  readonly #active = new Set<Promise<RepairJob>>();
   #count = 0;
-  #active = 0;
 
-  constructor(clock: Clock) {
+  /** `shardId` is empty for jobs over all shards of a cluster. */
+  constructor(clock: Clock, shardId: string) {
     this.#clock = clock;
+    this.#shardId = shardId;
   }
 
-  /**
-   * Registers a job; `onChange` hears of its progress. Returns its id. Throws THEMIS_OVERLOADED
-   * when too many are under way.
-   */
-  submit(what: JobKind, onChange: (job: RepairJob) => void = () => undefined): string {
-    if (this.#active >= limits.repairJobsMax) {
-      const message = `${this.#active} repair jobs are under way, the most there may be. Retry later.`;
+  /** An error of `work` ends the job without success. Throws THEMIS_OVERLOADED. */
+  async run(
+    request: RepairRequest,
+    onChange: ((job: RepairJob) => void) | undefined,
+    work: JobWork,
+  ): Promise<RepairJob> {
+    const { size } = this.#active;
+    if (size >= limits.repairJobsMax) {
+      const message = `${size} repair jobs are under way, the most there may be. Retry later.`;
       throw new ThemisError('THEMIS_OVERLOADED', message);
     }
-    this.#active += 1;
-    this.#count += 1;
-    const submittedAt = Math.floor(this.#clock.wallMs());
-    const jobId = `repair-${submittedAt}-${this.#count}`;
-    const counts = {
-      documentsScanned: 0,
-      documentsRepaired: 0,
-      documentsFailed: 0,
-      documentsTotal: 0,
-      documentsLeft: 0,
-      bytes: 0,
-      bytesTotal: 0,
-      etaSeconds: null,
-    };
-    const state = { completedAt: null, completed: false, success: false, errorMessage: null };
-    let end: (job: RepairJob) => void = () => undefined;
-    const ended = new Promise<RepairJob>((resolve) => {
-      end = resolve;
-    });
-    const job = { jobId, ...what, submittedAt, ...counts, ...state };
+    const running = this.#run(request, onChange, work);
+    this.#active.add(running);
+    return running.finally(() => this.#active.delete(running));
+  }
+
+  /** Resolves when the jobs that run now have ended. */
+  async ended(): Promise<void> {
+    await Promise.all(this.#active);
+  }
+
+  async #run(
+    request: RepairRequest,
+    onChange: ((job: RepairJob) => void) | undefined,
+    work: JobWork,
+  ): Promise<RepairJob> {
     const beganMs = this.#clock.monotonicMs();
-    this.#entries.set(jobId, { job, beganMs, onChange, ended, end });
-    this.#forgetOld();
-    return jobId;
-  }
-
-  get(jobId: string): RepairJob | null {
-    return this.#entries.get(jobId)?.job ?? null;
-  }
-
-  active(): RepairJob[] {
-    return [...this.#entries.values()].map(({ job }) => job).filter(({ completed }) => !completed);
-  }
-
-  /** Resolves when the job has ended, however. */
-  whenDone(jobId: string): Promise<RepairJob> {
-    return must(this.#entries.get(jobId), `job ${jobId}`).ended;
-  }
-
-  update(jobId: string, changes: JobProgress): void {
-    const entry = this.#entries.get(jobId);
-    if (entry === undefined || entry.job.completed) return;
-    const job = { ...entry.job, ...changes };
-    const seconds = (this.#clock.monotonicMs() - entry.beganMs) / 1000;
-    entry.job = { ...job, etaSeconds: etaOf(job, seconds) };
-    entry.onChange(entry.job);
-  }
-
-  /**
-   * A job that was stopped, or that an error ended, has not succeeded; neither has one with
-   * documents that failed, the last of them because of `why`.
-   */
-  end(jobId: string, error: ThemisError | null, why: string | null = null): void {
-    const entry = this.#entries.get(jobId);
-    if (entry === undefined || entry.job.completed) return;
-    entry.job = {
-      ...entry.job,
-      completed: true,
-      completedAt: Math.floor(this.#clock.wallMs()),
-      success: error === null && entry.job.documentsFailed === 0,
-      errorMessage: error?.message ?? why,
+    const submittedAt = Math.floor(this.#clock.wallMs());
+    this.#count += 1;
+    let job: RepairJob = {
+      jobId: `repair-${submittedAt}-${this.#count}`,
+      shardId: this.#shardId,
+      documentId: request.kind === 'key' ? Buffer.from(request.key).toString('utf8') : '',
+      isFullScan: request.kind === 'scrub',
+      submittedAt,
+      ...noProgress,
     };
-    this.#active -= 1;
-    entry.end(entry.job);
-  }
-
-  #forgetOld(): void {
-    for (const [id, { job }] of this.#entries) {
-      if (this.#entries.size <= limits.repairJobsKept) return;
-      if (job.completed) this.#entries.delete(id);
+    let result: Pick<RepairJob, 'success' | 'errorMessage'>;
+    try {
+      const errorMessage = await work((changes) => {
+        if (job.completed) return;
+        const seconds = (this.#clock.monotonicMs() - beganMs) / 1000;
+        job = { ...job, ...changes, etaSeconds: etaOf({ ...job, ...changes }, seconds) };
+        onChange?.(job);
+      });
+      result = { success: job.documentsFailed === 0, errorMessage };
+    } catch (error) {
+      result = { success: false, errorMessage: asThemisError(error, 'the repair').message };
     }
+    job = { ...job, ...result, completed: true, completedAt: Math.floor(this.#clock.wallMs()) };
+    return job;
   }
 }
 
-/** By bytes while it reads; by documents once it waits for repairs. */
-function etaOf(job: Omit<RepairJob, 'etaSeconds'>, seconds: number): number | null {
+/** Estimates by bytes while the job reads, then by documents. */
+function etaOf(job: RepairJob, seconds: number): number | null {
   const bytesLeft = Math.max(0, job.bytesTotal - job.bytes);
   const tried = job.documentsRepaired + job.documentsFailed;
   if (bytesLeft > 0) return job.bytes > 0 ? (bytesLeft * seconds) / job.bytes : null;

@@ -1,7 +1,7 @@
 /** Repair lets the foreground go first: before each stripe it waits while there is other work. */
+import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
-import { stoppedError } from './job-scope.js';
 
 export interface PaceDeps {
   readonly clock: Clock;
@@ -92,4 +92,8 @@ export class RepairPace {
     for (const { goOn } of this.#waiting) goOn();
     this.#waiting = [];
   }
+}
+
+export function stoppedError(): ThemisError {
+  return new ThemisError('THEMIS_CLOSED', 'The repair engine was stopped before the job was done.');
 }

@@ -16,7 +16,7 @@ export type RepairDeviceView = Pick<
 
 /** As DeviceSet documents them. */
 export interface RepairDevices
-  extends Pick<BlobDevices, 'append' | 'locate' | 'readPlace' | 'forgetFragment' | 'visit'> {
+  extends Pick<BlobDevices, 'append' | 'locate' | 'readPlace' | 'forgetFragment'> {
   readonly devices: readonly RepairDeviceView[];
   places(name: FragmentName): FragmentPlace[];
   reportReadFailure(device: number, code: string, why: string): void;

@@ -55,10 +55,10 @@ export class RepairQueue {
    * Puts a blob in line, or takes note of what it can lose by now. False when the queue is full:
    * the next survey finds it again.
    */
-  add(blob: number, spare: number, nowMs: number): boolean {
+  add(blob: number, spare: number, nowMs: number, isForced = false): boolean {
     const known = this.#entries.get(blob);
     if (known === undefined) {
-      if (this.#entries.size >= limits.repairQueueMax) return false;
+      if (this.#entries.size >= limits.repairQueueMax && !isForced) return false;
       const fresh = { attempts: 0, readyAtMs: nowMs, version: 0, isTaken: false };
       const entry = { blob, spare, sinceMs: nowMs, ...fresh };
       this.#entries.set(blob, entry);
@@ -115,9 +115,9 @@ export class RepairQueue {
   }
 
   /** Everything may be tried at once: something changed. */
-  unpark(nowMs: number): void {
+  unpark(nowMs: number, isChosen: (blob: number) => boolean = () => true): void {
     for (const entry of this.#entries.values()) {
-      if (entry.isTaken || entry.readyAtMs <= nowMs) continue;
+      if (entry.isTaken || entry.readyAtMs <= nowMs || !isChosen(entry.blob)) continue;
       entry.readyAtMs = nowMs;
       this.#push(this.#ready, entry);
     }

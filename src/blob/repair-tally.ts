@@ -39,17 +39,16 @@ export class RepairTally {
     this.#metrics.documentsScanned.add(documents);
   }
 
-  attempted(): void {
-    this.#metrics.attempts.inc();
-  }
-
   succeeded(tookMs: number): void {
     this.#lastRepair = Math.floor(this.#clock.wallMs());
+    this.#metrics.attempts.inc();
     this.#metrics.successes.inc();
     this.#metrics.durationSeconds.observe(tookMs / 1000);
   }
 
   failed(error: ThemisError): void {
+    if (error.code === 'THEMIS_CLOSED') return;
+    this.#metrics.attempts.inc();
     this.#metrics.failures.inc();
     this.note(error);
   }

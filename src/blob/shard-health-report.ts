@@ -27,34 +27,31 @@ export interface ShardHealthReport {
   readonly lastError: string | null;
 }
 
-/** What the rules look at. */
-export interface ShardFacts {
-  /** A survey went through the whole catalog. */
-  readonly isSurveyed: boolean;
-  readonly degraded: number;
-  readonly unrecoverable: number;
-  /** Repairs that run or could run now. */
-  readonly isRepairing: boolean;
-  /** Devices of the set, spares left out, that are failed or degraded, and that are rebuilding. */
-  readonly devicesUnwell: number;
-  readonly devicesRebuilding: number;
+/** Facts about the active devices of a plain store. */
+export interface PlaceFacts {
+  /** Failed or degraded. */
+  readonly isDeviceUnhealthy?: boolean;
+  readonly isDeviceRebuilding?: boolean;
 }
 
-/** `spares`: of each document that lacks something, how many more fragments it may lose. */
-export function countLacking(
-  scanned: number,
-  spares: readonly number[],
-): Pick<
-  ShardHealthReport,
-  | 'documentsScanned'
-  | 'documentsHealthy'
-  | 'documentsDegraded'
-  | 'documentsUnrecoverable'
-  | 'redundancyLeft'
-> {
+export interface ShardFacts extends PlaceFacts {
+  /** The last survey read the whole catalog. */
+  readonly isSurveyed: boolean;
+  readonly scanned: number;
+  /** For each document that lacks fragments, how many more it can lose. */
+  readonly spares: readonly number[];
+  /** Repairs run, or are about to. */
+  readonly isRepairing: boolean;
+}
+
+export function healthReport(
+  facts: ShardFacts,
+): Omit<ShardHealthReport, 'shardId' | 'lastScan' | 'lastRepair' | 'lastError'> {
+  const { scanned, spares } = facts;
   const degraded = spares.filter((spare) => spare >= 0);
   const least = degraded.reduce((left, spare) => Math.min(left, spare), Infinity);
   return {
+    status: statusOf(facts),
     documentsScanned: scanned,
     documentsHealthy: Math.max(0, scanned - spares.length),
     documentsDegraded: degraded.length,
@@ -63,10 +60,10 @@ export function countLacking(
   };
 }
 
-export function statusOf(facts: ShardFacts): ShardStatus {
-  if (facts.unrecoverable > 0) return 'FAILED';
-  if (facts.isRepairing || facts.devicesRebuilding > 0) return 'REBUILDING';
-  const isWhole = facts.isSurveyed && facts.degraded === 0 && facts.devicesUnwell === 0;
+function statusOf(facts: ShardFacts): ShardStatus {
+  if (facts.spares.some((spare) => spare < 0)) return 'FAILED';
+  if (facts.isRepairing || facts.isDeviceRebuilding) return 'REBUILDING';
+  const isWhole = facts.isSurveyed && facts.spares.length === 0 && !facts.isDeviceUnhealthy;
   return isWhole ? 'HEALTHY' : 'DEGRADED';
 }
 

@@ -80,6 +80,14 @@ export function slotBytes(code: Code, stripeBytes: number): number {
   return (code.data + code.parity) * strideOf(fragmentLength(code, stripeBytes));
 }
 
+/** Bytes that all fragments of a value take on devices, headers included. */
+export function deviceBytes(layout: BlobLayout): number {
+  const { length, stripeBytes } = layout;
+  const full = Math.floor(length / stripeBytes);
+  const rest = length - full * stripeBytes;
+  return full * slotBytes(layout, stripeBytes) + (rest > 0 ? slotBytes(layout, rest) : 0);
+}
+
 /** The stripes that hold the bytes [start, end) of the value, and where in them. */
 export function stripeRanges(layout: BlobLayout, start: number, end: number): StripeRange[] {
   assert(start >= 0 && start <= end && end <= layout.length, 'the range is one of the value');

@@ -70,8 +70,6 @@ export const scrubSaveMs = 10_000;
 export const scrubPauseMs = 24 * 3_600_000;
 /** How long a device may be unavailable before a spare replaces it. */
 export const spareGraceMs = 30_000;
-/** Index entries checked for surplus copies in one tick. */
-export const surplusStepEntries = 1_024;
 /**
  * Longest time that repair yields to foreground work before each stripe. On two cores, the 99th
  * percentile of 1 MiB reads and writes grows by up to half during repair.
@@ -81,8 +79,6 @@ export const repairYieldMs = 5;
 export const busyRepairsMax = 4;
 /** Concurrent jobs of the repair engine. */
 export const repairJobsMax = 64;
-/** Finished jobs whose status the repair engine keeps. */
-export const repairJobsKept = 1_000;
 /** Interval between checks of devices. */
 export const deviceWatchMs = 1_000;
 

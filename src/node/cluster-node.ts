@@ -4,6 +4,7 @@
  * others who its groups consist of.
  */
 import { isThemisError, must, ThemisError, type Undo } from '../base/index.js';
+import type { ShardRepair } from '../blob/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
 import {
   ConsensusMeter,
@@ -30,7 +31,6 @@ import { ReplicaService } from './replica/replica-service.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
-import type { ShardRedundancy } from './values/shard-redundancy.js';
 
 export interface ClusterNodeOptions {
   readonly backend: Backend;
@@ -146,8 +146,8 @@ export class ClusterNode {
   }
 
   /** Of the shards that are led here and have large values. */
-  get redundancies(): ShardRedundancy[] {
-    return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.redundancy ?? []);
+  get redundancies(): ShardRepair[] {
+    return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.repair ?? []);
   }
 
   /** What this node's journal says of a group; null when it never took part. */

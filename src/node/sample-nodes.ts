@@ -14,7 +14,7 @@ export function sampleNodes(
   // A leader of a moment ago has nothing to say yet.
   const shards = nodes
     .flatMap(({ redundancies }) => redundancies)
-    .filter(({ isSurveyed }) => isSurveyed);
+    .filter(({ report }) => report.lastScan !== null);
   const { status } = sumOfReports(shards.map(({ report }) => report));
   showRedundancy(
     metrics.repair,

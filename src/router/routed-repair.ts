@@ -1,6 +1,5 @@
 /** Repairs and scrubs of a cluster's large values, step by step at the leaders of its shards. */
-import { isThemisError, must } from '../base/index.js';
-import { type RepairJob, RepairJobs } from '../blob/index.js';
+import { type JobProgress, type RepairJob, RepairJobs } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import {
@@ -27,43 +26,38 @@ export class RoutedRepair {
 
   constructor(deps: RoutedRepairDeps) {
     this.#deps = deps;
-    this.#jobs = new RepairJobs(deps.clock);
+    this.#jobs = new RepairJobs(deps.clock, '');
   }
 
-  /** Resolves when the job has ended, successfully or not. Throws THEMIS_OVERLOADED. */
-  async run(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
-    const documentId = request.kind === 'key' ? Buffer.from(request.key).toString('utf8') : '';
-    const isFullScan = request.kind === 'scrub';
-    const id = this.#jobs.submit({ shardId: '', documentId, isFullScan }, onChange);
-    const sum = { documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0, bytes: 0 };
-    let why: string | null = null;
-    const onStep: StepListener = (step) => {
-      sum.documentsScanned += step.values;
-      sum.documentsRepaired += step.repaired;
-      sum.documentsFailed += step.failed;
-      if (request.kind !== 'survey') sum.bytes += step.bytes;
-      why = step.why ?? why;
-      this.#jobs.update(id, sum);
-    };
-    try {
+  /** Resolves when the job has ended, with or without success. Throws THEMIS_OVERLOADED. */
+  run(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+    return this.#jobs.run(request, onChange, async (progress) => {
+      const sum = { documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0, bytes: 0 };
+      let why: string | null = null;
+      const onStep: StepListener = (step) => {
+        sum.documentsScanned += step.values;
+        sum.documentsRepaired += step.repaired;
+        sum.documentsFailed += step.failed;
+        sum.bytes += step.bytes;
+        why = step.why ?? why;
+        progress(sum);
+      };
       if (request.kind === 'key') await this.#repairKey(request.key, onStep);
-      else await this.#repairAll(id, request.kind, onStep);
-      this.#jobs.end(id, null, why);
-    } catch (error) {
-      if (!isThemisError(error)) throw error;
-      this.#jobs.end(id, error);
-    }
-    return must(this.#jobs.get(id), 'it has just ended');
+      else {
+        progress(await this.#count(request.kind));
+        await this.#runOnAll(request.kind, onStep);
+      }
+      return why;
+    });
   }
 
-  async #repairAll(id: string, step: RepairStep, onStep: StepListener): Promise<void> {
+  async #count(step: RepairStep): Promise<JobProgress> {
     let [documentsTotal, bytes] = [0, 0];
     await this.#runOnAll('count', (counted) => {
       documentsTotal += counted.values;
       bytes += counted.bytes;
     });
-    this.#jobs.update(id, { documentsTotal, bytesTotal: step === 'scrub' ? bytes : 0 });
-    await this.#runOnAll(step, onStep);
+    return { documentsTotal, bytesTotal: step === 'scrub' ? bytes : 0 };
   }
 
   async #repairKey(key: Uint8Array, onStep: StepListener): Promise<void> {
@@ -75,6 +69,7 @@ export class RoutedRepair {
     while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, onStep);
   }
 
+  /** Runs a step on all shards, some at a time. */
   /** Runs a step on all shards, some at a time. */
   async #runOnAll(step: RepairStep, onStep: StepListener): Promise<void> {
     const waiting = [...this.#deps.leaders()];

@@ -100,9 +100,7 @@ export interface DeviceStatus {
 }
 
 /** The scope of a repair. */
-export type RepairRequest =
-  | { readonly kind: 'survey' | 'scrub' }
-  | { readonly kind: 'key'; readonly key: Uint8Array };
+export type { RepairRequest } from '../blob/index.js';
 
 /** Size and placement of a key's value. */
 export interface ValueStat {

@@ -6,19 +6,19 @@
  * crash never restores a name without its data. Blobs that could not be deleted take space until
  * the next open. `health` reports them, and no call fails.
  */
-import { ThemisError, unreachable } from '../base/index.js';
+import { ThemisError } from '../base/index.js';
 import {
   asThemisError,
   type BlobDraft,
   BlobStore,
   type BlobWriteStream,
   type ByteRange,
+  DeviceRepair,
   decodeManifest,
   type RedundancyRules,
   type RepairJob,
   type RepairMetrics,
   type ShardHealthReport,
-  ShardRepairEngine,
   stripeCount,
 } from '../blob/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
@@ -54,7 +54,7 @@ export interface BlobLayerDeps {
 interface OpenedLayer {
   readonly devices: DeviceSet;
   readonly blobs: BlobStore;
-  readonly repair: ShardRepairEngine;
+  readonly repair: DeviceRepair;
 }
 
 export class BlobLayer implements BlobSource, BlobSink {
@@ -87,7 +87,7 @@ export class BlobLayer implements BlobSource, BlobSink {
 
   /** How the shard of large values is; empty while there are none. */
   get reports(): readonly ShardHealthReport[] {
-    return this.#opened?.repair.getShardHealthReports() ?? [];
+    return this.#opened === null ? [] : [this.#opened.repair.report];
   }
 
   /** Brings the gauges of repair up to date. */
@@ -96,20 +96,11 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   /** Surveys or reads everything, or looks after one key, and repairs; resolves at the end. */
-  async repair(what: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+  async repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
     this.#requireWritable();
     const { repair } = await this.#open();
     await this.#collecting;
-    switch (what.kind) {
-      case 'survey':
-        return repair.whenDone(repair.triggerRepair(onChange));
-      case 'scrub':
-        return repair.whenDone(repair.triggerFullScan(onChange));
-      case 'key':
-        return repair.whenDone(repair.triggerDocumentRepair(what.key, onChange));
-      default:
-        return unreachable(what);
-    }
+    return repair.run(request, onChange);
   }
 
   async addDevice(path: string, isSpare: boolean): Promise<DeviceStatus> {
@@ -304,10 +295,10 @@ export class BlobLayer implements BlobSource, BlobSink {
     return Array.from({ length }, (_, i) => `${location}/device-${i}`);
   }
 
-  #createRepair(devices: DeviceSet, blobs: BlobStore): ShardRepairEngine {
+  #createRepair(devices: DeviceSet, blobs: BlobStore): DeviceRepair {
     const { backend, options, identity, catalog, find, metrics } = this.#deps;
     const { location: directory } = options;
-    const repair = new ShardRepairEngine({
+    const repair = new DeviceRepair({
       catalog: { list: (after, count) => catalog.list(after, count), find },
       devices,
       blobs,
@@ -315,9 +306,9 @@ export class BlobLayer implements BlobSource, BlobSink {
       kernel: backend.kernel.kernel,
       clock: backend.clock,
       timers: backend.timers,
-      defer: backend.defer,
       random: backend.random.stream('repair'),
-      place: { directory, clusterId: identity.clusterId },
+      directory,
+      clusterId: identity.clusterId,
       metrics,
       scrubBytesPerSecond: options.scrubBytesPerSecond,
       isBusy: () => blobs.active > 0,

@@ -1,18 +1,19 @@
-/** One repair, call by call: what is written where, and that nothing is let go before it is proved. */
+/** One repair on devices, call by call: no copy is deleted before the one that stays is verified. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError } from '../../src/base/index.js';
-import { BlobRepair, noteFinding } from '../../src/blob/blob-repair.js';
+import { codeOf, must, ThemisError } from '../../src/base/index.js';
+import { repairStripes } from '../../src/blob/blob-repair.js';
 import type { BlobCompute } from '../../src/blob/blob-tasks.js';
-import { DamagedFragments } from '../../src/blob/damaged-fragments.js';
+import { DevicePlaces } from '../../src/blob/device-places.js';
 import type { Manifest } from '../../src/blob/manifest.js';
 import type { ReadBackArgument, RebuildArgument } from '../../src/blob/rebuild-stripes.js';
+import { defineRepairMetrics } from '../../src/blob/repair-metrics.js';
 import type { RepairDevices, RepairDeviceView } from '../../src/blob/repair-ports.js';
 import type { StripeFinding } from '../../src/blob/scrub-stripe.js';
-import { SharedSlab } from '../../src/blob/shared-slab.js';
 import { limits } from '../../src/config/index.js';
-import type { FragmentName, FragmentPlace, ReadPlace } from '../../src/device/index.js';
+import type { FragmentName, FragmentPlace } from '../../src/device/index.js';
 import { seededRandom } from '../../src/io/index.js';
+import { MetricsArena } from '../../src/telemetry/index.js';
 
 const manifest: Manifest = {
   blob: 7,
@@ -30,6 +31,11 @@ const slabBytes = 2 * limits.blobSlotBytesMax;
 interface Plan {
   /** Devices of fragments 0, 1, 2; -1 for nowhere. */
   readonly places: readonly number[];
+  /** More devices with a copy of fragment 0. */
+  readonly copies?: readonly number[];
+  /** Results of a scrub, and fragments that move during it. */
+  readonly findings?: readonly StripeFinding[];
+  readonly moving?: readonly number[];
   readonly states?: Readonly<Record<number, RepairDeviceView['state']>>;
   readonly devices?: number;
   readonly damaged?: readonly number[];
@@ -53,6 +59,7 @@ function played(plan: Plan) {
   plan.places.forEach((device, number) => {
     if (device >= 0) stored.set(number, [place(device)]);
   });
+  stored.get(0)?.push(...(plan.copies ?? []).map(place));
   const view = (number: number): RepairDeviceView => {
     const state = plan.states?.[number] ?? 'healthy';
     const isWritable = state !== 'failed';
@@ -86,10 +93,13 @@ function played(plan: Plan) {
     reportDamage: (device) => heard.push(`damage on ${device}`),
     reportReadFailure: (device, code) => heard.push(`${code} on ${device}`),
   };
-  const slab = new SharedSlab(seededRandom(1).stream('slab'), slabBytes);
   const compute = {
     threads: 1,
     run: async (task: string, argument: RebuildArgument | ReadBackArgument) => {
+      if (task === 'scrub-stripe') {
+        for (const number of plan.moving ?? []) stored.set(number, [place(number)]);
+        return { findings: plan.findings, bytes: 1, sound: 0, parityDiffers: false };
+      }
       if ('fragments' in argument) {
         assert.is(slab.take(slabBytes), 0, 'others have the memory');
         slab.free(0);
@@ -106,37 +116,41 @@ function played(plan: Plan) {
       return [{ kind: 'rebuilt', findings: [], bytes: 1 }];
     },
   } as BlobCompute;
-  const damaged = new DamagedFragments();
-  for (const number of plan.damaged ?? []) {
-    damaged.add(7, 0, number, stored.get(number)?.[0] ?? place(9));
-  }
-  const pace = { turns: 0 };
-  const repair = new BlobRepair({
+  const places = new DevicePlaces({
     devices: devices as RepairDevices,
     compute,
-    slab,
+    random: seededRandom(1).stream('slab'),
     clusterId: new Uint8Array(16),
-    damaged,
-    rebuilt: (fragments) => heard.push(`rebuilt ${fragments}`),
+    metrics: defineRepairMetrics(new MetricsArena(), '0'),
+  });
+  const { slab, damaged } = places;
+  for (const number of plan.damaged ?? []) damaged.add({ blob: 7, stripe: 0, number }, number);
+  const pace = { turns: 0 };
+  const deps = {
+    places,
+    rebuilt: () => heard.push('rebuilt'),
     pace: async () => {
       pace.turns += 1;
     },
-  });
-  const run = () => repair.run(manifest).then(() => 'ok', codeOf);
-  return { run, heard, damaged, stored, devices: devices as RepairDevices, slab, pace };
+  };
+  const run = async () => {
+    const [value] = await places.locate([{ manifest, encoded: new Uint8Array(0) }]);
+    return repairStripes(deps, must(value, 'it is located'), [0]).then(() => 'ok', codeOf);
+  };
+  return { run, heard, damaged, stored, places, slab, pace };
 }
 
 test('a missing fragment is made on a device that has none of the stripe', async () => {
   const { run, heard } = played({ places: [0, 1, -1] });
   assert.is(await run(), 'ok');
-  assert.equal(heard, ['rebuild 2', 'append 2 to 2', 'read back 2', 'rebuilt 1']);
+  assert.equal(heard, ['rebuild 2', 'append 2 to 2', 'read back 2', 'rebuilt']);
 });
 
 test('a damaged one is replaced where it was, and let go only after a read', async () => {
   const { run, heard, damaged } = played({ places: [0, 1, 2], damaged: [1] });
   assert.is(await run(), 'ok');
-  assert.equal(heard, ['rebuild 1', 'append 1 to 1', 'read back 1', 'forget 1 on 1', 'rebuilt 1']);
-  assert.is(damaged.size, 0);
+  assert.equal(heard, ['rebuild 1', 'append 1 to 1', 'read back 1', 'rebuilt', 'forget 1 on 1']);
+  assert.equal(damaged.devices(), new Set());
 });
 
 test('the old copy stays when the new one does not read back', async () => {
@@ -148,16 +162,16 @@ test('the old copy stays when the new one does not read back', async () => {
   assert.is(await run(), 'THEMIS_DEVICE_FAILED');
   assert.is(heard.filter((line) => line.startsWith('forget')).length, 1, 'the new one goes');
   assert.is(stored.get(1)?.[0]?.offset, 8192, 'the old one is where it was');
-  assert.is(damaged.size, 1);
+  assert.equal(damaged.devices(), new Set([1]));
 });
 
-test('the old copies stay when a device is removed that a new one was written to', async () => {
+test('a new copy does not count when its device is removed, and others do', async () => {
   const plan = { places: [0, 1, 1], damaged: [0], leaves: 0 };
   const { run, heard } = played(plan);
   assert.is(await run(), 'THEMIS_DEVICE_FAILED');
   assert.equal(
     heard.filter((line) => /^(append|forget)/.test(line)),
-    ['append 0 to 0', 'append 2 to 2', 'forget 2 on 2'],
+    ['append 0 to 0', 'append 2 to 2', 'forget 2 on 1'],
   );
 });
 
@@ -202,29 +216,37 @@ test('what is lost, or comes out wrong, is never written', async () => {
   }
 });
 
-test('what a read met is remembered and told to its device', () => {
-  const { devices, damaged, heard } = played({ places: [0, 1, 2] });
-  const stripe = { blob: 7, stripe: 0 };
-  const at = (device: number, offset: number) => ({ path: `/${device}`, offset, bytes: 8192 });
-  const note = (finding: StripeFinding, read: ReadPlace | null): boolean =>
-    noteFinding({ devices, damaged }, stripe, finding, read);
-  assert.ok(note({ number: 0, kind: 'damaged', why: 'rot' }, at(0, 4096)));
-  assert.ok(note({ number: 1, kind: 'failed', code: 'EIO', why: 'x' }, at(1, 8192)));
-  assert.ok(note({ number: 2, kind: 'absent', why: 'another lies there' }, at(2, 12_288)));
-  assert.equal(heard, ['damage on 0', 'EIO on 1', 'damage on 2']);
-  assert.is(damaged.size, 3);
+test('surplus copies are deleted after the one that stays was read', async () => {
+  const { run, heard } = played({ places: [0, 1, 2], copies: [3, 4], devices: 5 });
+  assert.is(await run(), 'ok');
+  assert.equal(heard, ['read back 0', 'forget 0 on 3', 'forget 0 on 4']);
 });
 
-test('a fragment that was moved or let go while it was read is no damage', () => {
-  const { devices, damaged, heard } = played({ places: [0, -1, 2] });
-  const stripe = { blob: 7, stripe: 0 };
-  const moved = { path: '/0', offset: 99 * 4096, bytes: 8192 };
-  const absent = { kind: 'absent', why: 'another lies there' } as const;
-  for (const number of [0, 1]) {
-    assert.not(noteFinding({ devices, damaged }, stripe, { number, ...absent }, moved));
-  }
+test('when the copy that stays does not read, none is deleted and it is damaged', async () => {
+  const { run, heard, damaged } = played({ places: [0, 1, 2], copies: [3], readsBadly: true });
+  assert.is(await run(), 'THEMIS_DEVICE_FAILED');
+  assert.equal(heard, ['read back 0', 'damage on 0']);
+  assert.ok(damaged.has({ blob: 7, stripe: 0, number: 0 }));
+});
+
+test('findings of a scrub are recorded and reported to their devices', async () => {
+  const findings = [
+    { number: 0, kind: 'damaged', why: 'rot' },
+    { number: 1, kind: 'failed', code: 'EIO', why: 'x' },
+    { number: 2, kind: 'absent', why: 'another lies there' },
+  ] as const;
+  const { places, damaged, heard } = played({ places: [0, 1, 2], findings });
+  assert.is((await places.scrub(manifest, 0)).damaged, 3);
+  assert.equal(heard, ['damage on 0', 'EIO on 1', 'damage on 2']);
+  assert.equal(damaged.devices(), new Set([0, 1, 2]));
+});
+
+test('a fragment that was moved or deleted while it was read is no damage', async () => {
+  const findings = [0, 1].map((number) => ({ number, kind: 'absent', why: 'moved' }) as const);
+  const { places, damaged, heard } = played({ places: [0, -1, 2], findings, moving: [0] });
+  assert.is((await places.scrub(manifest, 0)).damaged, 0);
   assert.equal(heard, []);
-  assert.is(damaged.size, 0);
+  assert.equal(damaged.devices(), new Set());
 });
 
 test.run();

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { stripeToCheck } from '../../src/blob/blob-repair.js';
+import { stripeToCheck } from '../../src/blob/device-places.js';
 import type { Manifest } from '../../src/blob/index.js';
 import {
   type PlannedStripe,

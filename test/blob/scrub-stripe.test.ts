@@ -1,7 +1,7 @@
 /** What the scrub does in threads: every byte that is not as it was written is found. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { stripeToCheck } from '../../src/blob/blob-repair.js';
+import { stripeToCheck } from '../../src/blob/device-places.js';
 import { scrubStripe } from '../../src/blob/scrub-stripe.js';
 import { fragmentLength, strideOf, stripeLength } from '../../src/blob/stripe-layout.js';
 import { TaskSetting } from '../../src/blob/task-setting.js';

@@ -2,52 +2,33 @@
 
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type ShardFacts, statusCodes, statusOf } from '../../src/blob/shard-health-report.js';
+import { healthReport, type ShardFacts, statusCodes } from '../../src/blob/shard-health-report.js';
 
-const numbers = [0, 1, 3];
 const either = [false, true];
+const allFacts = [[], [0], [2, 1], [-1], [1, -2]].flatMap((spares) =>
+  either.flatMap((isSurveyed) =>
+    either.flatMap((isRepairing) =>
+      either.flatMap((isDeviceUnhealthy) =>
+        either.map((isDeviceRebuilding): ShardFacts => {
+          const devices = { isDeviceUnhealthy, isDeviceRebuilding };
+          return { scanned: 5, spares, isSurveyed, isRepairing, ...devices };
+        }),
+      ),
+    ),
+  ),
+);
 
-function* allFacts(): Generator<ShardFacts> {
-  for (const isSurveyed of either)
-    for (const isRepairing of either)
-      for (const degraded of numbers)
-        for (const unrecoverable of numbers)
-          for (const devicesUnwell of numbers)
-            for (const devicesRebuilding of numbers) {
-              const documents = { isSurveyed, isRepairing, degraded, unrecoverable };
-              yield { ...documents, devicesUnwell, devicesRebuilding };
-            }
-}
-
-test('a shard is healthy only when all was looked at and nothing is missing', () => {
-  for (const facts of allFacts()) {
-    const { isSurveyed, isRepairing, degraded, unrecoverable } = facts;
-    const missing = degraded + unrecoverable + facts.devicesUnwell + facts.devicesRebuilding;
-    const isWell = isSurveyed && !isRepairing && missing === 0;
-    assert.is(statusOf(facts) === 'HEALTHY', isWell, JSON.stringify(facts));
+test('a lost value outranks a repair, and a repair outranks anything that is missing', () => {
+  for (const facts of allFacts) {
+    const conditions = {
+      FAILED: facts.spares.some((spare) => spare < 0),
+      REBUILDING: facts.isRepairing || facts.isDeviceRebuilding,
+      DEGRADED: !facts.isSurveyed || facts.spares.length > 0 || facts.isDeviceUnhealthy,
+      HEALTHY: true,
+    };
+    const expected = Object.entries(conditions).find(([, holds]) => holds)?.[0];
+    assert.is(healthReport(facts).status, expected, JSON.stringify(facts));
   }
-});
-
-test('what is lost is said before anything else', () => {
-  for (const facts of allFacts()) {
-    assert.is(statusOf(facts) === 'FAILED', facts.unrecoverable > 0, JSON.stringify(facts));
-  }
-});
-
-test('a missing device alone is enough to be degraded', () => {
-  const well = {
-    isSurveyed: true,
-    isRepairing: false,
-    degraded: 0,
-    unrecoverable: 0,
-    devicesUnwell: 0,
-    devicesRebuilding: 0,
-  };
-  assert.is(statusOf(well), 'HEALTHY');
-  assert.is(statusOf({ ...well, devicesUnwell: 1 }), 'DEGRADED');
-  assert.is(statusOf({ ...well, isSurveyed: false }), 'DEGRADED', 'nothing was looked at');
-  assert.is(statusOf({ ...well, devicesRebuilding: 1 }), 'REBUILDING');
-  assert.is(statusOf({ ...well, degraded: 1, isRepairing: true }), 'REBUILDING');
 });
 
 test('the gauge has the numbers that dashboards know', () => {

@@ -16,6 +16,7 @@ import {
   openWorld,
   putValues,
   restoreOlder,
+  startScrub,
   until,
   type WorldOptions,
   whyNotWhole,
@@ -58,10 +59,10 @@ async function heals(files: MemoryFileSystem): Promise<void> {
   await assertReadable(world, named);
   world.repair.start();
   await assertReadable(world, named);
-  const job = world.repair.triggerFullScan();
+  const job = startScrub(world);
   const isWhole = await until(
     world,
-    () => world.repair.getJobStatus(job)?.completed === true && world.report().status === 'HEALTHY',
+    () => job() !== null && world.report().status === 'HEALTHY',
     1_000,
   );
   assert.is(whyNotWhole(files, world, named), null);

@@ -20,6 +20,7 @@ import {
   type OpenedWorld,
   openWorld,
   putValues,
+  startScrub,
   until,
   type WorldOptions,
   whyNotWhole,
@@ -50,9 +51,9 @@ function worldOf(kind: RepairCase): WorldOptions {
 
 async function healed(files: MemoryFileSystem, world: OpenedWorld, named: Named): Promise<void> {
   world.repair.start();
-  const job = world.repair.triggerFullScan();
+  const job = startScrub(world);
   const isWell = (): boolean =>
-    world.repair.getJobStatus(job)?.completed === true &&
+    job() !== null &&
     world.report().status === 'HEALTHY' &&
     whyNotWhole(files, world, named) === null;
   if (await until(world, isWell, patienceSeconds)) return;

@@ -14,6 +14,7 @@ import {
   type OpenedWorld,
   openWorld,
   putValues,
+  startScrub,
   surplusPlaces,
   until,
   type WorldOptions,
@@ -154,14 +155,12 @@ test('a job about one document reads all of it, and is judged by it alone', asyn
   }
   world.repair.start();
   const key = must(one, 'a value').key;
-  const job = await world.repair.whenDone(world.repair.triggerDocumentRepair(key));
+  const job = await world.repair.run({ kind: 'key', key });
   assert.is(job.success, true, JSON.stringify(job));
   assert.is(job.documentsRepaired, 1);
   const own: Named = new Map([[must(one, 'a value').blob, must(one, 'a value')]]);
   assert.is(whyNotWhole(files, world, own), null);
-  const lost = await world.repair.whenDone(
-    world.repair.triggerDocumentRepair(must(other, 'a value').key),
-  );
+  const lost = await world.repair.run({ kind: 'key', key: must(other, 'a value').key });
   assert.is(lost.success, false, JSON.stringify(lost));
   assert.is(lost.completed, true);
   await world.close();
@@ -292,9 +291,9 @@ test('a value of several stripes heals in all of them, each on devices of its ow
   const world = await openWorld(files, named, large);
   await assertReadable(world, named);
   world.repair.start();
-  const id = world.repair.triggerFullScan();
-  await until(world, () => world.repair.getJobStatus(id)?.completed === true, 300);
-  const job = world.repair.getJobStatus(id);
+  const ended = startScrub(world);
+  await until(world, () => ended() !== null, 300);
+  const job = ended();
   assert.equal([job?.success, job?.documentsScanned], [true, 1], JSON.stringify(job));
   assert.is(whyNotWhole(files, world, named), null);
   await assertReadable(world, named);
@@ -307,8 +306,10 @@ test('a job that was stopped is no success', async () => {
   damages.replaced(files, '/dev/b');
   const world = await openWorld(files, named, options);
   world.repair.start();
-  const ids = [world.repair.triggerFullScan(), world.repair.triggerRepair()];
-  const ended = Promise.all(ids.map((id) => world.repair.whenDone(id)));
+  const ended = Promise.all([
+    world.repair.run({ kind: 'scrub' }),
+    world.repair.run({ kind: 'survey' }),
+  ]);
   await world.repair.stop();
   for (const job of await ended) {
     assert.is(job.completed, true);

@@ -6,12 +6,13 @@ import { assert, KiB, must } from '../../src/base/index.js';
 import {
   BlobStore,
   type Code,
+  DeviceRepair,
   decodeManifest,
   defineRepairMetrics,
   durableCode,
   inlineCompute,
+  type RepairJob,
   type ShardHealthReport,
-  ShardRepairEngine,
   stripeCount,
   TaskSetting,
 } from '../../src/blob/index.js';
@@ -63,7 +64,7 @@ export interface OpenedWorld {
   readonly devices: DeviceSet;
   readonly blobs: BlobStore;
   readonly clock: ManualClock;
-  readonly repair: ShardRepairEngine;
+  readonly repair: DeviceRepair;
   /** How the shard is. */
   report(): ShardHealthReport;
   close(): Promise<void>;
@@ -116,7 +117,7 @@ export async function openWorld(
     knownBlobMax: async () => Math.max(0, ...named.keys()),
   });
   await blobs.collectGarbage((blob) => named.has(blob));
-  const repair = new ShardRepairEngine({
+  const repair = new DeviceRepair({
     ...ports,
     catalog: {
       list: async (after, count) => {
@@ -129,7 +130,8 @@ export async function openWorld(
     blobs,
     compute: inlineCompute(setting),
     random: random.stream('repair'),
-    place: { directory: '/data', clusterId },
+    directory: '/data',
+    clusterId,
     metrics: defineRepairMetrics(new MetricsArena(), '0'),
     scrubBytesPerSecond: 64 * KiB,
     isBusy: () => false,
@@ -150,7 +152,7 @@ export async function openWorld(
     await devices.close();
     setting.close();
   };
-  const report = () => must(repair.getShardHealthReports()[0], 'a report for the shard');
+  const report = () => repair.report;
   return { devices, blobs, clock, repair, report, close };
 }
 
@@ -247,6 +249,15 @@ export async function until(
   }
   await turns();
   return condition();
+}
+
+/** Starts a scrub; the result returns its job once it has ended. */
+export function startScrub({ repair }: OpenedWorld): () => RepairJob | null {
+  let ended: RepairJob | null = null;
+  void repair.run({ kind: 'scrub' }).then((job) => {
+    ended = job;
+  });
+  return () => ended;
 }
 
 /** Ways in which a device is damaged while the store is closed. */

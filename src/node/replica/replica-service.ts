@@ -189,7 +189,7 @@ export class ReplicaService implements ShardService {
 
   repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport> {
     return this.#atLeader(async (replica) => {
-      return replica.valueRepair?.requested.step(step, at) ?? nothingRepaired;
+      return replica.valueRepair?.step(step, at) ?? nothingRepaired;
     });
   }
 

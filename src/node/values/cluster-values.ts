@@ -23,6 +23,8 @@ import {
   readInChunks,
   SharedSlab,
   type StripeRange,
+  slotBytes,
+  strideOf,
   stripeCount,
   stripeLength,
 } from '../../blob/index.js';
@@ -31,14 +33,13 @@ import { pause } from '../../io/index.js';
 import type { FragmentNode, RepairFence, ValueChunks, ValueService } from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
 import { codeOfBegun, codeOfCluster } from './cluster-code.js';
-import { FragmentSearch } from './fragment-search.js';
+import { ClusterPlaces } from './cluster-places.js';
+import { countPresent, FragmentSearch } from './fragment-search.js';
 import type { LocalFragments } from './local-fragments.js';
 import { NodesAsDevices } from './nodes-as-devices.js';
-import { spareOf } from './present-fragments.js';
 import { RecentValues } from './recent-values.js';
-import { type GatheringDeps, type Holder, withFragments } from './stripe-gathering.js';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 import { readSync } from './sync-values.js';
-import { type MendedValue, ValueMending } from './value-mending.js';
 import { ValueNames } from './value-names.js';
 
 export interface ClusterValuesDeps {
@@ -51,13 +52,12 @@ export interface ClusterValuesDeps {
 }
 
 export class ClusterValues implements ValueService {
+  readonly pins: BlobPins;
   readonly #deps: ClusterValuesDeps;
   readonly #names: ValueNames;
   readonly #writes: BlobWrites;
   readonly #slab: SharedSlab;
-  readonly #pins: BlobPins;
   readonly #search: FragmentSearch;
-  readonly #mending: ValueMending;
   /** Values that a write may name. */
   readonly #kept: RecentValues;
   #isClosed = false;
@@ -85,10 +85,7 @@ export class ClusterValues implements ValueService {
     });
     this.#slab = new SharedSlab(random, limits.blobReadMemoryBytes);
     this.#search = new FragmentSearch(nodes, backend.timers);
-    const { clock } = backend;
-    const search = this.#search;
-    this.#mending = new ValueMending({ ...this.#gathering, kernel, clock, nodes, search });
-    this.#pins = new BlobPins(({ blob, stripes, width }) => {
+    this.pins = new BlobPins(({ blob, stripes, width }) => {
       devices.forgetBlob(blob, stripes, width);
     });
   }
@@ -113,8 +110,9 @@ export class ClusterValues implements ValueService {
       // Of a value that took long, other leaders may have seen no name, and nodes deleted a part.
       // The question tells nodes that the parts before are still needed.
       const isLate = backend.clock.monotonicMs() - beganMs > limits.unnamedValueMs / 2;
-      if ((isLate || before !== undefined) && !(await this.#isReadable(manifest))) {
-        throw tookTooLong(blob);
+      if (isLate || before !== undefined) {
+        const holders = await this.#holdersOf(manifest);
+        if (!isReadable(this.#decode(manifest), holders)) throw tookTooLong(blob);
       }
       this.#kept.touch(blob);
       return manifest;
@@ -146,10 +144,9 @@ export class ClusterValues implements ValueService {
   async keep(manifests: readonly Uint8Array[]): Promise<boolean[]> {
     const decoded = manifests.map((manifest) => this.#decode(manifest));
     const isKnown = decoded.every(({ blob }) => this.isKept(blob));
-    const holders = isKnown ? [] : await this.#search.askEvery(manifests);
+    const holders = isKnown ? [] : await this.#search.ask(manifests, { nodes: this.#deps.nodes() });
     return decoded.map((manifest, at) => {
-      const found = holders.map((one) => must(one[at], 'an answer for each manifest'));
-      const isThere = isKnown || spareOf(manifest, found) >= 0;
+      const isThere = isKnown || isReadable(manifest, must(holders[at], 'holders of each value'));
       if (isThere) this.#kept.touch(manifest.blob);
       return isThere;
     });
@@ -167,11 +164,8 @@ export class ClusterValues implements ValueService {
 
   /** How many fragments of a value are on nodes that answer. */
   async presentOf(manifest: Uint8Array): Promise<number> {
-    const found = (await this.#search.ask([manifest])).flat();
-    const [first] = found;
-    if (first === undefined) return 0;
-    const isPresent = (at: number): boolean => found.some((one) => one.found[at] === 1);
-    return [...first.found.keys()].filter(isPresent).length;
+    const counts = countPresent(this.#decode(manifest), await this.#holdersOf(manifest));
+    return counts.reduce((sum, count) => sum + count, 0);
   }
 
   /** See FragmentSearch. */
@@ -185,7 +179,7 @@ export class ClusterValues implements ValueService {
       const manifest = this.#decode(bytes);
       const { blob, data, parity } = manifest;
       this.#kept.delete(blob);
-      this.#pins.release({ blob, stripes: stripeCount(manifest), width: data + parity });
+      this.pins.release({ blob, stripes: stripeCount(manifest), width: data + parity });
     }
   }
 
@@ -193,12 +187,9 @@ export class ClusterValues implements ValueService {
     const manifest = this.#decode(bytes);
     const end = Math.min(range.end ?? manifest.length, manifest.length);
     const start = Math.min(range.start ?? 0, end);
-    this.#pins.pin(manifest.blob);
+    this.pins.pin(manifest.blob);
     try {
-      const first = async (asked: Promise<Holder[][]>): Promise<Holder[]> => {
-        return (await asked).map(([one]) => must(one, 'an answer for the manifest'));
-      };
-      let holders = first(this.#search.ask([bytes]));
+      let holders = this.#holdersOf(bytes);
       yield* readInChunks(manifest, start, end, async (part) => {
         for (let attempt = 1; ; attempt++) {
           const known = holders;
@@ -210,44 +201,29 @@ export class ClusterValues implements ValueService {
           }
           // Nodes come back, and fragments move; chunks that are read at once share the look.
           await pause(this.#deps.backend.timers, limits.findFragmentsMs / 2);
-          if (holders === known) holders = first(this.#search.askEvery([bytes]));
+          if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
         }
       });
     } finally {
-      this.#pins.unpin(manifest.blob);
+      this.pins.unpin(manifest.blob);
     }
   }
 
-  /** Another text whenever a node came or went. */
-  describeNodes(): string {
-    const nodes = this.#deps.nodes();
-    return nodes
-      .map(({ node, isReachable, isLeaving }) => `${node} ${isReachable} ${isLeaving}`)
-      .join();
+  /** The nodes as a leader repairs on them. */
+  places(fence: RepairFence): ClusterPlaces {
+    const { backend, nodes } = this.#deps;
+    const { kernel } = backend.kernel;
+    return new ClusterPlaces({ ...this.#gathering, kernel, nodes, search: this.#search, fence });
   }
 
   /** See FragmentSearch. */
   async verify(manifest: Uint8Array, first: number, end: number): Promise<number> {
     const { blob } = this.#decode(manifest);
-    this.#pins.pin(blob);
+    this.pins.pin(blob);
     try {
       return await this.#search.verify(manifest, first, end);
     } finally {
-      this.#pins.unpin(blob);
-    }
-  }
-
-  /** See ValueMending. */
-  async mend(
-    manifests: readonly Uint8Array[],
-    fence: RepairFence,
-  ): Promise<readonly MendedValue[]> {
-    const values = manifests.map((bytes) => ({ bytes, manifest: this.#decode(bytes) }));
-    for (const { manifest } of values) this.#pins.pin(manifest.blob);
-    try {
-      return await this.#mending.mend(values, fence);
-    } finally {
-      for (const { manifest } of values) this.#pins.unpin(manifest.blob);
+      this.pins.unpin(blob);
     }
   }
 
@@ -256,9 +232,8 @@ export class ClusterValues implements ValueService {
     await this.#writes.close();
   }
 
-  async #isReadable(manifest: Uint8Array): Promise<boolean> {
-    const found = (await this.#search.ask([manifest])).flat();
-    return spareOf(this.#decode(manifest), found) >= 0;
+  async #holdersOf(manifest: Uint8Array, nodes?: readonly FragmentNode[]): Promise<Holder[]> {
+    return (await this.#search.ask([manifest], nodes === undefined ? {} : { nodes })).flat();
   }
 
   get #gathering(): GatheringDeps {
@@ -271,34 +246,35 @@ export class ClusterValues implements ValueService {
     return decodeManifest(this.#deps.backend.kernel.kernel, manifest);
   }
 
-  #readStripe(
+  async #readStripe(
     manifest: Manifest,
     { stripe, from, to }: StripeRange,
     holders: readonly Holder[],
   ): Promise<Buffer> {
-    const bytes = fragmentLength(manifest, stripeLength(manifest, stripe));
+    const length = stripeLength(manifest, stripe);
+    const bytes = fragmentLength(manifest, length);
     const first = Math.floor(from / bytes);
     const last = Math.floor((to - 1) / bytes);
     const wanted = Array.from({ length: last - first + 1 }, (_, i) => first + i);
-    return withFragments(
-      this.#gathering,
-      manifest,
-      stripe,
-      wanted,
-      holders,
-      ({ offset, stride }) => {
-        const target = Buffer.allocUnsafeSlow(to - from);
-        for (const number of wanted) {
-          const at = offset + number * stride + limits.blockBytes;
-          const begin = Math.max(from - number * bytes, 0);
-          const end = Math.min(to - number * bytes, bytes);
-          const part = this.#slab.bytes.subarray(at + begin, at + end);
-          target.set(part, number * bytes + begin - from);
-        }
-        return target;
-      },
-    );
+    const offset = await this.#slab.slot(slotBytes(manifest, length));
+    try {
+      await gather(this.#gathering, { manifest, stripe, holders, offset }, wanted);
+      const target = Buffer.allocUnsafeSlow(to - from);
+      for (const number of wanted) {
+        const at = offset + number * strideOf(bytes) + limits.blockBytes;
+        const begin = Math.max(from - number * bytes, 0);
+        const end = Math.min(to - number * bytes, bytes);
+        target.set(this.#slab.bytes.subarray(at + begin, at + end), number * bytes + begin - from);
+      }
+      return target;
+    } finally {
+      this.#slab.free(offset);
+    }
   }
+}
+
+function isReadable(manifest: Manifest, holders: readonly Holder[]): boolean {
+  return countPresent(manifest, holders).every((count) => count >= manifest.data);
 }
 
 function tookTooLong(value: number): ThemisError {

@@ -1,9 +1,16 @@
 /** Asks nodes which large values they have fragments of, and which they may still show. */
-import { isThemisError, ThemisError } from '../../base/index.js';
+import { isThemisError, must, ThemisError } from '../../base/index.js';
+import { type Manifest, stripeCount } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { Timers } from '../../io/index.js';
 import type { FragmentNode, RepairFence } from '../../shard/index.js';
 import type { Holder } from './stripe-gathering.js';
+
+interface SearchOptions {
+  /** The default is the reachable ones; asking others takes longer. */
+  readonly nodes?: readonly FragmentNode[];
+  readonly fence?: RepairFence;
+}
 
 export class FragmentSearch {
   readonly #nodes: () => readonly FragmentNode[];
@@ -14,18 +21,22 @@ export class FragmentSearch {
     this.#timers = timers;
   }
 
-  /** For each node that answers, which fragments of each value it has. */
-  async ask(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Holder[][]> {
-    return this.#askAll(
-      this.#nodes().filter(({ isReachable }) => isReachable),
-      manifests,
-      fence,
-    );
-  }
-
-  /** The same, nodes included that were not heard lately: that takes longer. */
-  async askEvery(manifests: readonly Uint8Array[]): Promise<Holder[][]> {
-    return this.#askAll(this.#nodes(), manifests);
+  /** For each value, the nodes that answer and their fragments of it. */
+  async ask(
+    manifests: readonly Uint8Array[],
+    { nodes = this.#reachable(), fence }: SearchOptions = {},
+  ): Promise<Holder[][]> {
+    const asked = nodes.map(async (node) => {
+      return { node, found: await this.#inTime(node.find(manifests, fence)) };
+    });
+    const answers = (await Promise.allSettled(asked)).flatMap((answer) => {
+      return answer.status === 'fulfilled' ? answer.value : [];
+    });
+    return manifests.map((_, at) => {
+      return answers.map(({ node, found }) => {
+        return { node, found: must(found[at], 'an answer for each manifest') };
+      });
+    });
   }
 
   /**
@@ -33,8 +44,7 @@ export class FragmentSearch {
    * bytes that were read. Throws THEMIS_DEADLINE_EXCEEDED, and THEMIS_CALL_UNKNOWN.
    */
   async verify(manifest: Uint8Array, first: number, end: number): Promise<number> {
-    const nodes = this.#nodes().filter(({ isReachable }) => isReachable);
-    const asked = nodes.map(async (node) => {
+    const asked = this.#reachable().map(async (node) => {
       try {
         return await this.#inTime(node.verify(first, end, manifest), limits.verifyFragmentsMs);
       } catch (error) {
@@ -62,17 +72,8 @@ export class FragmentSearch {
     });
   }
 
-  async #askAll(
-    nodes: readonly FragmentNode[],
-    manifests: readonly Uint8Array[],
-    fence?: RepairFence,
-  ): Promise<Holder[][]> {
-    const asked = nodes.map(async (node) => {
-      const found = await this.#inTime(node.find(manifests, fence));
-      return found.map((one) => ({ node, found: one }));
-    });
-    const answers = await Promise.allSettled(asked);
-    return answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []));
+  #reachable(): FragmentNode[] {
+    return this.#nodes().filter(({ isReachable }) => isReachable);
   }
 
   /** A node that stands still is read around: others have the same. */
@@ -85,4 +86,16 @@ export class FragmentSearch {
       asked.then(resolve, reject).finally(() => timer.cancel());
     });
   }
+}
+
+/** For each stripe of a value, the number of its fragments that some node has. */
+export function countPresent(manifest: Manifest, holders: readonly Holder[]): number[] {
+  const width = manifest.data + manifest.parity;
+  return Array.from({ length: stripeCount(manifest) }, (_, stripe) => {
+    let count = 0;
+    for (let at = stripe * width; at < (stripe + 1) * width; at++) {
+      if (holders.some(({ found }) => found[at] === 1)) count += 1;
+    }
+    return count;
+  });
 }

@@ -1,12 +1,14 @@
 /**
- * A node looks after the fragments on its own devices: it deletes those that no shard names, and
- * reads all of them again now and then. It deletes damaged ones, too: the leader of the shard makes
- * them anew from other nodes.
+ * Upkeep of the fragments on a node's own devices: deletes those that no shard names, and scrubs
+ * the others. The scrub deletes a damaged fragment, and the leader of its shard rebuilds it.
+ *
+ * A node need not have a replica of a fragment's shard, so it scrubs in the order of its index,
+ * not of a catalog. Positions in the index do not survive a restart.
  */
 import { isThemisError } from '../../base/index.js';
-import type { RepairMetrics } from '../../blob/index.js';
+import { type RepairMetrics, Scrub, type ScrubStep } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
-import type { DeviceSet } from '../../device/index.js';
+import type { DeviceSet, ExpectedFragment } from '../../device/index.js';
 import { type Clock, pause, type TimerHandle, type Timers } from '../../io/index.js';
 import type { LocalFragments } from './local-fragments.js';
 
@@ -28,19 +30,15 @@ export class FragmentUpkeep {
   #timer: TimerHandle | null = null;
   #running: Promise<void> | null = null;
   #collectedMs = Number.NEGATIVE_INFINITY;
-  /** Where the scrub goes on in the index of fragments; null between two passes. */
-  #cursor: number | null = 0;
-  #passBeganMs = 0;
+  #scrub: Scrub | null = null;
 
   constructor(deps: FragmentUpkeepDeps) {
     this.#deps = deps;
   }
 
   start(): void {
-    const { timers, clock } = this.#deps;
-    this.#passBeganMs = clock.monotonicMs();
-    this.#timer = timers.every(limits.valuePollMs, () => {
-      this.#running ??= this.#look().finally(() => {
+    this.#timer = this.#deps.timers.every(limits.valuePollMs, () => {
+      this.#running ??= this.#poll().finally(() => {
         this.#running = null;
       });
     });
@@ -48,6 +46,7 @@ export class FragmentUpkeep {
 
   async stop(): Promise<void> {
     this.#timer?.cancel();
+    await this.#scrub?.stop();
     await this.#running;
   }
 
@@ -71,34 +70,38 @@ export class FragmentUpkeep {
     return garbage.size;
   }
 
-  /** Verifies fragments of up to so many bytes, the next ones of the pass. */
-  async scrub(bytesMax: number): Promise<void> {
-    const { fragments, clock, metrics } = this.#deps;
-    const devices = fragments.opened;
-    if (this.#cursor === null) {
-      if (clock.monotonicMs() - this.#passBeganMs < limits.scrubPauseMs) return;
-      this.#cursor = 0;
-      this.#passBeganMs = clock.monotonicMs();
-    }
-    for (let bytes = 0; devices !== null && bytes < bytesMax && this.#cursor !== null; ) {
-      const next: (Parameters<LocalFragments['isSound']>[0] & { readonly bytes: number })[] = [];
-      this.#cursor = devices.visit(this.#cursor, 1, (name, place) => {
-        next.push({ ...name, digest: place.digest, bytes: place.bytes });
+  /** Verifies the fragments from a position of the index on, one in each step. */
+  async *scrub(devices: DeviceSet, first: number): AsyncGenerator<ScrubStep> {
+    const { fragments, metrics } = this.#deps;
+    for (let cursor: number | null = first; cursor !== null; ) {
+      const after = cursor;
+      const found: (ExpectedFragment & { readonly bytes: number })[] = [];
+      cursor = devices.visit(after, 1, (name, { digest, bytes }) => {
+        found.push({ ...name, digest, bytes });
       });
-      for (const fragment of next) {
-        bytes += fragment.bytes;
-        metrics.readBytes.add(fragment.bytes);
-        if (await fragments.isSound(fragment, fragment.bytes)) metrics.fragmentsVerified.inc();
-        else metrics.fragmentsDamaged.inc();
+      for (const { bytes, ...expected } of found) {
+        const isSound = await fragments.isSound(expected, bytes);
+        metrics.readBytes.add(bytes);
+        (isSound ? metrics.fragmentsVerified : metrics.fragmentsDamaged).inc();
+        yield { after, bytes, damaged: isSound ? 0 : 1 };
       }
     }
   }
 
-  async #look(): Promise<void> {
-    const { fragments, clock, scrubBytesPerSecond } = this.#deps;
-    if (fragments.opened === null) return;
+  async #poll(): Promise<void> {
+    const { fragments, clock, metrics } = this.#deps;
+    const devices = fragments.opened;
+    if (devices === null) return;
+    this.#scrub ??= new Scrub({
+      ...this.#deps,
+      devices,
+      steps: (after) => this.scrub(devices, after),
+      notes: null,
+      failed: () => undefined, // Devices report their own failures.
+    });
+    this.#scrub.start();
+    metrics.scrubAgeSeconds.set(this.#scrub.ageSeconds);
     try {
-      await this.scrub((scrubBytesPerSecond * limits.valuePollMs) / 1_000);
       if (clock.monotonicMs() - this.#collectedMs < limits.surveyIntervalMs) return;
       this.#collectedMs = clock.monotonicMs();
       await this.collect();

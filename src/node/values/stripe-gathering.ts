@@ -5,10 +5,10 @@
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import {
   type BlobCompute,
+  digestOf,
   fragmentLength,
   type Manifest,
   type SharedSlab,
-  slotBytes,
   strideOf,
   stripeLength,
 } from '../../blob/index.js';
@@ -26,34 +26,25 @@ export interface GatheringDeps {
   readonly clusterId: Uint8Array;
 }
 
-/** Fragments in a slot of the slab: that of a number begins at `offset + number * stride`. */
-export interface Gathered {
+export interface StripeSlot {
+  readonly manifest: Manifest;
+  readonly stripe: number;
+  readonly holders: readonly Holder[];
+  /** Of a slot in the slab for the whole stripe. */
   readonly offset: number;
-  readonly stride: number;
 }
 
-/** Calls `use` while the wanted fragments of a stripe lie in the slab. Throws THEMIS_BLOB_LOST. */
-export async function withFragments<T>(
+/** Puts the wanted fragments at their places in the slot. Throws THEMIS_BLOB_LOST. */
+export function gather(
   deps: GatheringDeps,
-  manifest: Manifest,
-  stripe: number,
+  slot: StripeSlot,
   wanted: readonly number[],
-  holders: readonly Holder[],
-  use: (gathered: Gathered) => Promise<T> | T,
-): Promise<T> {
-  const length = stripeLength(manifest, stripe);
-  const offset = await deps.slab.slot(slotBytes(manifest, length));
-  try {
-    const gathering = new Gathering(deps, manifest, stripe, offset, holders);
-    await gathering.bring(wanted);
-    return await use({ offset, stride: gathering.stride });
-  } finally {
-    deps.slab.free(offset);
-  }
+): Promise<void> {
+  return new Gathering(deps, slot).bring(wanted);
 }
 
 class Gathering {
-  readonly stride: number;
+  readonly #stride: number;
   readonly #deps: GatheringDeps;
   readonly #manifest: Manifest;
   readonly #stripe: number;
@@ -63,19 +54,13 @@ class Gathering {
   /** Fragments that lie in the slot, and who gave them. */
   readonly #there = new Map<number, FragmentNode>();
 
-  constructor(
-    deps: GatheringDeps,
-    manifest: Manifest,
-    stripe: number,
-    offset: number,
-    holders: readonly Holder[],
-  ) {
+  constructor(deps: GatheringDeps, { manifest, stripe, offset, holders }: StripeSlot) {
     const { data, parity } = manifest;
     this.#deps = deps;
     this.#manifest = manifest;
     this.#stripe = stripe;
     this.#offset = offset;
-    this.stride = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
+    this.#stride = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
     const first = stripe * (data + parity);
     this.#sources = Array.from({ length: data + parity }, (_, number) => {
       return holders.filter(({ found }) => found[first + number] === 1).map(({ node }) => node);
@@ -112,15 +97,14 @@ class Gathering {
   async #fetch(number: number): Promise<boolean> {
     const sources = must(this.#sources[number], 'a list for each');
     const node = must(sources[0], 'it is available');
-    const { blob, data, parity, digests } = this.#manifest;
-    const digest = must(digests[this.#stripe * (data + parity) + number], 'a digest for each');
+    const name = { blob: this.#manifest.blob, stripe: this.#stripe, number };
     const room = {
       slab: this.#deps.slab,
-      offset: this.#offset + number * this.stride,
-      bytes: this.stride,
+      offset: this.#offset + number * this.#stride,
+      bytes: this.#stride,
     };
     try {
-      if (await node.read({ blob, stripe: this.#stripe, number, digest }, room)) {
+      if (await node.read({ ...name, digest: digestOf(this.#manifest, name) }, room)) {
         this.#there.set(number, node);
         return true;
       }

@@ -1,20 +1,31 @@
 /**
- * Looks after the large values of one shard where it is led: makes fragments anew that no node has,
- * moves those of nodes that leave the cluster, and deletes copies too many. It looks at all of them
- * every few minutes, and at once when a node came, went or was given up.
+ * Repair in a cluster: the leader of a shard runs a ShardRepair over the nodes, a new one for each
+ * leadership, and serves the steps of requested jobs with it.
  */
-
-import { isThemisError, SerialQueue } from '../../base/index.js';
-import type { RepairMetrics } from '../../blob/index.js';
+import {
+  decodeManifest,
+  deviceBytes,
+  isInterruption,
+  type RepairMetrics,
+  ShardRepair,
+  stripeCount,
+} from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
-import { notLeader, type RepairFence } from '../../shard/index.js';
+import {
+  nothingRepaired,
+  notLeader,
+  type RepairFence,
+  type RepairPlace,
+  type RepairStep,
+  type RepairStepReport,
+  repairStart,
+} from '../../shard/index.js';
+import type { BlobEntry } from '../../state/index.js';
 import type { BlobCatalog } from '../../store/index.js';
+import type { ClusterPlaces } from './cluster-places.js';
 import type { ClusterValues } from './cluster-values.js';
-import { RequestedRepair } from './requested-repair.js';
-import { ShardRedundancy } from './shard-redundancy.js';
-import type { MendedValue } from './value-mending.js';
 
 export interface ValueRepairDeps {
   readonly catalog: BlobCatalog;
@@ -22,111 +33,134 @@ export interface ValueRepairDeps {
   readonly applied: () => Promise<void>;
   readonly values: ClusterValues;
   readonly kernel: Kernel;
-  /** The leadership of now; ballot 0 while another replica leads. */
+  /** The current leadership; ballot 0 while another replica leads. */
   readonly fence: () => RepairFence;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly metrics: RepairMetrics;
 }
 
+interface RepairTerm {
+  readonly repair: ShardRepair;
+  readonly places: ClusterPlaces;
+  readonly timer: TimerHandle;
+  /** At the last poll; null makes the next poll retry. */
+  membership: string | null;
+}
+
 export class ValueRepair {
   readonly #deps: ValueRepairDeps;
-  readonly redundancy: ShardRedundancy;
-  readonly requested: RequestedRepair;
-  #timer: TimerHandle | null = null;
-  #surveyedMs = Number.NEGATIVE_INFINITY;
-  /** The nodes at the last survey. */
-  #nodes = '';
-  /** Two looks at one value would make its fragments twice. */
-  readonly #turns = new SerialQueue();
+  #term: RepairTerm | null = null;
 
   constructor(deps: ValueRepairDeps) {
     this.#deps = deps;
-    this.redundancy = new ShardRedundancy({ ...deps, group: deps.fence().group });
-    this.requested = new RequestedRepair({
-      ...deps,
-      mend: (after, count) => this.mend(after, count),
-    });
   }
 
-  /** This replica leads. */
+  /** Null while another replica leads. */
+  get repair(): ShardRepair | null {
+    return this.#term?.repair ?? null;
+  }
+
+  /** The first survey waits for the first poll: a node that starts has not met the others yet. */
   start(): void {
-    this.#timer ??= this.#deps.timers.every(limits.valuePollMs, () => void this.#look());
+    if (this.#term !== null) return;
+    const { values, timers } = this.#deps;
+    const fence = this.#deps.fence();
+    const places = values.places(fence);
+    const repair = new ShardRepair({
+      ...this.#deps,
+      shardId: `${fence.group}`,
+      catalog: { list: (after, count) => this.#list(after, count) },
+      places,
+      blobs: values.pins,
+      isBusy: () => false,
+      listener: {
+        failed: (error) => {
+          if (isInterruption(error)) term.membership = null;
+        },
+      },
+    });
+    const timer = timers.every(limits.valuePollMs, () => poll(term));
+    const term: RepairTerm = { repair, places, timer, membership: null };
+    this.#term = term;
   }
 
   stop(): void {
-    this.#timer?.cancel();
-    this.#timer = null;
-    this.redundancy.reset();
+    this.#term?.timer.cancel();
+    void this.#term?.repair.stop();
+    this.#term = null;
   }
 
-  /** Resolves with the number of fragments that were made anew. */
-  async survey(): Promise<number> {
-    let [after, scanned, made] = [0, 0, 0];
-    for (;;) {
-      const page = await this.mend(after, limits.surveyBatch);
-      const last = page.at(-1);
-      if (last === undefined) break;
-      after = last.manifest.blob;
-      scanned += page.length;
-      for (const value of page) made += value.made;
-    }
-    this.redundancy.surveyed(scanned);
-    return made;
-  }
-
-  /**
-   * Makes the next values behind `after` whole, as far as that is possible; none at the end. Throws
-   * THEMIS_NOT_LEADER, and what ValueMending throws.
-   */
-  mend(after: number, count: number): Promise<readonly MendedValue[]> {
-    return this.#turns.take(() => this.#mend(after, count));
-  }
-
-  async #mend(after: number, count: number): Promise<readonly MendedValue[]> {
-    const { catalog, values } = this.#deps;
-    const fence = this.#deps.fence();
-    if (fence.ballot === 0) throw notLeader(null);
-    await this.#deps.applied();
-    const page = await catalog.list(after, count);
-    if (page.length === 0) {
-      this.redundancy.looked(after, []);
-      return [];
-    }
-    const mended = await values.mend(
-      page.map(({ manifest }) => manifest),
-      fence,
-    );
-    const found = await Promise.all(mended.map((value) => this.#unlessGone(value)));
-    this.redundancy.looked(after, found);
-    return found;
-  }
-
-  /** A value that was deleted while it was looked at lacks nothing. */
-  async #unlessGone(value: MendedValue): Promise<MendedValue> {
-    if (value.spare === null) return value;
-    const { blob } = value.manifest;
-    const [entry] = await this.#deps.catalog.list(blob - 1, 1);
-    return entry?.blob === blob ? value : { ...value, spare: null, failure: null };
-  }
-
-  async #look(): Promise<void> {
-    const { clock, values } = this.#deps;
-    const nowMs = clock.monotonicMs();
-    const nodes = values.describeNodes();
-    const isDue = nodes !== this.#nodes || nowMs - this.#surveyedMs >= limits.surveyIntervalMs;
-    if (this.redundancy.isBusy || !isDue) return;
-    this.redundancy.isBusy = true;
+  /** Throws THEMIS_NOT_LEADER and THEMIS_UNAVAILABLE, after which the caller repeats the step. */
+  async step(step: RepairStep, at: RepairPlace): Promise<RepairStepReport> {
+    const term = this.#term;
+    if (term === null) throw notLeader(null);
     try {
-      this.#surveyedMs = nowMs;
-      this.#nodes = nodes;
-      await this.survey();
+      const page = await this.#list(at.after, step === 'scrub' ? 1 : limits.surveyBatch);
+      const [first] = page;
+      if (step === 'count') return this.#count(page);
+      const isScrub = step === 'scrub' && first !== undefined;
+      const { bytes, next } = isScrub ? await this.#scrub(first, at) : nothingRepaired;
+      if (next !== null) return { ...nothingRepaired, next, bytes };
+      if (term !== this.#term) throw notLeader(null);
+      term.repair.start();
+      return { ...(await repairPage(term.repair, at.after, page)), bytes };
     } catch (error) {
-      // A node was lost meanwhile, or this one is being stopped: the next round goes on.
-      if (!isThemisError(error)) throw error;
-      this.#nodes = '';
-    } finally {
-      this.redundancy.isBusy = false;
+      throw term === this.#term ? error : notLeader(null);
     }
   }
+
+  async #list(after: number, count: number): Promise<readonly BlobEntry[]> {
+    await this.#deps.applied();
+    return this.#deps.catalog.list(after, count);
+  }
+
+  #count(page: readonly BlobEntry[]): RepairStepReport {
+    const { kernel } = this.#deps;
+    const sizes = page.map(({ manifest }) => deviceBytes(decodeManifest(kernel, manifest)));
+    return { ...reportOf(page), bytes: sizes.reduce((sum, bytes) => sum + bytes, 0) };
+  }
+
+  /** Verifies a part of a value, so that a long one shows progress. `next` is null at its end. */
+  async #scrub(
+    { blob, manifest }: BlobEntry,
+    { after, value, stripes }: RepairPlace,
+  ): Promise<Pick<RepairStepReport, 'bytes' | 'next'>> {
+    const count = stripeCount(decodeManifest(this.#deps.kernel, manifest));
+    // The value of the last step may have been deleted.
+    const first = blob === value ? stripes : 0;
+    const end = Math.min(first + limits.verifiedStripesMax, count);
+    const bytes = await this.#deps.values.verify(manifest, first, end);
+    return { bytes, next: end < count ? { after, value: blob, stripes: end } : null };
+  }
+}
+
+function poll(term: RepairTerm): void {
+  const { repair, places } = term;
+  const { membership } = places;
+  if (membership === term.membership) return;
+  term.membership = membership;
+  repair.placesChanged();
+  repair.start();
+}
+
+async function repairPage(
+  repair: ShardRepair,
+  after: number,
+  page: readonly BlobEntry[],
+): Promise<RepairStepReport> {
+  // The empty last page covers queued values that were deleted from the end of the catalog.
+  const range = { after, last: page.at(-1)?.blob ?? Number.POSITIVE_INFINITY };
+  const { repaired, failures } = await repair.repair(range, () => repair.inspect(page));
+  const errors = [...failures.values()];
+  const interruption = errors.find(isInterruption);
+  if (interruption !== undefined) throw interruption;
+  const why = errors.at(-1)?.message ?? null;
+  return { ...reportOf(page), repaired, failed: errors.length, why };
+}
+
+function reportOf(page: readonly BlobEntry[]): RepairStepReport {
+  const last = page.at(-1);
+  const next = last === undefined ? null : { ...repairStart, after: last.blob };
+  return { ...nothingRepaired, next, values: page.length };
 }

@@ -46,6 +46,12 @@ async function isWhole(store: ClusterStore): Promise<boolean> {
   return large?.present === large?.fragments;
 }
 
+/** Repairs what is missing, and then brings the counts of the report up to date. */
+async function survey(store: ClusterStore): Promise<void> {
+  await store.blobs.repair({ kind: 'survey' }, () => undefined);
+  await store.cluster.leaderOf(1)?.valueRepair?.repair?.survey();
+}
+
 test('fragments of a lost node are made anew on the others', async () => {
   const store = await openOnDisk(newDisk(), clusterOptions());
   await store.put(key, value);
@@ -65,13 +71,14 @@ test('a damaged fragment is found and made anew', async () => {
   disk.fileSystem.flipBit(volume, 3 * MiB, 4);
   assert.ok(value.equals(must(await store.get(key), 'it is read around')));
   for (const fragments of fragmentsOf(store)) {
-    await upkeepOf(store, fragments, nodeClock()).scrub(64 * MiB);
+    const steps = upkeepOf(store, fragments, nodeClock()).scrub(must(fragments.opened, 'open'), 0);
+    for await (const { bytes: read } of steps) assert.ok(read > 0);
   }
   assert.is(
     counts(store).reduce((sum, count) => sum + count, 0),
     5,
   );
-  await store.cluster.leaderOf(1)?.valueRepair?.survey();
+  await survey(store);
   assert.is(await isWhole(store), true);
   await store.close();
 });
@@ -97,8 +104,7 @@ test('a value that is lost is told, and keeps no other from being made whole', a
       await fragments?.remove([{ blob, stripes, width: 2 }]);
     }
   }
-  const survey = () => store.cluster.leaderOf(1)?.valueRepair?.survey();
-  await survey();
+  await survey(store);
   assert.is(await isWhole(store), true);
   assert.equal(await toldOf(store), [
     'failed',
@@ -107,7 +113,7 @@ test('a value that is lost is told, and keeps no other from being made whole', a
     '1 large values have lost too many fragments.',
   ]);
   await store.delete(lost);
-  await survey();
+  await survey(store);
   assert.equal(await toldOf(store), ['healthy', '1 scanned', 'whole']);
   await store.close();
 });
@@ -118,7 +124,7 @@ test('how many more fragments may be lost is told while there are too few nodes'
   const leader = must(store.cluster.leaderOf(1), 'it leads');
   await store.cluster.stopNode((leader.node.self.node % 3) + 1);
   await until(() => must(store.status().groups, 'it is a cluster').every(({ leader }) => leader));
-  await leader.valueRepair?.survey();
+  await survey(store);
   assert.equal(await toldOf(store), [
     'degraded',
     '1 scanned',

@@ -1,0 +1,140 @@
+/**
+ * The nodes of a cluster as places that hold fragments, for one leadership of one shard. Searches
+ * and deletions carry its fence, so two leaders never delete each other's kept copies.
+ */
+import { must, ThemisError } from '../../base/index.js';
+import {
+  type CatalogValue,
+  digestOf,
+  type FragmentCopy,
+  type FragmentPlaces,
+  fragmentLength,
+  type LocatedValue,
+  type Manifest,
+  type SharedSlab,
+  strideOf,
+  stripeLength,
+} from '../../blob/index.js';
+import type { FragmentName } from '../../device/index.js';
+import type { Kernel } from '../../kernel/index.js';
+import type { FragmentNode, RepairFence } from '../../shard/index.js';
+import type { FragmentSearch } from './fragment-search.js';
+import { sendFragment } from './nodes-as-devices.js';
+import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
+
+export interface ClusterPlacesDeps extends GatheringDeps {
+  readonly kernel: Kernel;
+  readonly nodes: () => readonly FragmentNode[];
+  readonly search: FragmentSearch;
+  readonly fence: RepairFence;
+}
+
+export class ClusterPlaces implements FragmentPlaces {
+  readonly slab: SharedSlab;
+  /** Repair shares the memory of reads, and a node may lead many shards. */
+  readonly valuesAtOnce = 1;
+  readonly stripesAtOnce = 1;
+  readonly #deps: ClusterPlacesDeps;
+
+  constructor(deps: ClusterPlacesDeps) {
+    this.#deps = deps;
+    this.slab = deps.slab;
+  }
+
+  /** Nodes restart routinely, so repair waits for an unreachable one until it is declared lost. */
+  get blocker(): ThemisError | null {
+    const away = this.#deps
+      .nodes()
+      .find(({ isLeaving, isReachable }) => !isLeaving && !isReachable);
+    if (away === undefined) return null;
+    const message =
+      `Node ${away.node} is away and may have the missing fragments. They are rebuilt when it ` +
+      'answers, or is given up as lost.';
+    return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
+  }
+
+  /** Changes whenever a node joins, leaves, or becomes reachable or unreachable. */
+  get membership(): string {
+    const nodes = this.#deps.nodes();
+    return nodes.map((one) => `${one.node} ${one.isReachable} ${one.isLeaving}`).join();
+  }
+
+  /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */
+  async locate(values: readonly CatalogValue[]): Promise<LocatedValue[]> {
+    const { nodes, search, fence } = this.#deps;
+    const asked = nodes().filter(({ isReachable }) => isReachable);
+    const manifests = values.map(({ encoded }) => encoded);
+    const holders = await search.ask(manifests, { nodes: asked, fence });
+    const silent = asked.find((node) => !holders[0]?.some((holder) => holder.node === node));
+    if (silent !== undefined) {
+      const message = `Node ${silent.node} did not say which fragments it has.`;
+      throw new ThemisError('THEMIS_UNAVAILABLE', message);
+    }
+    return values.map(({ manifest }, at) => {
+      return new ValueOnNodes(this.#deps, manifest, must(holders[at], 'holders of each value'));
+    });
+  }
+
+  tooFew({ data, parity }: Manifest): ThemisError {
+    const message = `Its ${data + parity} fragments need as many nodes. Add nodes to the cluster.`;
+    return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
+  }
+}
+
+class ValueOnNodes implements LocatedValue {
+  readonly manifest: Manifest;
+  readonly #deps: ClusterPlacesDeps;
+  readonly #holders: readonly Holder[];
+
+  constructor(deps: ClusterPlacesDeps, manifest: Manifest, holders: readonly Holder[]) {
+    this.#deps = deps;
+    this.manifest = manifest;
+    this.#holders = holders;
+  }
+
+  copies({ stripe, number }: FragmentName): FragmentCopy[] {
+    const at = stripe * (this.manifest.data + this.manifest.parity) + number;
+    return this.#holders
+      .filter(({ found }) => found[at] === 1)
+      .map(({ node }) => ({ place: node.node, state: node.isLeaving ? 'leaving' : 'sound' }));
+  }
+
+  targets(): number[] {
+    return this.#holders.filter(({ node }) => !node.isLeaving).map(({ node }) => node.node);
+  }
+
+  rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void> {
+    const { manifest } = this;
+    return gather(this.#deps, { manifest, stripe, holders: this.#holders, offset }, wanted);
+  }
+
+  async append(name: FragmentName, place: number, offset: number, bytes: number) {
+    const { kernel, slab: memory } = this.#deps;
+    await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
+    return { place, state: 'sound' } as const;
+  }
+
+  /** A node verifies each fragment that it reads, and deletes a damaged one. */
+  async verify(name: FragmentName, { place }: FragmentCopy): Promise<string | null> {
+    const { manifest } = this;
+    const { slab } = this.#deps;
+    const bytes = strideOf(fragmentLength(manifest, stripeLength(manifest, name.stripe)));
+    const offset = await slab.slot(bytes);
+    try {
+      const expected = { ...name, digest: digestOf(manifest, name) };
+      const isSound = await this.#node(place).read(expected, { slab, offset, bytes });
+      return isSound ? null : `node ${place} has no sound copy`;
+    } finally {
+      slab.free(offset);
+    }
+  }
+
+  drop(name: FragmentName, { place }: FragmentCopy): Promise<void> {
+    return this.#node(place).drop(name, this.#deps.fence);
+  }
+
+  #node(place: number): FragmentNode {
+    const holder = this.#holders.find(({ node }) => node.node === place);
+    return must(holder, 'places are nodes that answered').node;
+  }
+}
