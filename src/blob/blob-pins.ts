@@ -1,10 +1,7 @@
-/**
- * Which blobs may not be forgotten yet: those that a reader or a snapshot still needs although the
- * state does not.
- */
+/** Delays the deletion of unreferenced blobs that a reader or a repair still uses. */
 import { assert } from '../base/index.js';
 
-/** A blob, and how many stripes and fragments of each it has. */
+/** `width` is the number of fragments in each stripe. */
 export interface BlobExtent {
   readonly blob: number;
   readonly stripes: number;
@@ -13,12 +10,12 @@ export interface BlobExtent {
 
 export class BlobPins {
   readonly #counts = new Map<number, number>();
-  /** Pinned blobs that are to be forgotten when the last pin goes. */
-  readonly #dying = new Map<number, BlobExtent>();
-  readonly #forget: (extent: BlobExtent) => void;
+  /** Deleted when their last pin is released. */
+  readonly #unreferenced = new Map<number, BlobExtent>();
+  readonly #remove: (extent: BlobExtent) => void;
 
-  constructor(forget: (extent: BlobExtent) => void) {
-    this.#forget = forget;
+  constructor(remove: (extent: BlobExtent) => void) {
+    this.#remove = remove;
   }
 
   /** Pins are counted. */
@@ -28,21 +25,21 @@ export class BlobPins {
 
   unpin(blob: number): void {
     const count = this.#counts.get(blob);
-    assert(count !== undefined, 'what is unpinned was pinned');
+    assert(count !== undefined, 'only a pinned blob is unpinned');
     if (count > 1) {
       this.#counts.set(blob, count - 1);
       return;
     }
     this.#counts.delete(blob);
-    const dying = this.#dying.get(blob);
-    if (dying === undefined) return;
-    this.#dying.delete(blob);
-    this.#forget(dying);
+    const unreferenced = this.#unreferenced.get(blob);
+    if (unreferenced === undefined) return;
+    this.#unreferenced.delete(blob);
+    this.#remove(unreferenced);
   }
 
-  /** Forgets a blob as soon as nothing pins it. */
+  /** Deletes the blob as soon as nothing pins it. */
   release(extent: BlobExtent): void {
-    if (this.#counts.has(extent.blob)) this.#dying.set(extent.blob, extent);
-    else this.#forget(extent);
+    if (this.#counts.has(extent.blob)) this.#unreferenced.set(extent.blob, extent);
+    else this.#remove(extent);
   }
 }

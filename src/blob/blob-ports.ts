@@ -1,9 +1,8 @@
-/** What blobs need of the devices: a part of DeviceSet, and of its twin in tests. */
-import type { ThemisError } from '../base/index.js';
+/** The part of DeviceSet that blobs use. */
 import type {
   DeviceSession,
+  DeviceSet,
   DeviceView,
-  FragmentMemory,
   FragmentName,
   FragmentPlace,
   FragmentSpot,
@@ -12,22 +11,15 @@ import type {
 
 export interface BlobDeviceView
   extends Pick<DeviceView, 'number' | 'path' | 'role' | 'state' | 'isWritable' | 'isFull'> {
-  /** It may not answer: it is left out where enough others are there. */
+  /** The device may not answer; writes avoid it while enough others are usable. */
   readonly isDoubtful?: boolean;
 }
 
-/** As DeviceSet documents them. */
+/** See DeviceSet. */
 export interface BlobDevices {
   readonly devices: readonly BlobDeviceView[];
   startSession(knownBlobMax: number): Promise<DeviceSession>;
-  append(
-    device: number,
-    name: FragmentName,
-    memory: FragmentMemory,
-    offset: number,
-    bytes: number,
-    done: (error: ThemisError | null) => void,
-  ): void;
+  append: DeviceSet['append'];
   locate(blob: number, stripe: number, number: number): FragmentPlace | null;
   readPlace(place: FragmentPlace): ReadPlace;
   forgetBlob(blob: number, stripes: number, width: number): void;
@@ -41,7 +33,6 @@ export interface BlobDevices {
   reportReadFailure(device: number, code: string, why: string): void;
 }
 
-/** Writers call these. */
 export type WriteDevices = Pick<
   BlobDevices,
   'devices' | 'append' | 'locate' | 'forgetBlob' | 'reportFault'

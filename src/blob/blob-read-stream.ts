@@ -1,13 +1,10 @@
-/**
- * A value that is read piece by piece, at constant memory: a few stripes are asked for ahead of
- * who reads. Each chunk is verified before it is handed out.
- */
+/** Streams a value in verified chunks at constant memory, a few stripes ahead of the consumer. */
 import { must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Manifest } from './manifest.js';
 import { type StripeRange, stripeRanges } from './stripe-layout.js';
 
-/** Reads [start, end) of a value, one chunk for each stripe. Errors: those of a read. */
+/** Yields bytes [start, end) of a value, one chunk for each stripe. Throws as `read`. */
 export async function* readInChunks(
   manifest: Manifest,
   start: number,
@@ -20,7 +17,7 @@ export async function* readInChunks(
     while (next < ranges.length && ahead.length < limits.blobStreamStripes) {
       const range = must(ranges[next], 'the range is one of them');
       const chunk = read(range);
-      // Awaited below in turn; one that fails while others are awaited is no unhandled rejection.
+      // Awaited below, in order; an early failure must not be an unhandled rejection.
       chunk.catch(() => undefined);
       ahead.push(chunk);
       next += 1;

@@ -1,11 +1,10 @@
 /**
- * Reads values: plans where their fragments lie, sends what waits to a thread in one task, judges
- * what comes back, and copies it out.
+ * Reads stripes in compute threads: plans where the fragments are, batches waiting reads into one
+ * task, reports damage and copies the result out.
  *
- * A task that takes unusually long is hedged: its thread tells which device it is stuck on, a
- * second task reads around that device, and the first answer counts. A device that kept a read
- * waiting is read around until it answers. A fragment that is not where the plan said may have
- * moved meanwhile; then the read is planned again.
+ * A slow task is hedged: its thread publishes the device it is blocked on, a second task reads
+ * without that device, and the first result wins. Reads avoid the device until it answers. A read
+ * is planned again if a fragment has moved meanwhile.
  */
 import { must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -15,13 +14,13 @@ import type { BlobCompute } from './blob-tasks.js';
 import { HedgeDelay } from './hedge-delay.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, type PiecePlan, planPiece } from './piece-plan.js';
-import { type JudgeDeps, ReadJudge } from './read-judge.js';
+import { ReadTriage, type TriageDeps } from './read-judge.js';
 import { type PieceResult, pieceBytes, pieceLayout, type ReadArgument } from './read-pieces.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength } from './stripe-layout.js';
 import { asThemisError } from './task-error.js';
 
-export interface ReaderDeps extends JudgeDeps {
+export interface ReaderDeps extends TriageDeps {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
   readonly compute: BlobCompute;
   readonly clusterId: Uint8Array;
@@ -30,23 +29,21 @@ export interface ReaderDeps extends JudgeDeps {
   readonly slab: SharedSlab;
 }
 
-/** A part of a stripe that somebody waits for. */
 interface StripeRequest {
   readonly manifest: Manifest;
   readonly range: StripeRange;
-  /** Receives the bytes, which it copies before it returns. */
+  /** Must copy the bytes before it returns. */
   readonly deliver: (bytes: Uint8Array) => void;
   readonly bytes: number;
   readonly slotBytes: number;
   readonly resolve: () => void;
   readonly reject: (error: ThemisError) => void;
-  /** Plans that were made for it. */
   attempts: number;
-  /** Slow devices are read too: without them too little was found. */
-  isThorough: boolean;
+  /** Includes slow devices, because the others had too few fragments. */
+  includesSlow: boolean;
 }
 
-/** Requests that one task reads, and what it was told. */
+/** The requests of one task. */
 interface PieceBatch {
   readonly requests: readonly StripeRequest[];
   readonly plans: readonly PiecePlan[];
@@ -57,11 +54,11 @@ interface PieceBatch {
 
 export class BlobReader {
   readonly #deps: ReaderDeps;
-  readonly #judge: ReadJudge;
+  readonly #triage: ReadTriage;
   readonly #hedge = new HedgeDelay();
-  /** Devices that keep a read waiting now. */
+  /** Devices that currently block a read. */
   readonly #slow = new Set<number>();
-  /** Words for progress that no task uses. */
+  /** Free words for `ReadArgument.progress`. */
   readonly #words: Int32Array[] = [];
   #waiting: StripeRequest[] = [];
   #running = 0;
@@ -69,7 +66,7 @@ export class BlobReader {
 
   constructor(deps: ReaderDeps) {
     this.#deps = deps;
-    this.#judge = new ReadJudge(deps);
+    this.#triage = new ReadTriage(deps);
   }
 
   /**
@@ -85,12 +82,12 @@ export class BlobReader {
     const slotBytes = pieceBytes({ ...manifest, ...range, length });
     const bytes = range.to - range.from;
     return new Promise((resolve, reject) => {
-      const fresh = { attempts: 0, isThorough: false };
+      const fresh = { attempts: 0, includesSlow: false };
       this.#add({ manifest, range, deliver, bytes, slotBytes, resolve, reject, ...fresh });
     });
   }
 
-  /** Fails what waits for a thread; what runs goes on. */
+  /** Rejects queued reads; running ones continue. */
   rejectWaiting(error: ThemisError): void {
     for (const { reject } of this.#waiting.splice(0)) reject(error);
   }
@@ -99,7 +96,7 @@ export class BlobReader {
     this.#waiting.push(request);
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // What else this turn of the event loop brings goes into the same tasks.
+    // Requests of the same tick share tasks.
     queueMicrotask(() => {
       this.#isScheduled = false;
       this.#next();
@@ -115,7 +112,7 @@ export class BlobReader {
     }
   }
 
-  /** The next requests with their slots; none while there is no memory. */
+  /** Empty while the slab is full. */
   #takeBatch(): { requests: StripeRequest[]; slots: number[] } {
     let bytes = 0;
     const slots: number[] = [];
@@ -146,9 +143,9 @@ export class BlobReader {
     const { devices, clusterId, slab } = this.#deps;
     const table = new PathTable();
     const plans = requests.map((request, i) => {
-      const { manifest, range, isThorough } = request;
+      const { manifest, range, includesSlow } = request;
       const slot = must(slots[i], 'a slot for each request');
-      const avoid = (device: number): boolean => !isThorough && this.#slow.has(device);
+      const avoid = (device: number): boolean => !includesSlow && this.#slow.has(device);
       return planPiece(manifest, range, slot, devices, table, avoid);
     });
     const { paths } = table;
@@ -159,7 +156,7 @@ export class BlobReader {
     return { requests, plans, argument, table, bytes };
   }
 
-  /** Runs the task, with a second one beside it when it is late; ends with the first answer. */
+  /** Hedges the task when it is late, and resolves with the first result. */
   #readBatch(batch: PieceBatch): Promise<void> {
     const { clock, timers } = this.#deps;
     const began = clock.monotonicMs();
@@ -167,7 +164,6 @@ export class BlobReader {
       let timer: TimerHandle | null = null;
       let isDone = false;
       let running = 0;
-      /** Nobody is helped any more: whose task it was gets the progress word again. */
       const end = (): void => {
         isDone = true;
         timer?.cancel();
@@ -177,7 +173,7 @@ export class BlobReader {
         try {
           const results = await this.#deps.compute.run('read-pieces', one.argument);
           for (const [i, { findings }] of results.entries()) {
-            this.#judge.note(must(one.plans[i], 'a plan for each result'), findings);
+            this.#triage.note(must(one.plans[i], 'a plan for each result'), findings);
           }
           if (isDone) return;
           end();
@@ -185,7 +181,7 @@ export class BlobReader {
           this.#settle(one, results);
           resolve();
         } catch (error) {
-          // Another one may answer yet.
+          // The other task may still succeed.
           if (running > 1 && !isDone) return;
           end();
           reject(error);
@@ -197,7 +193,7 @@ export class BlobReader {
       const arm = (): void => {
         timer = timers.after(this.#hedge.after(batch.bytes), () => {
           const path = Atomics.load(batch.argument.progress, 0) - 1;
-          // Not begun yet, or computing: no device is to blame.
+          // The task is queued or computing, not blocked on a device.
           if (path < 0) return arm();
           const device = must(batch.table.devices[path], 'progress names a path of the task');
           this.#slow.add(device);
@@ -211,7 +207,7 @@ export class BlobReader {
     });
   }
 
-  /** The same requests in slots of their own, around slow devices; null while there is no memory. */
+  /** Plans the same requests in new slots, without slow devices; null if the slab is full. */
   #planHedge({ requests }: PieceBatch): PieceBatch | null {
     const { slab } = this.#deps;
     const slots: number[] = [];
@@ -226,7 +222,7 @@ export class BlobReader {
     return this.#plan(requests, slots);
   }
 
-  /** A task has ended: nobody writes to its slots any more. */
+  /** Only after the task has ended, since it writes to its slots until then. */
   #release({ argument }: PieceBatch): void {
     for (const { offset } of argument.pieces) this.#deps.slab.free(offset);
     this.#words.push(argument.progress);
@@ -239,7 +235,7 @@ export class BlobReader {
       const plan = must(batch.plans[i], 'a plan for each result');
       if (kind === 'ok') this.#deliver(request, plan);
       else if (this.#mayRetry(request, plan)) this.#add(request);
-      else request.reject(this.#judge.lost(plan, findings));
+      else request.reject(this.#triage.lost(plan, findings));
     }
   }
 
@@ -250,8 +246,8 @@ export class BlobReader {
   }
 
   #mayRetry(request: StripeRequest, plan: PiecePlan): boolean {
-    // Slow is not lost: a last plan leaves nothing out, however long that takes.
-    request.isThorough = true;
-    return request.attempts < limits.blobReadAttempts && this.#judge.mayChange(plan);
+    // A slow device may hold the only sound fragments, so a retry includes it.
+    request.includesSlow = true;
+    return request.attempts < limits.blobReadAttempts && this.#triage.mayChange(plan);
   }
 }

@@ -1,13 +1,13 @@
 /**
- * Names for new blobs: session x 2^32 + counter, where a session is one open of the folder that
- * writes. It is begun with the first blob, so that a store without large values pays nothing.
+ * Numbers for new blobs: session x 2^32 + counter. A session is one writable open of the folder. It
+ * starts with the first blob, so a store without large values has none.
  */
 import { assert } from '../base/index.js';
 import type { BlobDevices } from './blob-ports.js';
 
 export interface BlobNames {
   readonly nonce: Uint8Array;
-  /** A name that was never given before. */
+  /** Never returns the same number twice. */
   next(): number;
 }
 
@@ -28,12 +28,14 @@ export class BlobSession {
     this.#knownBlobMax = knownBlobMax;
   }
 
-  /** True for blobs of sessions before this one. */
+  /** True for blobs of earlier sessions. */
   isOlder(blob: number): boolean {
     return this.#first === null || blob < this.#first;
   }
 
-  /** Begins the session unless it was; durable when it resolves. A failure is tried again later. */
+  /**
+   * Starts the session on the first call; it is durable on return. The next call retries a failure.
+   */
   names(): Promise<BlobNames> {
     this.#names ??= this.#start().catch((error: unknown) => {
       this.#names = null;

@@ -1,11 +1,11 @@
 /**
- * Large values on devices: the one door to writing, reading and forgetting them. Decisions and
- * state live here, in the main loop; bytes are encoded, written and read in threads.
+ * Writes, reads and deletes large values on devices. The main thread keeps the state; other threads
+ * encode, write and read the bytes.
  *
  *   write -> draft -> its manifest goes through the log -> settle -> read -> unreferenced
  *
- * Data first, then the name: a crash between leaves fragments that nothing names, which
- * `collectGarbage` finds; a name never stands without its data.
+ * Fragments are durable before the log names them. A crash in between leaves unnamed fragments,
+ * which `collectGarbage` deletes, and never a name without data.
  */
 
 import { assert, ThemisError, Waiters } from '../base/index.js';
@@ -35,36 +35,38 @@ export interface BlobStoreDeps {
   readonly devices: BlobDevices;
   readonly compute: BlobCompute;
   readonly kernel: Kernel;
-  /** For reads the short way; null: all go the long one. */
+  /** For DirectReader; null sends all reads through BlobReader. */
   readonly reads: FragmentReads | null;
-  /** For reads that must return with the value. */
+  /** For synchronous reads. */
   readonly coding: CodingKernel;
   readonly fileSystem: FileSystem;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Runs a task in a later turn of the loop. */
+  /** Runs a task in a later tick. */
   readonly defer: (task: () => void) => void;
   readonly random: RandomStream;
   readonly clusterId: Uint8Array;
-  /** Memory for values on their way to devices; at least two of the largest stripes. */
+  /** Size of the slab for writes; at least two of the largest stripes. */
   readonly memoryBytes: number;
   readonly redundancyOf: (key: Uint8Array) => DurableCode;
-  /** The highest blob that the state or the log names; 0 for none. Asked before the first write. */
+  /**
+   * The highest blob that the state or the log names; 0 for none. Called before the first write.
+   */
   readonly knownBlobMax: () => Promise<number>;
 }
 
-/** What repair wants to know. */
+/** Input for repair. */
 export interface BlobStoreListener {
-  /** A read met a fragment that it could not use. */
+  /** A read found an unusable fragment. */
   damaged(damage: FragmentDamage): void;
-  /** A value was kept without these fragments: devices failed, or were too slow. */
+  /** A value was committed without these fragments, because devices failed or were too slow. */
   incomplete(missing: readonly FragmentName[]): void;
 }
 
 export interface ByteRange {
-  /** First byte, from 0; absent: 0. */
+  /** Inclusive; the default is 0. */
   readonly start?: number | undefined;
-  /** Behind the last byte; absent, or beyond the value: the value's length. */
+  /** Exclusive; the default and the maximum is the length of the value. */
   readonly end?: number | undefined;
 }
 
@@ -78,7 +80,7 @@ export class BlobStore {
   readonly #syncReader: SyncReader;
   readonly #pins: BlobPins;
   #listener: BlobStoreListener | null = null;
-  /** Reads under way, and who waits for them to end. */
+  /** Running reads. */
   #reads = 0;
   readonly #readsEnded = new Waiters();
   #isClosed = false;
@@ -114,41 +116,40 @@ export class BlobStore {
   }
 
   /**
-   * Puts a value on the devices; resolves when enough of it is durable. The value's bytes may
-   * change as soon as the call has returned; `isStable` says that they never do, which saves a copy
-   * of what the slab has no room for. The caller writes draft.manifest to the log and then
-   * calls `settle`. Errors: THEMIS_VALUE_TOO_LARGE, THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL,
-   * THEMIS_DEADLINE_EXCEEDED, THEMIS_CLOSED; of a value that fails, nothing is kept.
+   * Resolves when enough fragments are durable. The caller then writes `draft.manifest` to the log
+   * and calls `settle`. It may change the value once the call returns; `isStable` promises that it
+   * will not, which saves a copy when the slab is full. A failed write leaves nothing. Errors:
+   * THEMIS_VALUE_TOO_LARGE, THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL, THEMIS_DEADLINE_EXCEEDED,
+   * THEMIS_CLOSED.
    */
   write(key: Uint8Array, value: Uint8Array, isStable = false): Promise<BlobDraft> {
     return this.#writes.write(this.#deps.redundancyOf(key), value, isStable);
   }
 
   /**
-   * Begins a value of unknown length, in its turn. Errors as of write, THEMIS_OVERLOADED, and
-   * THEMIS_ABORTED when the signal fires before.
+   * Starts a value of unknown length, once fewer than `blobStreamsMax` streams run. Errors: those
+   * of `write`, THEMIS_OVERLOADED, and THEMIS_ABORTED if the signal fires during the wait.
    */
   openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
     return this.#writes.openStream(this.#deps.redundancyOf(key), signal);
   }
 
   /**
-   * Says what became of a draft: `committed` when the log has the name; `abandoned` when it
-   * certainly has not, and its fragments are forgotten.
+   * `committed`: the log names the draft. `abandoned`: it never will, so its fragments are deleted.
    */
   settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void {
     this.#writes.settle(draft.blob, outcome);
   }
 
   /**
-   * A whole value, in memory of its own. Errors: THEMIS_BLOB_LOST; THEMIS_VALUE_TOO_LARGE for one
+   * Returns the value in a new buffer. Errors: THEMIS_BLOB_LOST; THEMIS_VALUE_TOO_LARGE for one
    * that must be streamed; THEMIS_STATE_CORRUPT for a damaged manifest; THEMIS_OVERLOADED.
    */
   async read(manifest: Uint8Array): Promise<Buffer> {
     return this.readRange(manifest, {});
   }
 
-  /** As read, only the blocks that the range touches. */
+  /** Like `read`, but reads only the blocks that the range touches. */
   async readRange(manifest: Uint8Array, range: ByteRange): Promise<Buffer> {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
@@ -157,7 +158,7 @@ export class BlobStore {
     return this.#readPinned(decoded, stripeRanges(decoded, start, end));
   }
 
-  /** As read, by this thread: the event loop stands still meanwhile. */
+  /** Like `read`, but blocks the event loop. */
   readSync(manifest: Uint8Array): Buffer {
     this.#checkOpen();
     const decoded = decodeManifest(this.#deps.kernel, manifest);
@@ -166,8 +167,8 @@ export class BlobStore {
   }
 
   /**
-   * A value, or a range of it, in chunks of up to a stripe; a few are read ahead. The blob is
-   * pinned until the iteration ends. Errors as of read, without a limit to the length.
+   * Yields a range of a value in chunks of up to a stripe, and pins the blob until the iteration
+   * ends. Errors: those of `read`, without its limit on the length.
    */
   async *readStream(
     manifest: Uint8Array,
@@ -185,7 +186,7 @@ export class BlobStore {
     }
   }
 
-  /** While pinned, a blob outlives its death; pins are counted. */
+  /** Delays the deletion of the blob. Pins are counted. */
   pin(blob: number): void {
     this.#pins.pin(blob);
   }
@@ -194,7 +195,7 @@ export class BlobStore {
     this.#pins.unpin(blob);
   }
 
-  /** No version needs these blobs any more, and that is durable in the log. */
+  /** Deletes blobs that no version needs; the log must already have that durably. */
   unreferenced(blobs: Iterable<{ readonly manifest: Uint8Array }>): void {
     for (const { manifest } of blobs) {
       const decoded = decodeManifest(this.#deps.kernel, manifest);
@@ -204,10 +205,9 @@ export class BlobStore {
   }
 
   /**
-   * Deletes what crashed writes left: blobs of earlier sessions that nothing names. Call it when
-   * the log is applied: then no command can name such a blob any more. `settle` and
-   * `unreferenced` cover blobs of this session. Returns the number of deleted blobs; yields to the
-   * event loop meanwhile.
+   * Deletes unnamed blobs of earlier sessions, left by crashed writes, and returns their number.
+   * Call it after the log is applied, when no command can name them any more. `settle` and
+   * `unreferenced` cover the current session. Yields to the event loop between steps.
    */
   async collectGarbage(isNamed: (blob: number) => boolean): Promise<number> {
     const { devices } = this.#deps;
@@ -225,7 +225,7 @@ export class BlobStore {
     return garbage.size;
   }
 
-  /** Fails what is not durable or waits to be read, and waits for what runs. */
+  /** Rejects unfinished writes and queued reads, and waits for running ones. */
   async close(): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -1,4 +1,4 @@
-/** What compute threads do for blobs: a table of tasks by name, and who runs them. */
+/** The tasks that compute threads run for blobs. */
 import type { FragmentRead } from '../device/index.js';
 import { nodeFileSystem } from '../io/index.js';
 import { loadCodingKernel, loadKernel } from '../kernel/index.js';
@@ -23,9 +23,8 @@ import {
 } from './rebuild-stripes.js';
 import { readScrubNote, type ScrubNote, type ScrubPlace, writeScrubNote } from './scrub-note.js';
 import { type StripeCheck, type StripeToCheck, scrubStripe } from './scrub-stripe.js';
-import { TaskSetting } from './task-setting.js';
+import { TaskContext } from './task-setting.js';
 
-/** Argument and result of every task. */
 export interface BlobTasks {
   'encode-stripes': { argument: EncodeArgument; result: Uint32Array };
   'scrub-stripe': { argument: StripeToCheck; result: StripeCheck };
@@ -41,7 +40,7 @@ export interface BlobTasks {
 
 /** Runs tasks in compute threads, or inline. */
 export interface BlobCompute {
-  /** Tasks that are worth running at once. One more must be possible while all of these hang. */
+  /** Useful number of concurrent tasks. One more must be able to run while all of these hang. */
   readonly threads: number;
   /** Errors: THEMIS_OVERLOADED, THEMIS_CLOSED, THEMIS_TASK_FAILED, and what the task throws. */
   run<T extends keyof BlobTasks>(
@@ -50,19 +49,18 @@ export interface BlobCompute {
   ): Promise<BlobTasks[T]['result']>;
 }
 
-/** A task and its argument. */
 export interface BlobTask {
   readonly task: keyof BlobTasks;
   readonly argument: BlobTasks[keyof BlobTasks]['argument'];
 }
 
-/** Kernels that a thread is to use; undefined for the best. */
+/** Kernels for the thread to load; undefined selects the best. */
 export interface KernelNames {
   readonly kernel: string | undefined;
   readonly coder: string | undefined;
 }
 
-/** What travels to a thread. */
+/** The message to a compute thread. */
 export interface BlobMessage {
   readonly task: keyof BlobTasks;
   readonly argument: { readonly names: KernelNames; readonly argument: BlobTask['argument'] };
@@ -71,7 +69,7 @@ export interface BlobMessage {
 type BlobTaskTable = {
   readonly [T in keyof BlobTasks]: (
     argument: BlobTasks[T]['argument'],
-    setting: TaskSetting,
+    context: TaskContext,
   ) => BlobTasks[T]['result'];
 };
 
@@ -88,50 +86,49 @@ const tasks: BlobTaskTable = {
   'check-arrived': checkArrived,
 };
 
-/** Runs a task on whatever is given; never rejects. */
+/** Never rejects. */
 export function runBlobTaskOn(
   { task, argument }: BlobTask,
-  setting: TaskSetting,
+  context: TaskContext,
 ): Promise<Outcome<unknown>> {
-  const implementation = tasks[task] as (argument: object, setting: TaskSetting) => unknown;
-  return outcomeOf(() => implementation(argument, setting));
+  const implementation = tasks[task] as (argument: object, context: TaskContext) => unknown;
+  return outcomeOf(() => implementation(argument, context));
 }
 
-/** One for each pair of kernels that was asked for in this thread. */
-const settings = new Map<string, TaskSetting>();
+/** By the names of the kernels. */
+const contexts = new Map<string, TaskContext>();
 
-/** Runs in a compute thread, on the machine's files. */
+/** Runs in a compute thread, on the real file system. */
 export async function runBlobTask({ task, argument }: BlobMessage): Promise<Outcome<unknown>> {
-  const setting = await outcomeOf(() => nodeSetting(argument.names));
-  if (setting.kind !== 'ok') return setting;
-  return runBlobTaskOn({ task, argument: argument.argument }, setting.value);
+  const context = await outcomeOf(() => threadContext(argument.names));
+  if (context.kind !== 'ok') return context;
+  return runBlobTaskOn({ task, argument: argument.argument }, context.value);
 }
 
-function nodeSetting({ kernel: force, coder }: KernelNames): TaskSetting {
+function threadContext({ kernel: force, coder }: KernelNames): TaskContext {
   const name = `${force} ${coder}`;
-  let setting = settings.get(name);
-  if (setting === undefined) {
+  let context = contexts.get(name);
+  if (context === undefined) {
     const { kernel } = loadKernel({ force });
     const coding = loadCodingKernel({ force: coder }).kernel;
-    setting = new TaskSetting({ fileSystem: nodeFileSystem(), kernel, coding });
-    settings.set(name, setting);
+    context = new TaskContext({ fileSystem: nodeFileSystem(), kernel, coding });
+    contexts.set(name, context);
   }
-  return setting;
+  return context;
 }
 
-/** True for the messages of these tasks, among those of others. */
 export function isBlobMessage(message: { readonly task: string }): message is BlobMessage {
   return Object.hasOwn(tasks, message.task);
 }
 
-/** Runs tasks in this thread, at once. */
-export function inlineCompute(setting: TaskSetting): BlobCompute {
+/** Runs tasks synchronously in the calling thread. */
+export function inlineCompute(context: TaskContext): BlobCompute {
   return {
     threads: 1,
     async run(task, argument) {
-      // The table and the argument come under one name, which types cannot express.
-      const implementation = tasks[task] as (argument: object, setting: TaskSetting) => never;
-      return implementation(argument, setting);
+      // Types cannot express that `task` selects both the implementation and the argument.
+      const implementation = tasks[task] as (argument: object, context: TaskContext) => never;
+      return implementation(argument, context);
     },
   };
 }

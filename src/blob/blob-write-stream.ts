@@ -1,13 +1,11 @@
 /**
- * A value that is written piece by piece, at constant memory: chunks are gathered into one stripe,
- * which is copied to the slab when it is full and there is room. `write` resolves when the chunk
- * was taken, so whoever awaits it feels the speed of the devices.
+ * Writes a value in chunks at constant memory: a full stripe is copied to the slab as soon as there
+ * is room. `write` resolves when its chunk is buffered, which gives backpressure.
  */
 import { ThemisError, Waiters } from '../base/index.js';
 import type { BlobDraft, PartSource } from './blob-writer.js';
 import { abortedStream } from './stream-turns.js';
 
-/** The writer behind a stream. */
 export interface StreamTarget {
   readonly stripeBytes: number;
   pull(): void;
@@ -27,12 +25,12 @@ export class BlobWriteStream implements PartSource {
   #filled = 0;
   #length = 0;
   #state: WriteStreamState = { kind: 'open' };
-  /** True from when the gathered part is handed out until it was copied. */
+  /** True from `next` until `copied`. */
   #isTaken = false;
-  /** The chunk that is waited for. */
+  /** A `write` that waits for room in the buffer. */
   readonly #room = new Waiters();
 
-  /** `begin` makes the writer; its draft settles when it does, and its failure ends the stream. */
+  /** `begin` creates the writer; a failure of its draft fails the stream. */
   constructor(
     begin: (source: PartSource) => {
       readonly writer: StreamTarget;
@@ -52,9 +50,8 @@ export class BlobWriteStream implements PartSource {
   }
 
   /**
-   * Takes a chunk; its bytes may be changed when the promise resolves. One at a time. Errors: what
-   * ended the write (THEMIS_DEVICES_TOO_FEW, ...), THEMIS_VALUE_TOO_LARGE, THEMIS_CLOSED after
-   * finish or abort.
+   * One call at a time; the chunk may be changed once it resolves. Errors: the writer's
+   * (THEMIS_DEVICES_TOO_FEW, ...), THEMIS_VALUE_TOO_LARGE, and THEMIS_CLOSED after `finish`.
    */
   async write(chunk: Uint8Array): Promise<void> {
     this.#checkOpen();
@@ -78,7 +75,7 @@ export class BlobWriteStream implements PartSource {
     }
   }
 
-  /** Ends the value; resolves when it is durable. Errors as of write. */
+  /** Ends the value; resolves when it is durable. Errors: those of `write`. */
   async finish(): Promise<BlobDraft> {
     this.#checkOpen();
     this.#state = { kind: 'finished' };
@@ -86,13 +83,13 @@ export class BlobWriteStream implements PartSource {
     return this.#draft;
   }
 
-  /** The same for the whole stripes that were written; what is behind them is dropped. */
+  /** Like `finish`, but drops an incomplete last stripe. */
   cut(): Promise<BlobDraft> {
     if (this.#filled < this.#gathered.length) this.#filled = 0;
     return this.finish();
   }
 
-  /** Gives the value up; nothing of it is kept. Does nothing once it is durable. */
+  /** Deletes the value, unless it is already durable. */
   abort(): void {
     this.#end(abortedStream());
   }
@@ -116,7 +113,7 @@ export class BlobWriteStream implements PartSource {
     this.#room.wake();
   }
 
-  /** Ends the writer, and this stream at once: the draft tells only a little later. */
+  /** Fails the stream synchronously; the draft rejects only in a later microtask. */
   #end(error: ThemisError): void {
     if (this.#state.kind === 'open') this.#state = { kind: 'failed', error };
     this.#target.fail(error);

@@ -1,13 +1,12 @@
 /**
- * Writes one value: cuts it into stripes as room in the slab becomes free, and says when enough is
- * durable.
+ * Writes one value, a stripe at a time as the slab has room.
  *
  *   writing ---> finished ---> durable (draft) ---> committed | abandoned
- *      \------------\--------> failed (forgotten)
+ *      \------------\--------> failed (deleted)
  *
- * It is durable when every stripe has all its fragments; or when every stripe has data + spare and
- * either all devices have answered or the grace time for slow ones is over. Fragments of a value
- * that failed or was abandoned are forgotten, those included that a slow device writes later.
+ * The value is durable when every stripe has all its fragments; or when every stripe has data +
+ * spare and either all devices have answered or the grace period for slow ones is over. Fragments
+ * of a failed or abandoned value are deleted, including those that a slow device writes later.
  */
 
 import { assert, ThemisError } from '../base/index.js';
@@ -30,21 +29,21 @@ import {
 } from './stripe-layout.js';
 import { type StripeListener, StripeWrite } from './stripe-write.js';
 
-/** A value that is durable and has no name yet. */
+/** A durable value that the log does not name yet. */
 export interface BlobDraft {
   readonly blob: number;
-  /** What goes through the log as the value of the key. */
+  /** Written to the log as the value of the key. */
   readonly manifest: Uint8Array;
 }
 
-/** Where the parts of a value come from, one stripe at a time. */
+/** Supplies a value one stripe at a time. */
 export interface PartSource {
   /**
-   * Length of the next part: a full stripe, or less for the last. `wait`: none is there yet, and
-   * `pull` is called when one is.
+   * Length of the next part: a full stripe, or less for the last. After `wait`, the source calls
+   * `pull` when it has a part.
    */
   next(): number | 'wait' | 'end';
-  /** The bytes of that part, when there is room for them; they stay as they are until `copied`. */
+  /** The bytes of that part; they must not change until `copied`. */
   take(): Uint8Array;
   copied(): void;
 }
@@ -59,11 +58,10 @@ export interface WriterDeps {
   readonly nonce: Uint8Array;
 }
 
-/** What a writer tells the store. */
 export interface WriterListener {
   durable(writer: BlobWriter, draft: BlobDraft): void;
   failed(writer: BlobWriter, error: ThemisError): void;
-  /** Nothing of it is under way any more; comes after `durable` or `failed`. */
+  /** No append is pending any more. Follows `durable` or `failed`. */
   ended(writer: BlobWriter): void;
   /** A committed value lacks these fragments. */
   incomplete(missing: readonly FragmentName[]): void;
@@ -80,10 +78,10 @@ export class BlobWriter implements StripeListener {
   readonly #listener: WriterListener;
   readonly #digests: Uint32Array[] = [];
   readonly #nonce: Uint8Array;
-  /** The value was begun by another writer, whose stripes stay when this one fails. */
+  /** The value continues another writer's stripes, which must survive a failure of this one. */
   readonly #isContinued: boolean;
-  /** Stripes whose slot is taken. */
-  readonly #underWay = new Set<StripeWrite>();
+  /** Stripes that hold a slot. */
+  readonly #inFlight = new Set<StripeWrite>();
   readonly #missing: FragmentName[] = [];
   #state: BlobWriterState = 'writing';
   #withdraw: Withdraw | null = null;
@@ -91,24 +89,23 @@ export class BlobWriter implements StripeListener {
   #length = 0;
   #stripes = 0;
   #insufficient = 0;
-  /** The tick at which the value became sufficient, while devices are awaited. */
+  /** The tick at which all stripes became sufficient, while slow devices are awaited. */
   #sufficientSince: number | null = null;
-  /** The tick of the last progress. */
   #tick = 0;
   #progress = 0;
   #hasEnded = false;
 
-  /** `begun`: the number of a new value, or a value of whole stripes that goes on with the source. */
+  /** `begun`: the number of a new value, or the manifest of whole stripes to continue. */
   constructor(
     begun: number | Manifest,
     code: DurableCode,
     source: PartSource,
-    parts: WriterDeps,
+    deps: WriterDeps,
     listener: WriterListener,
   ) {
     this.#isContinued = typeof begun === 'object';
     this.blob = typeof begun === 'object' ? begun.blob : begun;
-    this.#nonce = typeof begun === 'object' ? begun.nonce : parts.nonce;
+    this.#nonce = typeof begun === 'object' ? begun.nonce : deps.nonce;
     if (typeof begun === 'object') {
       this.#length = begun.length;
       this.#stripes = stripeCount(begun);
@@ -120,16 +117,16 @@ export class BlobWriter implements StripeListener {
     this.code = code;
     this.stripeBytes = fullStripeBytes(code);
     this.#source = source;
-    this.#deps = parts;
+    this.#deps = deps;
     this.#listener = listener;
   }
 
-  /** Takes what the source has, as far as there is room. */
+  /** Takes parts from the source while there is room. */
   pull(): void {
     if (this.#isPulling) return;
     this.#isPulling = true;
     while (this.#state === 'writing' && this.#withdraw === null) {
-      if (this.#underWay.size >= limits.blobStreamStripes) break;
+      if (this.#inFlight.size >= limits.blobStreamStripes) break;
       const length = this.#source.next();
       if (length === 'wait') break;
       if (length === 'end') {
@@ -142,47 +139,47 @@ export class BlobWriter implements StripeListener {
     this.#isPulling = false;
   }
 
-  /** Ends a value that is not durable yet. */
+  /** Does nothing once the value is durable. */
   fail(error: ThemisError): void {
     if (this.#state !== 'writing' && this.#state !== 'finished') return;
     this.#state = 'failed';
     this.#withdraw?.();
     this.#withdraw = null;
-    this.#forget();
+    this.#deleteFragments();
     this.#listener.failed(this, error);
     this.#checkEnded();
   }
 
-  /** The log has the name: what is missing goes to repair, now or when a slow device fails. */
+  /** Reports missing fragments for repair, now or when a slow device fails. */
   commit(): void {
-    assert(this.#state === 'durable', 'what is committed is durable and was not settled before');
+    assert(this.#state === 'durable', 'a draft is durable and settled once');
     this.#state = 'committed';
-    for (const stripe of this.#underWay) this.#missing.push(...stripe.missing());
-    this.#tellMissing();
+    for (const stripe of this.#inFlight) this.#missing.push(...stripe.missing());
+    this.#reportMissing();
   }
 
-  /** The name was not written: nothing of the value is kept. */
+  /** Deletes the fragments. */
   abandon(): void {
-    assert(this.#state === 'durable', 'what is abandoned is durable and was not settled before');
+    assert(this.#state === 'durable', 'a draft is durable and settled once');
     this.#state = 'abandoned';
-    this.#forget();
+    this.#deleteFragments();
   }
 
   /**
-   * Time passes, in ticks of half the grace time. Devices that have kept the value waiting for two
-   * are left out from now on, and no longer waited for if it is sufficient.
+   * A tick is half the grace period. After two ticks without progress, pending devices are marked
+   * as slow, and a sufficient value stops waiting for them.
    */
   tick(writeTicksMax: number): void {
     this.#tick += 1;
-    if (this.#underWay.size === 0) this.#progress = this.#tick;
+    if (this.#inFlight.size === 0) this.#progress = this.#tick;
     if (this.#state === 'failed' || this.#tick - this.#progress < 2) return;
-    for (const stripe of this.#underWay) {
-      for (const device of stripe.pendingDevices()) this.#deps.choice.lags(device);
+    for (const stripe of this.#inFlight) {
+      for (const device of stripe.pendingDevices()) this.#deps.choice.markSlow(device);
     }
     if (this.#sufficientSince !== null && this.#tick - this.#sufficientSince >= 2) {
       this.#becomeDurable();
     }
-    if (this.#tick - this.#progress >= writeTicksMax) this.#giveUp();
+    if (this.#tick - this.#progress >= writeTicksMax) this.#timeOut();
   }
 
   sufficient(): void {
@@ -195,13 +192,13 @@ export class BlobWriter implements StripeListener {
   }
 
   answered(stripe: StripeWrite): void {
-    this.#underWay.delete(stripe);
+    this.#inFlight.delete(stripe);
     this.#progress = this.#tick;
     this.#deps.slab.free(stripe.shape.offset);
     if (this.#state !== 'failed' && this.#state !== 'abandoned') {
       const before = this.#missing.length;
       this.#missing.push(...stripe.missing());
-      if (this.#state === 'committed' && this.#missing.length > before) this.#tellMissing();
+      if (this.#state === 'committed' && this.#missing.length > before) this.#reportMissing();
     }
     this.#checkDurable();
     this.#checkEnded();
@@ -231,7 +228,7 @@ export class BlobWriter implements StripeListener {
     const { blob, code } = this;
     const { data, parity } = code;
     const write = new StripeWrite({ ...shape, code, blob }, this.#deps, this);
-    this.#underWay.add(write);
+    this.#inFlight.add(write);
     fillSlot(this.#deps.slab.bytes, shape.offset, code, this.#source.take());
     this.#source.copied();
     this.#deps.encoder.add(
@@ -250,7 +247,7 @@ export class BlobWriter implements StripeListener {
 
   #checkDurable(): void {
     if (this.#state !== 'finished' || this.#insufficient > 0) return;
-    if (this.#underWay.size === 0) this.#becomeDurable();
+    if (this.#inFlight.size === 0) this.#becomeDurable();
     else this.#sufficientSince ??= this.#tick;
   }
 
@@ -280,9 +277,9 @@ export class BlobWriter implements StripeListener {
     this.#checkEnded();
   }
 
-  /** Devices did not answer for so long that they count as failed. */
-  #giveUp(): void {
-    for (const stripe of this.#underWay) {
+  /** Fails the devices that have not answered within `blobWriteMs`. */
+  #timeOut(): void {
+    for (const stripe of this.#inFlight) {
       for (const device of stripe.pendingDevices()) {
         const message = `Device ${device} has not answered a write for ${limits.blobWriteMs} ms.`;
         this.#deps.devices.reportFault(device, new ThemisError('THEMIS_IO', message));
@@ -292,13 +289,13 @@ export class BlobWriter implements StripeListener {
     this.fail(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
   }
 
-  #forget(): void {
+  #deleteFragments(): void {
     if (this.#isContinued) return;
     const { data, parity } = this.code;
     this.#deps.devices.forgetBlob(this.blob, this.#stripes, data + parity);
   }
 
-  #tellMissing(): void {
+  #reportMissing(): void {
     const missing = this.#missing.splice(0);
     const isAbsent = ({ blob, stripe, number }: FragmentName) =>
       this.#deps.devices.locate(blob, stripe, number) === null;
@@ -307,10 +304,10 @@ export class BlobWriter implements StripeListener {
   }
 
   #checkEnded(): void {
-    if (this.#underWay.size > 0 || this.#hasEnded) return;
+    if (this.#inFlight.size > 0 || this.#hasEnded) return;
     if (this.#state === 'writing' || this.#state === 'finished') return;
-    // What a slow device wrote after it was forgotten.
-    if (this.#state === 'failed' || this.#state === 'abandoned') this.#forget();
+    // A slow device may have written fragments after the first deletion.
+    if (this.#state === 'failed' || this.#state === 'abandoned') this.#deleteFragments();
     this.#hasEnded = true;
     this.#listener.ended(this);
   }

@@ -1,7 +1,6 @@
 /**
- * All values that are being written: they share a slab, wait for room in it, are watched for slow
- * devices, and settled when the log has answered. Nothing is allocated before the first. How many
- * values wait is bounded by who calls; streams wait here for their turn.
+ * All running writes of values: they share a slab, which the first one allocates, and a timer that
+ * detects slow devices. Callers bound the number of waiting values; streams queue here.
  */
 
 import { assert, must, ThemisError } from '../base/index.js';
@@ -24,7 +23,7 @@ import { DeviceChoice } from './device-choice.js';
 import { checkBlobLength, type Manifest } from './manifest.js';
 import type { DurableCode } from './redundancy.js';
 import { SharedSlab } from './shared-slab.js';
-import { StreamTurns } from './stream-turns.js';
+import { StreamLimiter } from './stream-turns.js';
 import { StripeEncoder } from './stripe-encoder.js';
 import { fullStripeBytes, layoutOf } from './stripe-layout.js';
 import { tooFewDevices } from './stripe-write.js';
@@ -37,21 +36,21 @@ export interface WritesDeps {
   readonly timers: Timers;
   readonly random: RandomStream;
   readonly clusterId: Uint8Array;
-  /** Bytes of the slab. */
+  /** Size of the slab. */
   readonly memoryBytes: number;
-  /** Names for new blobs; asked for with the first. */
+  /** Called before the first write. */
   readonly names: () => Promise<BlobNames>;
-  /** Fragments that a committed value lacks. */
+  /** Reports fragments that a committed value lacks. */
   readonly incomplete: (missing: readonly FragmentName[]) => void;
 }
 
-/** What the first write brings about. */
-interface Setting {
+/** Created by the first write. */
+interface WriteResources {
   readonly names: BlobNames;
-  readonly parts: WriterDeps;
+  readonly writerDeps: WriterDeps;
 }
 
-interface Begun {
+interface StartedWrite {
   readonly writer: BlobWriter;
   readonly draft: Promise<BlobDraft>;
 }
@@ -67,13 +66,13 @@ const writeTicksMax = Math.ceil(limits.blobWriteMs / tickMs);
 export class BlobWrites implements WriterListener {
   readonly #deps: WritesDeps;
   readonly #choice: DeviceChoice;
-  #setting: Setting | null = null;
-  #starting: Promise<Setting> | null = null;
-  /** Writers that still have something under way. */
+  #resources: WriteResources | null = null;
+  #starting: Promise<WriteResources> | null = null;
+  /** Writers with pending work. */
   readonly #active = new Map<BlobWriter, DraftWaiter>();
-  /** Durable values that wait for the log's answer. */
+  /** Durable values that wait for the result of their commit. */
   readonly #unsettled = new Map<number, BlobWriter>();
-  readonly #turns = new StreamTurns();
+  readonly #streams = new StreamLimiter();
   #ticker: TimerHandle | null = null;
   #isClosed = false;
   #onIdle: (() => void) | null = null;
@@ -83,7 +82,6 @@ export class BlobWrites implements WriterListener {
     this.#choice = new DeviceChoice(deps.devices);
   }
 
-  /** Values that are not durable and have not failed. */
   get active(): number {
     return this.#active.size;
   }
@@ -97,30 +95,30 @@ export class BlobWrites implements WriterListener {
     this.#checkOpen();
     checkBlobLength(layoutOf(code, value.length));
     const source = new ValueSource(value, fullStripeBytes(code));
-    if (this.#setting === null && !isStable) source.keep();
-    const setting = this.#setting ?? (await this.#startOpen());
+    if (this.#resources === null && !isStable) source.keep();
+    const resources = this.#resources ?? (await this.#startOpen());
     this.#checkDevices(code);
-    const { writer, draft } = this.#begin(code, source, setting);
+    const { writer, draft } = this.#begin(code, source, resources);
     writer.pull();
     if (!isStable) source.keep();
     return draft;
   }
 
-  /** `begun`: a value of whole stripes, which the stream goes on with. */
+  /** `begun`: the manifest of whole stripes that the stream continues. */
   async openStream(
     code: DurableCode,
     signal?: AbortSignal,
     begun?: Manifest,
   ): Promise<BlobWriteStream> {
     this.#checkOpen();
-    await this.#turns.enter(signal);
-    const release = (): void => this.#turns.leave();
+    await this.#streams.enter(signal);
+    const release = (): void => this.#streams.leave();
     try {
-      const setting = this.#setting ?? (await this.#startOpen());
+      const resources = this.#resources ?? (await this.#startOpen());
       this.#checkOpen();
       this.#checkDevices(code);
-      const begin = (source: PartSource): Begun => {
-        const opened = this.#begin(code, source, setting, begun);
+      const begin = (source: PartSource): StartedWrite => {
+        const opened = this.#begin(code, source, resources, begun);
         opened.draft.then(release, release);
         return opened;
       };
@@ -138,25 +136,25 @@ export class BlobWrites implements WriterListener {
     else writer.abandon();
   }
 
-  /** Fails what is not durable, and waits until no device uses the memory any more. */
+  /** Fails unfinished writes, and waits until no device uses the slab. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#starting?.catch(() => undefined); // Whoever asked for it is told.
+    await this.#starting?.catch(() => undefined); // The write that started it receives the error.
     const closed = new ThemisError(
       'THEMIS_CLOSED',
       'The store was closed before the value was kept.',
     );
-    this.#turns.close(closed);
+    this.#streams.close(closed);
     for (const writer of [...this.#active.keys()]) writer.fail(closed);
     if (this.#active.size > 0) {
       await new Promise<void>((resolve) => {
         this.#onIdle = resolve;
-        // A device that never answers does not keep the store open.
+        // A hung device must not keep the store open.
         this.#deps.timers.after(limits.blobWriteMs, resolve);
       });
     }
     this.#ticker?.cancel();
-    this.#setting?.parts.slab.close();
+    this.#resources?.writerDeps.slab.close();
   }
 
   durable(writer: BlobWriter, draft: BlobDraft): void {
@@ -177,9 +175,14 @@ export class BlobWrites implements WriterListener {
     this.#deps.incomplete(missing);
   }
 
-  #begin(code: DurableCode, source: PartSource, setting: Setting, begun?: Manifest): Begun {
-    const { names, parts } = setting;
-    const writer = new BlobWriter(begun ?? names.next(), code, source, parts, this);
+  #begin(
+    code: DurableCode,
+    source: PartSource,
+    resources: WriteResources,
+    begun?: Manifest,
+  ): StartedWrite {
+    const { names, writerDeps } = resources;
+    const writer = new BlobWriter(begun ?? names.next(), code, source, writerDeps, this);
     const draft = new Promise<BlobDraft>((resolve, reject) => {
       this.#active.set(writer, { resolve, reject });
     });
@@ -195,12 +198,11 @@ export class BlobWrites implements WriterListener {
     for (const writer of [...this.#active.keys()]) writer.tick(writeTicksMax);
   }
 
-  /** Takes the slab. */
-  #start(): Promise<Setting> {
+  #start(): Promise<WriteResources> {
     this.#starting ??= this.#deps.names().then(
       (names) => {
-        this.#setting = { names, parts: this.#takeMemory(names.nonce) };
-        return this.#setting;
+        this.#resources = { names, writerDeps: this.#allocate(names.nonce) };
+        return this.#resources;
       },
       (error: unknown) => {
         this.#starting = null;
@@ -210,7 +212,7 @@ export class BlobWrites implements WriterListener {
     return this.#starting;
   }
 
-  #takeMemory(nonce: Uint8Array): WriterDeps {
+  #allocate(nonce: Uint8Array): WriterDeps {
     const { devices, compute, kernel, clusterId, memoryBytes, random } = this.#deps;
     const slab = new SharedSlab(random, memoryBytes);
     const blockBytes = limits.fragmentBlockBytes;
@@ -224,16 +226,16 @@ export class BlobWrites implements WriterListener {
     throw new ThemisError('THEMIS_CLOSED', 'The store of large values is closed.');
   }
 
-  /** Refuses a value early, before anything is encoded; checked again stripe by stripe. */
+  /** Refuses a value before it is encoded. Each stripe checks again. */
   #checkDevices(code: DurableCode): void {
     const least = code.data + code.spare;
     const usable = this.#choice.usable(least).length;
     if (usable < least) throw tooFewDevices(code, usable, this.#choice);
   }
 
-  async #startOpen(): Promise<Setting> {
-    const setting = await this.#start();
+  async #startOpen(): Promise<WriteResources> {
+    const resources = await this.#start();
     this.#checkOpen();
-    return setting;
+    return resources;
   }
 }

@@ -1,4 +1,4 @@
-/** So many bytes a second, and no burst: whoever takes some waits until they are due. */
+/** Limits a rate of bytes, without bursts. */
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 
 export class ByteRate {
@@ -12,12 +12,12 @@ export class ByteRate {
     this.#timers = timers;
   }
 
-  /** Resolves when `bytes` more may have been read. One call at a time. */
+  /** Resolves when the bytes are within the rate. One call at a time. */
   async take(bytes: number, bytesPerSecond: number): Promise<void> {
     const now = this.#clock.monotonicMs();
     this.#dueMs = Math.max(now, this.#dueMs) + (bytes * 1000) / bytesPerSecond;
     const delayMs = this.#dueMs - now;
-    // Below a millisecond, timers cost more than they say.
+    // Timers are too coarse for less than a millisecond.
     if (delayMs < 1) return;
     await new Promise<void>((resolve) => {
       const timer = this.#timers.after(delayMs, resolve);
@@ -26,7 +26,7 @@ export class ByteRate {
     this.#waiting = null;
   }
 
-  /** Whoever waits goes on at once. */
+  /** Ends the current wait. */
   release(): void {
     this.#waiting?.timer.cancel();
     this.#waiting?.go();

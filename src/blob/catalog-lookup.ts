@@ -1,12 +1,11 @@
 /**
- * Finds what the catalog says of single blobs. Those that are asked for while others are looked up
- * share the next step, and those whose numbers are close share a read of the state: it costs as
- * much for one as for a hundred.
+ * Reads the catalog in pages, or by single blobs. Concurrent lookups of nearby numbers share one
+ * read of the state, which costs as much for one blob as for a hundred.
  */
 import { limits } from '../config/index.js';
 import type { BlobEntry } from '../state/index.js';
 import type { BlobListing } from './repair-ports.js';
-import { TaskLine } from './task-line.js';
+import { TaskBatcher } from './task-line.js';
 
 /** The entries after the blob `first`, in pages of `surveyBatch`. */
 export async function* catalogPages(
@@ -24,11 +23,11 @@ export async function* catalogPages(
 
 export class CatalogLookup {
   readonly #catalog: BlobListing;
-  readonly #line: TaskLine<number, BlobEntry | null>;
+  readonly #batcher: TaskBatcher<number, BlobEntry | null>;
 
   constructor(catalog: BlobListing) {
     this.#catalog = catalog;
-    this.#line = new TaskLine({
+    this.#batcher = new TaskBatcher({
       run: (blobs) => findAll(catalog, blobs),
       tasksMax: 1,
       bytesOf: () => 1,
@@ -36,12 +35,12 @@ export class CatalogLookup {
     });
   }
 
-  /** The blob, or null when no readable value names it. Errors are those of the catalog. */
+  /** Null if no readable value names the blob. Throws as the catalog. */
   async find(blob: number): Promise<BlobEntry | null> {
     try {
-      return await this.#line.run(blob);
+      return await this.#batcher.run(blob);
     } catch {
-      // It may be another one that cannot be read: this one is asked for by itself.
+      // Another blob of the batch may be the unreadable one.
       const [entry] = await this.#catalog.list(blob - 1, 1);
       return entry?.blob === blob ? entry : null;
     }
@@ -53,12 +52,12 @@ async function findAll(catalog: BlobListing, blobs: number[]): Promise<(BlobEntr
   const wanted = blobs.toSorted((a, b) => a - b);
   for (let at = 0; at < wanted.length; ) {
     const first = wanted[at] as number;
-    // Numbers follow each other as values do: among so many are these, and few others.
-    const behind = wanted.findIndex((blob) => blob >= first + wanted.length);
-    const next = behind < 0 ? wanted.length : behind;
+    // Blob numbers are dense, so this range contains few others.
+    const beyond = wanted.findIndex((blob) => blob >= first + wanted.length);
+    const next = beyond < 0 ? wanted.length : beyond;
     const entries = await catalog.list(first - 1, next - at);
     for (const entry of entries) found.set(entry.blob, entry);
-    // Fewer than were asked for: there are none behind them.
+    // A short page is the end of the catalog.
     const last = entries.length < next - at ? undefined : entries.at(-1);
     while (at < next && (wanted[at] as number) <= (last?.blob ?? Number.POSITIVE_INFINITY)) at += 1;
   }

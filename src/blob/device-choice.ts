@@ -1,49 +1,52 @@
 /**
- * The devices that take part in writes and reads now, and those that keep others waiting: a device
- * that has not answered for long is left out where enough others are there, until it answers.
+ * Selects the devices for writes. A slow device is avoided until it answers, as long as enough
+ * others are usable.
  */
 import type { BlobDevices, BlobDeviceView } from './blob-ports.js';
 
 export class DeviceChoice {
   readonly #devices: Pick<BlobDevices, 'devices'>;
-  readonly #lagging = new Set<number>();
+  readonly #slow = new Set<number>();
 
   constructor(devices: Pick<BlobDevices, 'devices'>) {
     this.#devices = devices;
   }
 
-  /** Numbers of the devices that may take fragments; lagging ones only when fewer than `least`. */
+  /**
+   * Devices that accept fragments; slow ones are included only if the others are fewer than
+   * `least`.
+   */
   usable(least: number): number[] {
     const usable: number[] = [];
-    const lagging = new Set<number>();
+    const slow = new Set<number>();
     for (const device of this.#devices.devices) {
       if (!isUsable(device)) continue;
       usable.push(device.number);
-      if (this.#lags(device)) lagging.add(device.number);
+      if (this.#isSlow(device)) slow.add(device.number);
     }
-    if (lagging.size === 0 || usable.length - lagging.size < least) return usable;
-    return usable.filter((number) => !lagging.has(number));
+    if (slow.size === 0 || usable.length - slow.size < least) return usable;
+    return usable.filter((number) => !slow.has(number));
   }
 
-  #lags({ number, isDoubtful }: BlobDeviceView): boolean {
-    return isDoubtful === true || this.#lagging.has(number);
+  #isSlow({ number, isDoubtful }: BlobDeviceView): boolean {
+    return isDoubtful === true || this.#slow.has(number);
   }
 
-  /** Active devices that would take fragments if they had room. */
+  /** Number of active devices that are full. */
   get full(): number {
     return this.#devices.devices.filter(({ role, isFull }) => role === 'active' && isFull).length;
   }
 
-  /** The device keeps somebody waiting. */
-  lags(device: number): void {
-    this.#lagging.add(device);
+  /** Marks the device as slow. */
+  markSlow(device: number): void {
+    this.#slow.add(device);
   }
 
   answered(device: number): void {
-    this.#lagging.delete(device);
+    this.#slow.delete(device);
   }
 
-  /** For messages: `device 2 (/mnt/c) is failed; ...`, or nothing when all are well. */
+  /** For messages: `device 2 (/mnt/c) is failed; ...`, or empty if all are usable. */
   describe(): string {
     return this.#devices.devices
       .filter((device) => device.role === 'active' && !isUsable(device))

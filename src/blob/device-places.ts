@@ -18,14 +18,16 @@ import type {
   LocatedValue,
 } from './fragment-places.js';
 import { digestOf, type Manifest } from './manifest.js';
+import { isSamePlace } from './read-judge.js';
+import type { FragmentFinding } from './read-pieces.js';
 import { type PlannedStripe, type StripeRebuild, stripesToRebuild } from './rebuild-stripes.js';
 import type { RepairMetrics } from './repair-metrics.js';
 import type { RepairDevices } from './repair-ports.js';
-import type { StripeFinding, StripeToCheck } from './scrub-stripe.js';
+import type { StripeToCheck } from './scrub-stripe.js';
 import type { PlaceFacts } from './shard-health-report.js';
 import { SharedSlab } from './shared-slab.js';
 import { slotBytes, stripeLength } from './stripe-layout.js';
-import { TaskLine } from './task-line.js';
+import { TaskBatcher } from './task-line.js';
 
 export interface DevicePlacesDeps {
   readonly devices: RepairDevices;
@@ -56,14 +58,14 @@ export class DevicePlaces implements FragmentPlaces {
   readonly blocker = null;
   readonly damaged = new DamagedFragments();
   readonly #deps: DevicePlacesDeps;
-  readonly #rebuilds: TaskLine<PlannedStripe, StripeRebuild>;
-  readonly #checks: TaskLine<WrittenFragment, FragmentRead>;
+  readonly #rebuilds: TaskBatcher<PlannedStripe, StripeRebuild>;
+  readonly #checks: TaskBatcher<WrittenFragment, FragmentRead>;
 
   constructor(deps: DevicePlacesDeps) {
     const { compute, clusterId } = deps;
     this.#deps = deps;
     this.slab = new SharedSlab(deps.random, 2 * limits.blobSlotBytesMax);
-    this.#rebuilds = new TaskLine<PlannedStripe, StripeRebuild>({
+    this.#rebuilds = new TaskBatcher<PlannedStripe, StripeRebuild>({
       tasksMax: compute.threads,
       bytesMax: limits.repairTaskBytes,
       bytesOf: ({ stripe }) => stripe.length,
@@ -74,7 +76,7 @@ export class DevicePlaces implements FragmentPlaces {
           ...stripesToRebuild(planned),
         }),
     });
-    this.#checks = new TaskLine<WrittenFragment, FragmentRead>({
+    this.#checks = new TaskBatcher<WrittenFragment, FragmentRead>({
       // One at a time, so that fragments written meanwhile are read with few long reads.
       tasksMax: 1,
       bytesMax: limits.repairTaskBytes,
@@ -187,7 +189,7 @@ export class DevicePlaces implements FragmentPlaces {
     });
     if (error !== null) throw error;
     const spot = devices.places(name).find((one) => {
-      return one.device === device && !old.some((other) => isSameSpot(one, other));
+      return one.device === device && !old.some((other) => isSamePlace(one, other));
     });
     if (spot !== undefined) return { place: device, state: 'sound', spot, isNew: true };
     const message = `Device ${device} was removed during the repair of blob ${name.blob}.`;
@@ -211,7 +213,10 @@ export class DevicePlaces implements FragmentPlaces {
   }
 
   /** Returns the number of findings that are damage. */
-  #recordAll({ blob, stripe, places }: StripeToCheck, findings: readonly StripeFinding[]): number {
+  #recordAll(
+    { blob, stripe, places }: StripeToCheck,
+    findings: readonly FragmentFinding[],
+  ): number {
     return findings.filter((finding) => {
       const { number } = finding;
       return this.#record({ blob, stripe, number }, finding, places[number] ?? null);
@@ -219,7 +224,7 @@ export class DevicePlaces implements FragmentPlaces {
   }
 
   /** Returns false for a copy that was moved or deleted during the read: that is no damage. */
-  #record(name: FragmentName, finding: StripeFinding, read: ReadPlace | null): boolean {
+  #record(name: FragmentName, finding: FragmentFinding, read: ReadPlace | null): boolean {
     const { devices } = this.#deps;
     const place = devices.places(name).find((one) => {
       const { path, offset } = devices.readPlace(one);
@@ -251,10 +256,6 @@ export function stripeToCheck(
   const digests = manifest.digests.slice(stripe * width, (stripe + 1) * width);
   const slab = deps.slab.posted;
   return { slab, offset, clusterId, blob, stripe, data, parity, length, digests, places };
-}
-
-function isSameSpot(a: FragmentPlace, b: FragmentPlace): boolean {
-  return a.device === b.device && a.volume === b.volume && a.offset === b.offset;
 }
 
 function lost({ blob, parity }: Manifest, stripe: number, why: string): ThemisError {

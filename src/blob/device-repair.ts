@@ -184,7 +184,7 @@ export class DeviceRepair {
     blobs.pin(entry.blob);
     try {
       for (let stripe = 0; stripe < stripeCount(value.manifest); stripe++) {
-        await this.#repair.pace.turn();
+        await this.#repair.pace.admit();
         const { bytes, damaged, parityDiffers } = await this.#places.scrub(value.manifest, stripe);
         if (parityDiffers) this.#repair.note(parityError(entry.blob, stripe));
         isDamaged ||= damaged > 0;

@@ -1,12 +1,12 @@
 /**
- * The short way for reads of whole stripes: the addon reads fragments into the value's own memory,
- * verifies them there, and computes data fragments that are known to be nowhere; several values in
- * one task, with no message to a thread and no copy in between. What it cannot give (a fragment is
- * damaged or was moved, a device is slow) is left to the long way, which judges and reads around.
+ * The fast path for whole stripes: the addon reads fragments straight into the result buffer,
+ * verifies them there and reconstructs data fragments that are known to be missing. One task serves
+ * several values, without a message to a thread or a copy. A damaged or moved fragment, or a slow
+ * device, makes the read fall back to BlobReader.
  *
- * Invariants: a value that is returned was verified whole; a value that was given up is never
- * returned, as a task may still write to its memory; at most `tasksMax` of libuv's threads are
- * taken, however devices hang.
+ * Invariants: a returned value was verified completely; the buffer of a read that fell back is
+ * never returned, since a task may still write to it; at most `tasksMax` of libuv's threads are in
+ * use, even if devices hang.
  */
 import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -29,54 +29,52 @@ export interface DirectReaderDeps {
   readonly timers: Timers;
 }
 
-/** A value, or stripes of it, that somebody waits for. */
+/** A pending read of adjacent stripes. */
 interface Value {
   readonly manifest: Manifest;
   readonly length: number;
-  /** `length`, and what the last fragments hold beyond it. */
+  /** `length` plus the padding of the last fragments. */
   readonly paddedLength: number;
   readonly resolve: (value: Buffer | null) => void;
-  /** Taken with the first stripe: memory that is young when it is dropped costs little. */
+  /** Allocated with the first stripe: a young buffer is cheap to collect. */
   target: Buffer | null;
-  /** Stripes that were not read yet; 0 as well when it was given up. */
+  /** Stripes still to read; also 0 after a fallback. */
   missing: number;
 }
 
-/** A stripe of it. */
+/** One stripe of a pending read. */
 interface DirectPart {
   readonly value: Value;
   readonly range: StripeRange;
-  /** Where in the value's memory. */
+  /** Offset in the value's buffer. */
   readonly at: number;
 }
 
-/** A fragment, and where it lies. */
 interface DirectPlace {
   readonly number: number;
   readonly path: string;
-  /** Of the path. */
+  /** The addon's number for the path. */
   readonly volume: number;
   readonly offset: number;
 }
 
-/** What one task reads. */
 interface DirectBatch {
   readonly parts: DirectPart[];
-  /** Behind the last row of each part. */
+  /** Exclusive end of the rows of each part. */
   readonly ends: number[];
   /** The volume of each row. */
   readonly paths: string[];
-  /** Numbers for the addon. */
+  /** See `writeRebuild`. */
   readonly rebuilds: number[];
-  /** Of each part its value's memory, and behind it room for parity where that is read. */
+  /** For each part its value's buffer, followed by a buffer for parity if that is read. */
   readonly targets: Buffer[];
   bytes: number;
 }
 
-/** Fragments that one task reads. */
+/** Most fragments in one task. */
 const rowsMax = 1_024;
 
-/** Tasks at once. libuv has four threads for all that a process does with files. */
+/** Concurrent tasks. libuv has four threads for all file operations of the process. */
 export const tasksMax = 2;
 
 export class DirectReader {
@@ -84,11 +82,11 @@ export class DirectReader {
   readonly #lost = new LostShards();
   /** Numbers of volumes by path, least recently used first. */
   readonly #volumes = new Map<string, number>();
-  /** Described here, and copied by the call. */
+  /** Reused, since the addon copies it. */
   readonly #rows = new Float64Array(rowsMax * fragmentRowNumbers);
   #waiting: DirectPart[] = [];
   #running = 0;
-  /** Tasks that are late. While there are some, everything goes the long way. */
+  /** Overdue tasks. While there are any, all reads fall back. */
   #late = 0;
   #isScheduled = false;
 
@@ -96,7 +94,7 @@ export class DirectReader {
     this.#deps = deps;
   }
 
-  /** The stripes, which adjoin, in memory of their own; null when they must go the long way. */
+  /** Returns the adjacent stripes in a new buffer, or null if the read must fall back. */
   read(manifest: Manifest, ranges: readonly StripeRange[]): Promise<Buffer | null> {
     const isFull = this.#waiting.length + ranges.length > limits.blobReadsWaitingMax;
     if (this.#late > 0 || isFull || ranges.length === 0 || !areWhole(manifest, ranges)) {
@@ -116,9 +114,9 @@ export class DirectReader {
     });
   }
 
-  /** Sends what waits the long way, and closes the files. */
+  /** Queued reads fall back. */
   close(): void {
-    for (const { value } of this.#waiting.splice(0)) giveUp(value);
+    for (const { value } of this.#waiting.splice(0)) fallBack(value);
     for (const volume of this.#volumes.values()) this.#deps.reads.close(volume);
     this.#volumes.clear();
   }
@@ -126,14 +124,13 @@ export class DirectReader {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    // What else this turn of the event loop brings goes into the same tasks.
+    // Reads of the same tick share tasks.
     queueMicrotask(() => {
       this.#isScheduled = false;
       while (this.#running < tasksMax && this.#waiting.length > 0) this.#start();
     });
   }
 
-  /** Sends the next stripes to a task; what cannot go there takes the long way. */
   #start(): void {
     const batch: DirectBatch = {
       parts: [],
@@ -148,13 +145,13 @@ export class DirectReader {
       const isFull = batch.paths.length + part.value.manifest.data > rowsMax;
       if (isFull || batch.bytes >= limits.blobDirectBatchBytes) break;
       taken += 1;
-      if (part.value.missing > 0 && !this.#plan(part, batch)) giveUp(part.value);
+      if (part.value.missing > 0 && !this.#plan(part, batch)) fallBack(part.value);
     }
     this.#waiting.splice(0, taken);
     if (batch.parts.length > 0) this.#run(batch);
   }
 
-  /** Adds a stripe to a task; false when too little of it is left. */
+  /** Adds a stripe to a task; false if it has too few fragments. */
   #plan(part: DirectPart, batch: DirectBatch): boolean {
     const { value, range, at } = part;
     const { manifest } = value;
@@ -164,11 +161,11 @@ export class DirectReader {
     const bytes = fragmentLength(manifest, length);
     const places = this.#places(manifest, stripe, Math.ceil(length / bytes));
     if (places === null) return false;
-    // Memory of its own: the pool of small buffers would keep it alive with others.
+    // A pooled buffer would keep others alive.
     value.target ??= Buffer.allocUnsafeSlow(value.paddedLength);
     const target = batch.targets.push(value.target) - 1;
     const firstRow = batch.paths.length;
-    let parities = 0; // Fragments of parity, which have a place of their own.
+    let parities = 0; // Parity goes to a buffer of its own.
     for (const place of places) {
       const isParity = place.number >= data;
       const where = isParity ? bytes * parities++ : at + place.number * bytes;
@@ -187,8 +184,8 @@ export class DirectReader {
   }
 
   /**
-   * Where to read a stripe whose first `count` data fragments hold bytes of the value: these, or
-   * when some are nowhere `data` others, parity last; null when there are not so many.
+   * The first `count` data fragments, which hold the value's bytes; if one is missing, any `data`
+   * fragments, parity last. Null if there are too few.
    */
   #places({ blob, data, parity }: Manifest, stripe: number, count: number): DirectPlace[] | null {
     const { devices } = this.#deps;
@@ -238,10 +235,10 @@ export class DirectReader {
     const late = (): void => {
       isLate = true;
       this.#late += 1;
-      for (const { value } of batch.parts) giveUp(value);
-      for (const { value } of this.#waiting.splice(0)) giveUp(value);
+      for (const { value } of batch.parts) fallBack(value);
+      for (const { value } of this.#waiting.splice(0)) fallBack(value);
     };
-    // After a turn more: the event loop itself may have been late, and the answer be there.
+    // Waits one more tick: the event loop itself may have been late, with the result pending.
     const check = (): void => {
       timer = timers.after(1, late);
     };
@@ -254,18 +251,18 @@ export class DirectReader {
       this.#settle(batch, failed);
       this.#schedule();
     });
-    // Not before: the task may need more files than are kept open, and has them now.
+    // Only after the call: the task may need more files than the cache holds.
     for (const [oldest] of this.#volumes) {
       if (this.#volumes.size <= limits.directVolumesMax) break;
-      this.#forget(oldest);
+      this.#closeVolume(oldest);
     }
   }
 
   #settle({ parts, ends, paths }: DirectBatch, failed: readonly number[]): void {
     for (const row of failed) {
-      // A file that was open may not be the one that has the name now.
-      this.#forget(must(paths[row], 'a path for each row'));
-      giveUp(must(parts[ends.findIndex((end) => row < end)], 'a row is one of a part').value);
+      // The path may name another file by now.
+      this.#closeVolume(must(paths[row], 'a path for each row'));
+      fallBack(must(parts[ends.findIndex((end) => row < end)], 'a row is one of a part').value);
     }
     for (const { value } of parts) {
       if (value.missing === 0) continue;
@@ -274,7 +271,7 @@ export class DirectReader {
     }
   }
 
-  /** Null while the stores of this process have as many files open as the addon can tell apart. */
+  /** Null when the addon's table of open files, shared by the process, is full. */
   #volumeOf(path: string): number | null {
     const volume = this.#volumes.get(path) ?? this.#open(path);
     if (volume === null) return null;
@@ -292,7 +289,7 @@ export class DirectReader {
     }
   }
 
-  #forget(path: string): void {
+  #closeVolume(path: string): void {
     const volume = this.#volumes.get(path);
     if (volume === undefined) return;
     this.#volumes.delete(path);
@@ -300,19 +297,19 @@ export class DirectReader {
   }
 }
 
-/** Bytes that the data fragments of a stripe hold beyond it. */
+/** Bytes of padding in the data fragments of a stripe. */
 function paddingOf(manifest: Manifest, { stripe }: StripeRange): number {
   const length = stripeLength(manifest, stripe);
   return manifest.data * fragmentLength(manifest, length) - length;
 }
 
-function giveUp(value: Value): void {
+function fallBack(value: Value): void {
   if (value.missing === 0) return;
   value.missing = 0;
   value.resolve(null);
 }
 
-/** Parts of stripes have a place that is not theirs in the value's memory. */
+/** A partial stripe would overwrite its neighbours in the buffer. */
 function areWhole(manifest: Manifest, ranges: readonly StripeRange[]): boolean {
   return ranges.every(
     ({ stripe, from, to }) => from === 0 && to === stripeLength(manifest, stripe),

@@ -1,15 +1,15 @@
 /**
- * Turns stripes that lie in the slab into fragments: zeros where the value ends, parity, block
- * checksums, headers; all in place, so that each fragment is then written as it lies there.
+ * Encodes stripes in place in the slab: padding, parity, block checksums and headers. Each fragment
+ * is then written to its device unchanged.
  */
 import { limits } from '../config/index.js';
 import { sealFragment } from '../device/index.js';
 import type { Slab } from '../kernel/index.js';
 import type { Code } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskSetting } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-setting.js';
 
-/** A stripe whose part of the value is in its data fragments. */
+/** A stripe whose data fragments are filled. */
 export interface StripeToEncode extends Code {
   /** Of its slot in the slab. */
   readonly offset: number;
@@ -22,20 +22,20 @@ export interface StripeToEncode extends Code {
 export interface EncodeArgument {
   readonly slab: PostedSlab;
   readonly clusterId: Uint8Array;
-  /** Of the session that writes. */
+  /** The nonce of the writing session. */
   readonly nonce: Uint8Array;
   readonly blockBytes: number;
   readonly stripes: readonly StripeToEncode[];
 }
 
 /** The digests of all fragments, by stripe in the order given, then by fragment. */
-export function encodeStripes(argument: EncodeArgument, setting: TaskSetting): Uint32Array {
-  const slab = setting.slabOf(argument.slab);
+export function encodeStripes(argument: EncodeArgument, context: TaskContext): Uint32Array {
+  const slab = context.slabOf(argument.slab);
   const widths = argument.stripes.map(({ data, parity }) => data + parity);
   const digests = new Uint32Array(widths.reduce((sum, width) => sum + width, 0));
   let at = 0;
   for (const stripe of argument.stripes) {
-    encodeStripe(stripe, argument, slab, setting, digests, at);
+    encodeStripe(stripe, argument, slab, context, digests, at);
     at += stripe.data + stripe.parity;
   }
   return digests;
@@ -45,7 +45,7 @@ function encodeStripe(
   stripe: StripeToEncode,
   argument: EncodeArgument,
   slab: Slab,
-  setting: TaskSetting,
+  context: TaskContext,
   digests: Uint32Array,
   firstDigest: number,
 ): void {
@@ -58,18 +58,18 @@ function encodeStripe(
   const checksums = new Uint32Array((data + parity) * blocks);
   const start = offset + limits.blockBytes;
   if (parity > 0) {
-    const coder = setting.coderOf(stripe);
+    const coder = context.coderOf(stripe);
     coder.encodeWithChecksums(slab, start, stride, bytes, blockBytes, checksums);
   } else {
     for (let block = 0; block < blocks; block++) {
       const from = block * blockBytes;
       const rest = Math.min(blockBytes, bytes - from);
-      checksums[block] = setting.kernel.crc32c(slab.bytes, start + from, rest, 0);
+      checksums[block] = context.kernel.crc32c(slab.bytes, start + from, rest, 0);
     }
   }
   for (let number = 0; number < data + parity; number++) {
     digests[firstDigest + number] = sealFragment(
-      setting.kernel,
+      context.kernel,
       slab.bytes,
       offset + number * stride,
       {
@@ -89,7 +89,7 @@ function encodeStripe(
   }
 }
 
-/** Zeros behind the value in the data fragments: the slab was used before. */
+/** Zeroes the padding, since slots are reused. */
 function padStripe(slab: Uint8Array, stripe: StripeToEncode, bytes: number, stride: number): void {
   const { data, offset, length } = stripe;
   for (let number = Math.floor(length / bytes); number < data; number++) {

@@ -1,16 +1,15 @@
-/** Which device takes which fragment of a stripe. Placement is in no manifest: fragments say it. */
+/** Assigns the fragments of a stripe to devices. The manifest does not record the placement. */
 import type { DurableCode } from './redundancy.js';
 
-/** Stands for a fragment that no device takes. */
+/** The device of a fragment that is not written. */
 export const nowhere = -1;
 
 /**
- * The device of each fragment, all distinct, or null when fewer than data + spare are usable. Where
- * they are fewer than fragments, parity is left out first: such a stripe is read without decoding,
- * and repaired when a device comes back.
+ * The device of each fragment, all distinct, or null if fewer than data + spare are usable. With
+ * fewer devices than fragments, parity is omitted first: such a stripe is read without decoding,
+ * and repaired when a device returns.
  *
- * `usable` are numbers of devices in their order. The start moves on by one with every stripe and
- * every blob, so that all devices take as many data fragments as parity.
+ * The first device rotates with every stripe and blob, so that data and parity spread evenly.
  */
 export function placeFragments(
   code: DurableCode,

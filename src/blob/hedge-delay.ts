@@ -1,7 +1,6 @@
 /**
- * How long to wait for a read before a second one is started beside it: an estimate of the usual
- * time and of how far reads stray from it, as TCP has for its retransmissions (RFC 6298), for work
- * of any size.
+ * The delay before a read is hedged: mean plus deviation of recent reads, scaled by size, as TCP
+ * estimates its retransmission timeout (RFC 6298).
  */
 import { MiB } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -16,13 +15,12 @@ export class HedgeDelay {
   #deviation = 0;
   #isFirst = true;
 
-  /** Milliseconds after which a read of so many bytes is unusually late. */
+  /** In milliseconds. */
   after(bytes: number): number {
     const each = this.#mean + deviations * this.#deviation;
     return Math.max(limits.blobHedgeMsMin, each * unitsOf(bytes));
   }
 
-  /** A read of so many bytes took so long. */
   observe(bytes: number, tookMs: number): void {
     const each = tookMs / unitsOf(bytes);
     if (this.#isFirst) {
@@ -37,7 +35,7 @@ export class HedgeDelay {
   }
 }
 
-/** A read costs something before its first byte: as much as a MiB, about. */
+/** The fixed cost of a read is about that of one MiB. */
 function unitsOf(bytes: number): number {
   return 1 + bytes / MiB;
 }

@@ -1,16 +1,13 @@
 /**
- * Replaces failed devices. After a grace period a spare takes the place of the device. A missing
- * folder that the store created itself is created again. Then the fragments of the device count as
- * missing, and repair restores them.
+ * Replaces failed devices. After a grace period a spare takes the place of the device, or a missing
+ * folder that the store created itself is created again. Repair then restores the fragments.
  *
  * Invariants:
- * - The failed device stays known, and with it all that can still be read from it, until a survey
- *   has proved that everything is whole without it. Devices that were only away come back with what
- *   they held, however many they were.
- * - A failed device that was replaced is remembered as such: an open expects nothing of it.
- * - A spare is spent only while something lacks a device: what one spare mended does not take the
- *   next at every open.
- * - A device number stands for one device for ever; what is written goes to working devices only.
+ * - A failed device stays registered and readable until a survey finds every value whole without
+ *   it, so devices that were only unmounted return with their fragments.
+ * - A replaced device is recorded as such, and an open does not expect it.
+ * - A spare is used only while a device is needed, so one failure does not use one at every open.
+ * - Device numbers are never reused, and only working devices are written to.
  */
 import type { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -21,11 +18,11 @@ import { asThemisError } from './task-error.js';
 export interface HotSpareDeps {
   readonly devices: RepairDevices;
   readonly timers: Timers;
-  /** True for folders that the store made for itself and may make again. */
+  /** True for folders that the store created itself and may create again. */
   readonly isOwnFolder: (path: string) => boolean;
-  /** True while something is not whole, or there are fewer devices than writes need. */
+  /** True while a value lacks fragments, or there are fewer devices than writes need. */
   readonly isNeeded: () => boolean;
-  /** Another device is in the place of one that failed. */
+  /** A failed device was replaced. */
   readonly replaced: (device: RepairDeviceView) => void;
   readonly failed: (error: ThemisError) => void;
 }
@@ -39,7 +36,7 @@ export class HotSpares {
   readonly #deps: HotSpareDeps;
   /** Grace periods of devices that failed. */
   readonly #failing = new Map<number, TimerHandle>();
-  /** Devices whose grace period is over and that nobody replaced. */
+  /** Failed devices past their grace period and not yet replaced. */
   readonly #overdue = new Set<number>();
   /** By the number of the spare. */
   readonly #takeovers = new Map<number, Takeover>();
@@ -52,7 +49,7 @@ export class HotSpares {
 
   /** A device changed; a failure starts its grace period, a recovery ends it. */
   deviceChanged({ number, role, state }: RepairDeviceView): void {
-    // It is as good as any other.
+    // A replaced device that returns is active again.
     if (role === 'replaced' && state !== 'failed') this.#deps.devices.setRole(number, 'active');
     if (state !== 'failed' || role !== 'active') {
       this.#failing.get(number)?.cancel();
@@ -69,17 +66,17 @@ export class HotSpares {
     this.#failing.set(number, timer);
   }
 
-  /** Replaces what is overdue, as far as that is needed and can be. */
+  /** Replaces overdue devices where that is needed and possible. */
   review(): void {
-    if (this.#overdue.size > 0) this.#then(() => this.#replaceOverdue());
+    if (this.#overdue.size > 0) this.#enqueue(() => this.#replaceOverdue());
   }
 
-  /** A survey proved that everything is where it should be: what was replaced can go. */
+  /** A survey found nothing missing: replaced devices can be removed. */
   allIsWhole(): void {
     for (const takeover of this.#takeovers.values()) {
       if (takeover.isWhole) continue;
       takeover.isWhole = true;
-      this.#then(() => this.#retire(takeover.failed));
+      this.#enqueue(() => this.#retire(takeover.failed));
     }
   }
 
@@ -91,7 +88,7 @@ export class HotSpares {
   }
 
   /** One change at a time. */
-  #then(act: () => Promise<void>): void {
+  #enqueue(act: () => Promise<void>): void {
     this.#acting = this.#acting
       .then(() => (this.#isStopped ? undefined : act()))
       .catch((error: unknown) => this.#deps.failed(asThemisError(error, 'a change of devices')));
@@ -121,7 +118,7 @@ export class HotSpares {
     return [...this.#takeovers.values()].some(({ failed }) => failed === number);
   }
 
-  /** The spare is a device of the set before anything is made on it. */
+  /** The spare becomes active before any fragment is written to it. */
   #takeOver(spare: RepairDeviceView, { number }: RepairDeviceView): void {
     const { devices, replaced } = this.#deps;
     this.#takeovers.set(spare.number, { failed: number, isWhole: false });
@@ -131,7 +128,7 @@ export class HotSpares {
     replaced(spare);
   }
 
-  /** The failed device is not needed any more. One that came back meanwhile stays. */
+  /** Keeps a device that has returned meanwhile. */
   async #retire(number: number): Promise<void> {
     const { devices } = this.#deps;
     const device = devices.devices.find((one) => one.number === number);

@@ -2,19 +2,19 @@
  * blob: large values on devices.
  *
  *   writing   blob-store -> blob-writes -> blob-writer -> stripe-encoder, stripe-write
- *   reading   blob-store -> blob-reader (or sync-reader) -> piece-plan, read-judge
- *   repairing shard-repair -> repair-queue -> blob-repair -> stripe-plan, fragment-places
- *   devices   device-repair -> shard-repair, device-places, scrub, hot-spare
- *   threads   blob-tasks -> encode-stripes, read-pieces
+ *   reading   blob-store -> direct-reader, blob-reader, sync-reader -> piece-plan, read-judge
+ *   repair    shard-repair -> repair-queue, blob-repair -> stripe-plan, fragment-places
+ *             device-repair -> shard-repair, device-places, scrub, hot-spare
+ *   threads   blob-tasks -> encode-stripes, read-pieces, rebuild-stripes, scrub-stripe
  *
  * Invariants:
- * - A value is acknowledged only when data + spare fragments of every stripe are durable; of one
- *   that is not, nothing stays.
- * - Every byte that is handed out was verified, or computed from verified bytes; digests come from
- *   the manifest, never from the fragment alone.
- * - The main loop copies a value once into a slab and once out of one, and never waits for a disk
- *   or for arithmetic (readSync excepted). Messages to threads are one for many stripes.
- * - Memory is bounded by two slabs, by a few stripes for each stream, and by what callers hold.
+ * - A value is acknowledged only when data + spare fragments of every stripe are durable. A failed
+ *   write leaves nothing.
+ * - Every returned byte was verified, or computed from verified bytes. Digests come from the
+ *   manifest, never from the fragment alone.
+ * - The main thread copies a value once into a slab and once out of one, and never waits for a disk
+ *   or for coding (except in readSync). One message to a thread carries many stripes.
+ * - Memory is bounded by the slabs, a few stripes for each stream, and the callers' buffers.
  *
  * May import: base, config, io, telemetry, kernel, pool, device, state.
  */
@@ -51,7 +51,7 @@ export {
   type Manifest,
   nonceBytes,
 } from './manifest.js';
-export type { FragmentDamage } from './read-judge.js';
+export { type FragmentDamage, isSamePlace } from './read-judge.js';
 export {
   type Code,
   codeOfRedundancy,
@@ -81,4 +81,4 @@ export {
 } from './stripe-layout.js';
 export { SyncReader } from './sync-reader.js';
 export { asThemisError } from './task-error.js';
-export { TaskSetting } from './task-setting.js';
+export { TaskContext } from './task-setting.js';

@@ -1,28 +1,28 @@
 /**
- * Fragments that came from other nodes, in a compute thread: verified where they lie in the slab,
- * as on their devices, and the wanted ones made from them.
+ * Compute tasks for fragments received from other nodes: verify them in the slab, and reconstruct
+ * the wanted ones.
  */
 import { assert, must } from '../base/index.js';
 import { type ExpectedFragment, type FragmentHeader, judgeFragment } from '../device/index.js';
 import { makeWanted, type StripeInSlot } from './rebuild-stripes.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskSetting } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-setting.js';
 
-/** Fragments are wanted only when `data` are present. */
+/** `wanted` must be empty unless `data` fragments are present. */
 export interface JoinArgument extends StripeInSlot {
   readonly slab: PostedSlab;
   readonly clusterId: Uint8Array;
-  /** Fragments that lie in the slot. */
+  /** Fragments in the slot. */
   readonly present: readonly number[];
 }
 
-/** Fragments of the present that are not what the manifest names; without any, all wanted are there. */
+/** Present fragments that do not match the manifest. If empty, all wanted ones are in the slot. */
 export type JoinResult = readonly { readonly number: number; readonly why: string }[];
 
-export function joinStripe(argument: JoinArgument, setting: TaskSetting): JoinResult {
+export function joinStripe(argument: JoinArgument, context: TaskContext): JoinResult {
   const { offset, blob, stripe, length, digests, present, wanted, clusterId, data } = argument;
-  const { kernel } = setting;
-  const slab = setting.slabOf(argument.slab);
+  const { kernel } = context;
+  const slab = context.slabOf(argument.slab);
   const stride = strideOf(fragmentLength(argument, length));
   const headers: FragmentHeader[] = [];
   const wrong = present.flatMap((number) => {
@@ -37,8 +37,8 @@ export function joinStripe(argument: JoinArgument, setting: TaskSetting): JoinRe
   assert(present.length >= data, 'as many fragments as the code needs');
   const header = must(headers[0], 'a sound fragment has a header');
   const bits = present.reduce((mask, number) => mask | (1n << BigInt(number)), 0n);
-  const differing = makeWanted(argument, bits, header, slab, setting);
-  assert(differing === null, 'what is made from sound fragments is what was written');
+  const differing = makeWanted(argument, bits, header, slab, context);
+  assert(differing === null, 'a fragment rebuilt from sound ones matches the manifest');
   return [];
 }
 
@@ -50,11 +50,11 @@ export interface CheckArgument {
   readonly expected: ExpectedFragment;
 }
 
-/** Why what lies in the slab is not the fragment that it should be; null when it is. */
-export function checkArrived(argument: CheckArgument, setting: TaskSetting): string | null {
+/** The defect of the fragment in the slab, or null if it is the expected one. */
+export function checkArrived(argument: CheckArgument, context: TaskContext): string | null {
   const { at, bytes: length, expected, clusterId } = argument;
-  const { bytes } = setting.slabOf(argument.slab);
-  const { kernel } = setting;
+  const { bytes } = context.slabOf(argument.slab);
+  const { kernel } = context;
   const check = judgeFragment({ kernel, clusterId }, { bytes, at, length }, expected);
   return check.kind === 'ok' ? null : check.why;
 }

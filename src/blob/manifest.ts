@@ -1,6 +1,6 @@
 /**
- * The manifest of a blob: what the log and the state keep under the key of a large value. It says
- * what the fragments must be; where they are, the fragments say themselves.
+ * The manifest of a blob: the value that the log and the state store for a large value. It
+ * identifies the fragments by their digests and does not record where they are.
  *
  *   offset  size  field
  *        0     4  magic         "TBLB"
@@ -20,7 +20,7 @@
  *   48+4 n     4  CRC32C of all before
  *
  * All integers are little-endian. A manifest is immutable, one value of the log and one record of
- * the state, so that a crash leaves it whole or not at all; the CRC is for what happens later.
+ * the state, so that a crash leaves it whole or not at all; the CRC detects later damage.
  *
  * Example: 1 MiB under 4 + 2 is one stripe with 6 digests: 76 bytes. 4 GiB: 24,628 bytes.
  */
@@ -42,7 +42,7 @@ const crcBytes = 4;
 
 export interface Manifest extends BlobLayout {
   readonly blob: number;
-  /** nonceBytes of them. */
+  /** `nonceBytes` long. */
   readonly nonce: Uint8Array;
   readonly blockBytes: number;
   /** stripes x (data + parity), by stripe, then by fragment. */
@@ -53,7 +53,7 @@ export function manifestBytes(layout: BlobLayout): number {
   return headBytes + 4 * digestCount(layout) + crcBytes;
 }
 
-/** THEMIS_VALUE_TOO_LARGE for a value that no manifest can describe. */
+/** Throws THEMIS_VALUE_TOO_LARGE for a value that no manifest can describe. */
 export function checkBlobLength(layout: BlobLayout): void {
   const { length } = layout;
   if (length <= limits.blobBytesMax && manifestBytes(layout) <= limits.manifestBytesMax) return;
@@ -90,10 +90,7 @@ export function encodeManifest(kernel: Kernel, manifest: Manifest): Uint8Array {
   return bytes;
 }
 
-/**
- * Reads and checks a manifest. Throws THEMIS_STATE_CORRUPT when it is damaged or describes what
- * no blob can be, THEMIS_FORMAT_NEWER.
- */
+/** Throws THEMIS_STATE_CORRUPT for a damaged or impossible manifest, and THEMIS_FORMAT_NEWER. */
 export function decodeManifest(kernel: Kernel, bytes: Uint8Array): Manifest {
   const length = bytes.length;
   if (length < headBytes + crcBytes) throw damaged(`it has ${length} bytes`);

@@ -1,4 +1,4 @@
-/** Where the fragments of a part of a value lie now: what a reading thread is told. */
+/** Resolves a part of a stripe to files and offsets for a reading thread. */
 import type { FragmentPlace } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { Manifest } from './manifest.js';
@@ -25,13 +25,13 @@ export class PathTable {
 
 export interface PiecePlan {
   readonly piece: Piece;
-  /** Of each fragment, to see later whether it has moved; null where it is nowhere. */
+  /** For each fragment, to detect a later move; null if it is missing. */
   readonly places: readonly (FragmentPlace | null)[];
 }
 
 /**
- * Plans to read a part of a stripe into the slot at `offset`. Devices in `avoid` are left out as
- * long as `data` of the fragments lie elsewhere.
+ * Plans to read a part of a stripe into the slot at `offset`. Skips devices in `avoid` as long as
+ * `data` fragments are on others.
  */
 export function planPiece(
   manifest: Manifest,

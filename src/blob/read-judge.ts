@@ -1,4 +1,4 @@
-/** Judges what a read met: what is damage, what may have moved meanwhile, and what is lost. */
+/** Classifies the failures of a read: damaged, moved meanwhile, or lost. */
 import { ThemisError } from '../base/index.js';
 import type { FragmentPlace } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
@@ -16,20 +16,20 @@ export interface FragmentDamage {
   readonly why: string;
 }
 
-export interface JudgeDeps {
+export interface TriageDeps {
   readonly devices: Pick<BlobDevices, 'locate' | 'reportReadFailure'>;
-  /** Told once for each read that met the damage. */
+  /** Called once for each read that finds the damage. */
   readonly damaged: (damage: FragmentDamage) => void;
 }
 
-export class ReadJudge {
-  readonly #deps: JudgeDeps;
+export class ReadTriage {
+  readonly #deps: TriageDeps;
 
-  constructor(deps: JudgeDeps) {
+  constructor(deps: TriageDeps) {
     this.#deps = deps;
   }
 
-  /** Tells of damage. A fragment that is not where the plan says any more was moved: no damage. */
+  /** Reports damage. A fragment that has moved since the plan is not damaged. */
   note({ piece, places }: PiecePlan, findings: readonly FragmentFinding[]): void {
     const { devices, damaged } = this.#deps;
     const { blob, stripe } = piece;
@@ -43,7 +43,7 @@ export class ReadJudge {
     }
   }
 
-  /** True when another plan may find what this one did not: it left out a device, or is outdated. */
+  /** True if a new plan may succeed: this one skipped a device or is outdated. */
   mayChange({ piece, places }: PiecePlan): boolean {
     return places.some((place, number) => {
       const isLeftOut = place !== null && piece.paths[number] === -1;
@@ -52,7 +52,7 @@ export class ReadJudge {
     });
   }
 
-  /** THEMIS_BLOB_LOST, naming what is missing and where. */
+  /** THEMIS_BLOB_LOST with the state of each missing fragment. */
   lost({ piece }: PiecePlan, findings: readonly FragmentFinding[]): ThemisError {
     const { blob, stripe, data, parity } = piece;
     const missing: string[] = [];
@@ -72,7 +72,7 @@ export class ReadJudge {
   }
 }
 
-function isSamePlace(a: FragmentPlace | null, b: FragmentPlace | null): boolean {
+export function isSamePlace(a: FragmentPlace | null, b: FragmentPlace | null): boolean {
   if (a === null || b === null) return a === b;
   return a.device === b.device && a.volume === b.volume && a.offset === b.offset;
 }

@@ -1,16 +1,14 @@
 /**
- * Reads pieces of values from the devices into a slab, in a thread or inline: the data fragments at
- * their places in the stripe, each block verified; where one is damaged or gone, others are read
- * beside them and it is computed.
+ * Reads parts of stripes from devices into a slab, in a thread or inline, and verifies each block.
+ * A damaged or missing data fragment is reconstructed from others.
  *
  *   a slot     | fragment 0 | fragment 1 | ... data | parity ... |   each `stride` long
  *
- * A piece that lies in one fragment needs only some blocks of it, and then of each fragment of the
- * slot: these are bytes [base, base + stride) of every fragment. Otherwise the slot is the whole
- * padded stripe, and the piece lies in it as in the value.
+ * A piece within one fragment needs only some blocks, so its slot holds bytes [base, base + stride)
+ * of every fragment. Otherwise the slot is the whole padded stripe, and the piece has the same
+ * offset in it as in the stripe.
  *
- * Invariant: what a piece that is `ok` says to be there was verified, or computed from verified
- * bytes; what fails is reported, never guessed.
+ * Invariant: the bytes of an `ok` piece were verified, or computed from verified bytes.
  */
 import { assert, must } from '../base/index.js';
 import type { FragmentFailure, FragmentReader } from '../device/index.js';
@@ -23,7 +21,7 @@ import {
   type StripeRange,
   strideOf,
 } from './stripe-layout.js';
-import type { PostedSlab, TaskSetting } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-setting.js';
 
 /** A part of one stripe of a value. */
 export interface Piece extends Code, StripeRange {
@@ -48,13 +46,12 @@ export interface ReadArgument {
   readonly paths: readonly string[];
   readonly pieces: readonly Piece[];
   /**
-   * Shared with whoever waits, to tell which device does not answer: progress[0] is 1 + the path
-   * that is being read, 0 while none is.
+   * Shows the caller which device blocks: progress[0] is 1 + the index of the path being read, or
+   * 0.
    */
   readonly progress: Int32Array;
 }
 
-/** A fragment that was not as it should be. */
 export type FragmentFinding = { readonly number: number } & FragmentFailure;
 
 export interface PieceResult {
@@ -63,11 +60,10 @@ export interface PieceResult {
   readonly findings: readonly FragmentFinding[];
 }
 
-/** How a piece lies in its slot. */
 export interface PieceLayout {
   readonly fragmentBytes: number;
   readonly ranges: readonly FragmentRange[];
-  /** The first byte of every fragment that the slot has room for. */
+  /** Offset in each fragment at which the slot's copy starts. */
   readonly base: number;
   readonly stride: number;
   /** Where the wanted bytes begin, from the start of the slot. */
@@ -95,9 +91,9 @@ export function pieceBytes(piece: Placed): number {
   return (piece.data + piece.parity) * pieceLayout(piece).stride;
 }
 
-export function readPieces(argument: ReadArgument, setting: TaskSetting): PieceResult[] {
-  const slab = setting.slabOf(argument.slab);
-  return argument.pieces.map((piece) => new PieceReader(piece, slab, argument, setting).read());
+export function readPieces(argument: ReadArgument, context: TaskContext): PieceResult[] {
+  const slab = context.slabOf(argument.slab);
+  return argument.pieces.map((piece) => new PieceReader(piece, slab, argument, context).read());
 }
 
 class PieceReader {
@@ -105,17 +101,17 @@ class PieceReader {
   readonly #layout: PieceLayout;
   readonly #slab: Slab;
   readonly #argument: ReadArgument;
-  readonly #setting: TaskSetting;
+  readonly #context: TaskContext;
   readonly #reader: FragmentReader;
   readonly #findings: FragmentFinding[] = [];
 
-  constructor(piece: Piece, slab: Slab, argument: ReadArgument, setting: TaskSetting) {
+  constructor(piece: Piece, slab: Slab, argument: ReadArgument, context: TaskContext) {
     this.#piece = piece;
     this.#layout = pieceLayout(piece);
     this.#slab = slab;
     this.#argument = argument;
-    this.#setting = setting;
-    this.#reader = setting.readerOf(argument.clusterId);
+    this.#context = context;
+    this.#reader = context.readerOf(argument.clusterId);
   }
 
   read(): PieceResult {
@@ -124,7 +120,7 @@ class PieceReader {
     return { kind: isThere ? 'ok' : 'lost', findings: this.#findings };
   }
 
-  /** Computes the lost ranges from as many other fragments as there are data fragments. */
+  /** Reconstructs the lost ranges from `data` other fragments. */
   #reconstruct(lost: readonly FragmentRange[]): boolean {
     const { data, parity, offset } = this.#piece;
     if (parity === 0) return false;
@@ -143,12 +139,12 @@ class PieceReader {
     }
     if (count < data) return false;
     const wanted = lost.reduce((mask, { number }) => mask | (1n << BigInt(number)), 0n);
-    const coder = this.#setting.coderOf(this.#piece);
+    const coder = this.#context.coderOf(this.#piece);
     coder.reconstruct(this.#slab, offset + from - base, stride, to - from, present, wanted);
     return true;
   }
 
-  /** Reads and verifies a range of a fragment; false when that cannot be, which is noted. */
+  /** Reads and verifies a range of a fragment. On failure, records a finding and returns false. */
   #readRange({ number, from, to }: FragmentRange): boolean {
     const { blob, stripe, offset, offsets, digests } = this.#piece;
     const path = must(this.#piece.paths[number], 'a path for each fragment');

@@ -6,10 +6,10 @@ import type { Manifest } from './manifest.js';
 import type { StripeRange } from './stripe-layout.js';
 
 /**
- * The ranges, which adjoin, one behind the other. Errors: those of a read, the first one.
+ * Concatenates adjacent ranges. Throws the first error of a read.
  *
- * Memory for the value is taken when the first bytes are there, not when they are asked for: a
- * buffer that is young when it is dropped costs a small collection, one that waited a full one.
+ * The buffer is allocated when the first bytes arrive: a young buffer is freed by a minor
+ * collection, an old one needs a full collection.
  */
 export async function readStripes(
   manifest: Manifest,
@@ -18,10 +18,10 @@ export async function readStripes(
 ): Promise<Buffer> {
   const length = ranges.reduce((sum, { from, to }) => sum + to - from, 0);
   let target: Buffer | null = null;
-  // Memory of its own: the pool of small buffers would keep it alive with others.
+  // A pooled buffer would keep others alive.
   const memory = (): Buffer => (target ??= Buffer.allocUnsafeSlow(length));
   let at = 0;
-  // All of them end before this does, so that nobody writes to memory that was given up.
+  // Waits for all reads even after a failure, since they write to the buffer.
   await inLanes(ranges.length, limits.blobStreamStripes, (index) => {
     const range = must(ranges[index], 'the range is one of them');
     const place = at;

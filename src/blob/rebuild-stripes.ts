@@ -1,11 +1,10 @@
 /**
- * The tasks of repair in compute threads: one makes fragments of many stripes anew from others that
- * are sound, the others read back what devices have written.
+ * Compute tasks of repair: rebuild fragments of many stripes, and read back written fragments.
  *
  *   sources of all stripes, in long reads -> verified -> the wanted ones computed -> sealed
  *
- * Invariant: a fragment that was made anew has the digest that the manifest names, or the task says
- * that it has not; nothing is ever made from bytes that were not verified.
+ * Invariant: only verified bytes are used, and a rebuilt fragment has the digest in the manifest or
+ * is reported as inconsistent.
  */
 import { assert, must } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -17,10 +16,11 @@ import {
   type WrittenFragment,
 } from '../device/index.js';
 import type { Slab } from '../kernel/index.js';
+import type { FragmentFinding } from './read-pieces.js';
 import type { Code } from './redundancy.js';
-import type { StripeFinding, StripeToCheck } from './scrub-stripe.js';
+import type { StripeToCheck } from './scrub-stripe.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskSetting } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-setting.js';
 
 export interface StripeInSlot extends Code {
   /** Of a slot in the slab that has room for the whole stripe, headers included. */
@@ -31,7 +31,7 @@ export interface StripeInSlot extends Code {
   readonly length: number;
   /** For each fragment, from the manifest. */
   readonly digests: readonly number[];
-  /** Fragments to make from others. */
+  /** Fragments to rebuild. */
   readonly wanted: readonly number[];
 }
 
@@ -50,13 +50,12 @@ export interface RebuildArgument {
   readonly stripes: readonly StripeToRebuild[];
 }
 
-/** A stripe of which some fragments are to be made anew. */
 export interface PlannedStripe {
   readonly stripe: StripeToCheck;
   readonly wanted: readonly number[];
 }
 
-/** What a thread is told of stripes: what they have in common once, for messages cost by the word. */
+/** Sends each path once, because a message to a thread costs by its size. */
 export function stripesToRebuild(
   planned: readonly PlannedStripe[],
 ): Pick<RebuildArgument, 'paths' | 'stripes'> {
@@ -79,24 +78,23 @@ export function stripesToRebuild(
 }
 
 export type StripeRebuild = {
-  readonly findings: readonly StripeFinding[];
+  readonly findings: readonly FragmentFinding[];
   /** Bytes that were read. */
   readonly bytes: number;
 } & (
   | { readonly kind: 'rebuilt' }
   /** Too few sound fragments are left. */
   | { readonly kind: 'lost' }
-  /** What was computed is not what the manifest names: nothing may be written. */
+  /** A computed fragment does not match the manifest; nothing may be written. */
   | { readonly kind: 'inconsistent'; readonly number: number }
 );
 
 /**
- * Makes the wanted fragments in their places of the slots, sealed as they are written to devices.
- * The results are in the order of the stripes.
+ * Rebuilds and seals the wanted fragments in their slots. Results are in the order of the stripes.
  */
-export function rebuildStripes(argument: RebuildArgument, setting: TaskSetting): StripeRebuild[] {
-  const slab = setting.slabOf(argument.slab);
-  const reader = setting.readerOf(argument.clusterId);
+export function rebuildStripes(argument: RebuildArgument, context: TaskContext): StripeRebuild[] {
+  const slab = context.slabOf(argument.slab);
+  const reader = context.readerOf(argument.clusterId);
   const rebuilds = argument.stripes.map((stripe) => new StripeSources(stripe));
   for (;;) {
     const asked = rebuilds.flatMap((one) => one.ask().map((number) => ({ one, number })));
@@ -109,28 +107,27 @@ export function rebuildStripes(argument: RebuildArgument, setting: TaskSetting):
       else one.findings.push({ number, ...check });
     }
   }
-  return rebuilds.map((sources) => rebuild(sources, slab, setting));
+  return rebuilds.map((sources) => rebuild(sources, slab, context));
 }
 
 /** Reads as many sound fragments of a stripe as the code needs into their places of the slot. */
 class StripeSources {
   readonly stripe: StripeToRebuild;
-  readonly findings: StripeFinding[] = [];
-  /** Of one of those that were found; null while none was. */
+  readonly findings: FragmentFinding[] = [];
+  /** Of any verified fragment; null before the first. */
   header: FragmentHeader | null = null;
-  /** A bit for each fragment that is there. */
+  /** A bit for each verified fragment. */
   present = 0n;
   count = 0;
   asked = 0;
   readonly stride: number;
   /**
-   * Fragments that can be read, those of the first paths first: of many stripes these are the same
-   * volumes, where they adjoin.
+   * Readable fragments, ordered by path, so that many stripes read adjacent parts of one volume.
    */
   readonly #order: readonly number[];
 
   constructor(stripe: StripeToRebuild) {
-    assert(stripe.parity > 0, 'what has no redundancy cannot be rebuilt');
+    assert(stripe.parity > 0, 'a stripe to rebuild has parity');
     this.stripe = stripe;
     this.stride = strideOf(fragmentLength(stripe, stripe.length));
     const pathOf = (number: number): number => must(stripe.paths[number], 'a path for each');
@@ -166,45 +163,45 @@ class StripeSources {
   }
 }
 
-function rebuild(sources: StripeSources, slab: Slab, setting: TaskSetting): StripeRebuild {
+function rebuild(sources: StripeSources, slab: Slab, context: TaskContext): StripeRebuild {
   const { stripe, findings, header, asked, count, present, stride } = sources;
   const bytes = asked * stride;
   if (count < stripe.data || header === null) return { kind: 'lost', findings, bytes };
-  const number = makeWanted(stripe, present, header, slab, setting);
+  const number = makeWanted(stripe, present, header, slab, context);
   if (number !== null) return { kind: 'inconsistent', number, findings, bytes };
   return { kind: 'rebuilt', findings, bytes };
 }
 
 /**
- * Makes the wanted fragments from those that are `present`, a bit for each, and seals them. Returns
- * the first that is not what the manifest names, or null.
+ * Computes and seals the wanted fragments from the `present` ones (a bit each). Returns the first
+ * that does not match the manifest, or null.
  */
 export function makeWanted(
   stripe: StripeInSlot,
   present: bigint,
   header: FragmentHeader,
   slab: Slab,
-  setting: TaskSetting,
+  context: TaskContext,
 ): number | null {
   const { offset, length, wanted, digests } = stripe;
   const bytes = fragmentLength(stripe, length);
   const stride = strideOf(bytes);
   const mask = wanted.reduce((bits, number) => bits | (1n << BigInt(number)), 0n);
   const start = offset + limits.blockBytes;
-  setting.coderOf(stripe).reconstruct(slab, start, stride, bytes, present, mask);
+  context.coderOf(stripe).reconstruct(slab, start, stride, bytes, present, mask);
   for (const number of wanted) {
-    const digest = sealAgain({ ...header, number }, offset + number * stride, slab, setting);
+    const digest = sealAgain({ ...header, number }, offset + number * stride, slab, context);
     if (digest !== digests[number]) return number;
   }
   return null;
 }
 
-/** Seals a fragment whose data is in place; all but its number is as in the others' headers. */
+/** Seals a fragment whose data is in place. Headers in a stripe differ only in the number. */
 function sealAgain(
   header: FragmentHeader,
   at: number,
   slab: Slab,
-  { kernel }: TaskSetting,
+  { kernel }: TaskContext,
 ): number {
   const { bytes, blockBytes } = header;
   const checksums = new Uint32Array(Math.ceil(bytes / blockBytes));
@@ -219,13 +216,13 @@ function sealAgain(
 export interface ReadBackArgument {
   readonly slab: PostedSlab;
   readonly clusterId: Uint8Array;
-  /** Each goes to memory that nobody else uses. */
+  /** Their targets in the slab must not overlap. */
   readonly fragments: readonly PlacedFragment[];
 }
 
-export function readBack(argument: ReadBackArgument, setting: TaskSetting): FragmentRead[] {
+export function readBack(argument: ReadBackArgument, context: TaskContext): FragmentRead[] {
   const { slab, clusterId, fragments } = argument;
-  return setting.readerOf(clusterId).readBack(fragments, setting.slabOf(slab).bytes);
+  return context.readerOf(clusterId).readBack(fragments, context.slabOf(slab).bytes);
 }
 
 export interface VerifyArgument {
@@ -233,10 +230,10 @@ export interface VerifyArgument {
   readonly fragments: readonly WrittenFragment[];
 }
 
-/** `readBack` for fragments whose bytes nobody needs. */
+/** Like `readBack`, but discards the bytes. */
 export function verifyFragments(
   { clusterId, fragments }: VerifyArgument,
-  setting: TaskSetting,
+  context: TaskContext,
 ): FragmentRead[] {
-  return setting.readerOf(clusterId).verify(fragments);
+  return context.readerOf(clusterId).verify(fragments);
 }

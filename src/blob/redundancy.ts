@@ -1,7 +1,6 @@
 /**
- * How much of a value may be lost: the mode that a store or a part of its keys chose, and the code
- * that it means. All modes are one code of `data` + `parity` fragments, any `data` of which are
- * the value: NONE is 1 + 0, MIRROR of n copies 1 + (n - 1), PARITY k + m.
+ * Redundancy modes of a store or a key prefix. Each is a code of `data` + `parity` fragments, any
+ * `data` of which restore the value: NONE is 1 + 0, MIRROR of n copies 1 + (n - 1), PARITY k + m.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -13,16 +12,16 @@ export type Redundancy =
 
 /** Fragments of a stripe. */
 export interface Code {
-  /** Fragments that hold the value, from 1; any so many fragments give it back. */
+  /** At least 1; any `data` fragments restore the stripe. */
   readonly data: number;
-  /** Fragments beyond them, from 0. */
+  /** At least 0. */
   readonly parity: number;
 }
 
 export interface DurableCode extends Code {
   /**
-   * A write is refused unless data + `spare` fragments are durable when it is acknowledged, so
-   * that so many may be lost at once after a write in bad times: from 0 to parity.
+   * From 0 to `parity`. A write is acknowledged only when data + `spare` fragments are durable, so
+   * even a degraded write survives the loss of `spare` fragments.
    */
   readonly spare: number;
 }
@@ -33,7 +32,7 @@ export interface RedundancyRule {
   readonly redundancy: Redundancy;
 }
 
-/** The code of a mode. Throws THEMIS_CONFIG_INVALID. */
+/** Throws THEMIS_CONFIG_INVALID. */
 export function codeOfRedundancy(redundancy: Redundancy): Code {
   switch (redundancy.mode) {
     case 'NONE':
@@ -52,7 +51,7 @@ export function codeOfRedundancy(redundancy: Redundancy): Code {
   }
 }
 
-/** A code with the fragments that must be durable beyond `data`; by default half of the parity. */
+/** The default `spare` is half of the parity, rounded up. */
 export function durableCode(code: Code, spare?: number): DurableCode {
   const value = spare ?? Math.ceil(code.parity / 2);
   if (isCount(value, 0) && value <= code.parity) return { ...code, spare: value };
@@ -65,7 +64,7 @@ export class RedundancyRules {
   /** Longest prefix first. */
   readonly #rules: readonly { readonly prefix: Uint8Array; readonly code: DurableCode }[];
 
-  /** Throws THEMIS_CONFIG_INVALID. `spare` holds wherever a code has so much parity. */
+  /** Throws THEMIS_CONFIG_INVALID. `spare` is capped at the parity of each prefix. */
   constructor(all: Redundancy, rules: readonly RedundancyRule[] = [], spare?: number) {
     if (rules.length > limits.redundancyRulesMax) {
       throw invalid(`${rules.length} prefixes, at most ${limits.redundancyRulesMax}`);
@@ -82,7 +81,7 @@ export class RedundancyRules {
     if (names.size < rules.length) throw invalid('a prefix is given twice');
   }
 
-  /** The widest code of all: so many devices are of use. */
+  /** Fragments of the widest code, and so the number of devices needed. */
   get width(): number {
     const codes = [this.#default, ...this.#rules.map(({ code }) => code)];
     return Math.max(...codes.map(({ data, parity }) => data + parity));

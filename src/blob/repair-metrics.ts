@@ -1,4 +1,4 @@
-/** What repair and scrub count. Names follow the first system's where it had them. */
+/** Metrics of repair and scrub. */
 import {
   type Counter,
   type Gauge,
@@ -8,7 +8,9 @@ import {
 } from '../telemetry/index.js';
 import { type ShardStatus, statusCodes } from './shard-health-report.js';
 
-/** The label `spare`: how many more fragments a document can lose. Bounded, whatever the codes. */
+/**
+ * The label `spare`: how many more fragments a document can lose. The set is fixed for all codes.
+ */
 export const spareLabels = ['lost', '0', '1', '2', '3', 'more'] as const;
 export type SpareLabel = (typeof spareLabels)[number];
 
@@ -35,7 +37,7 @@ export function spareLabel(spare: number): SpareLabel {
   return spareLabels[spare + 1] ?? 'more';
 }
 
-/** Sets the gauges. `spares`: as `countLacking` takes them. */
+/** Sets the gauges. `spares`: see ShardFacts. */
 export function showRedundancy(
   metrics: Pick<RepairMetrics, 'health' | 'degradedDocuments' | 'documentsBySpare'>,
   status: ShardStatus,
@@ -82,7 +84,7 @@ export function defineRepairMetrics(arena: MetricsArena, shardId: string): Repai
     ),
     fragmentsVerified: counter('fragments_verified_total', 'Fragments that the scrub found sound.'),
     fragmentsDamaged: counter('fragments_damaged_total', 'Fragments that were found damaged.'),
-    fragmentsRebuilt: counter('fragments_rebuilt_total', 'Fragments that were made anew.'),
+    fragmentsRebuilt: counter('fragments_rebuilt_total', 'Fragments that were rebuilt.'),
     readBytes: counter('repair_read_bytes_total', 'Bytes read from devices to repair.'),
     scrubAgeSeconds: arena.gauge(
       'themis_shard_scrub_age_seconds',

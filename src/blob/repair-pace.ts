@@ -1,4 +1,4 @@
-/** Repair lets the foreground go first: before each stripe it waits while there is other work. */
+/** Gives the foreground priority: repair waits before each stripe while there is other work. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
@@ -10,22 +10,24 @@ export interface PaceDeps {
   readonly isBusy: () => boolean;
 }
 
-/** How often the foreground is looked at while a stripe waits, in milliseconds. */
+/** Interval at which waiting stripes poll the foreground, in milliseconds. */
 const stepMs = 1;
 
 interface PacedWaiter {
-  /** When it may go on beside the foreground. */
+  /** From then on the stripe may run although the foreground is busy. */
   readonly untilMs: number;
-  readonly goOn: () => void;
+  readonly resume: () => void;
 }
 
 export class RepairPace {
   readonly #deps: PaceDeps;
-  /** In the order in which they came. */
+  /** Oldest first. */
   #waiting: PacedWaiter[] = [];
   #timer: TimerHandle | null = null;
-  /** When the present span of repairYieldMs began, and who went on in it beside the foreground. */
-  #spanBegan = Number.NEGATIVE_INFINITY;
+  /**
+   * Start of the current window of `repairYieldMs`; `#passed` counts the stripes admitted in it.
+   */
+  #windowBeganMs = Number.NEGATIVE_INFINITY;
   #passed = 0;
   #isStopped = false;
 
@@ -34,45 +36,44 @@ export class RepairPace {
   }
 
   /**
-   * Resolves when the foreground is idle. A store that is always busy is repaired all the same:
-   * after repairYieldMs a few go on, and a few more after each further such time. Throws
-   * THEMIS_CLOSED once it was stopped.
+   * Resolves when the foreground is idle. So that a busy store is still repaired, a few stripes are
+   * admitted in each `repairYieldMs`. Throws THEMIS_CLOSED after `stop`.
    */
-  async turn(): Promise<void> {
+  async admit(): Promise<void> {
     const { clock, isBusy } = this.#deps;
     if (!this.#isStopped && isBusy()) {
       const untilMs = clock.monotonicMs() + limits.repairYieldMs;
-      await new Promise<void>((goOn) => {
-        this.#waiting.push({ untilMs, goOn });
-        this.#lookSoon();
+      await new Promise<void>((resume) => {
+        this.#waiting.push({ untilMs, resume });
+        this.#poll();
       });
     }
     if (this.#isStopped) throw stoppedError();
   }
 
-  /** Repairs under way: what foreground work waits for is often the device that is rebuilt. */
-  most(idleMax: number): number {
+  /** Bound of concurrent repairs; lower under load, which often needs the device being rebuilt. */
+  concurrency(idleMax: number): number {
     return this.#deps.isBusy() ? Math.min(limits.busyRepairsMax, idleMax) : idleMax;
   }
 
-  #lookSoon(): void {
+  #poll(): void {
     this.#timer ??= this.#deps.timers.after(stepMs, () => {
       this.#timer = null;
       const now = this.#deps.clock.monotonicMs();
       const isBusy = this.#deps.isBusy();
-      this.#waiting = this.#waiting.filter(({ untilMs, goOn }) => {
+      this.#waiting = this.#waiting.filter(({ untilMs, resume }) => {
         if (isBusy && !this.#mayPass(now, untilMs)) return true;
-        goOn();
+        resume();
         return false;
       });
-      if (this.#waiting.length > 0) this.#lookSoon();
+      if (this.#waiting.length > 0) this.#poll();
     });
   }
 
   #mayPass(now: number, until: number): boolean {
     if (now < until) return false;
-    if (now >= this.#spanBegan + limits.repairYieldMs) {
-      this.#spanBegan = now;
+    if (now >= this.#windowBeganMs + limits.repairYieldMs) {
+      this.#windowBeganMs = now;
       this.#passed = 0;
     }
     if (this.#passed >= limits.busyRepairsMax) return false;
@@ -89,7 +90,7 @@ export class RepairPace {
     this.#isStopped = true;
     this.#timer?.cancel();
     this.#timer = null;
-    for (const { goOn } of this.#waiting) goOn();
+    for (const { resume } of this.#waiting) resume();
     this.#waiting = [];
   }
 }

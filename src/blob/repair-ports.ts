@@ -1,11 +1,11 @@
-/** What repair needs from the layers around it; the engine provides it, and tests a twin. */
+/** The catalog, devices and pins that repair depends on. */
 import type { DeviceRole, DeviceView, FragmentName, FragmentPlace } from '../device/index.js';
 import type { BlobEntry } from '../state/index.js';
 import type { BlobDevices } from './blob-ports.js';
 
 /** The blobs that readable values name. */
 export interface BlobListing {
-  /** Up to `count` blobs behind `after`, in the order of their numbers. */
+  /** Up to `count` blobs after `after`, in ascending order. */
   list(after: number, count: number): Promise<readonly BlobEntry[]>;
 }
 
@@ -14,7 +14,7 @@ export type RepairDeviceView = Pick<
   'number' | 'path' | 'role' | 'state' | 'why' | 'isWritable' | 'liveBytes'
 >;
 
-/** As DeviceSet documents them. */
+/** See DeviceSet. */
 export interface RepairDevices
   extends Pick<BlobDevices, 'append' | 'locate' | 'readPlace' | 'forgetFragment'> {
   readonly devices: readonly RepairDeviceView[];
@@ -29,7 +29,7 @@ export interface RepairDevices
   removeDevice(device: number): Promise<void>;
 }
 
-/** Blobs that may not be forgotten while they are worked on. */
+/** A pin delays the deletion of a blob. */
 export interface RepairBlobs {
   pin(blob: number): void;
   unpin(blob: number): void;

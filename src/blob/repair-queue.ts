@@ -1,15 +1,13 @@
 /**
- * Blobs that wait to be repaired: those that can lose the least come first, then those that wait
- * longest. What is lost already comes last: it waits for devices to come back. A blob that could
- * not be repaired is parked and tried again, ever more rarely, and never stands in the way of the
- * others.
+ * Blobs that wait for repair: least redundancy first, then oldest first. Lost blobs come last,
+ * since they need a device to return. A failed repair is parked with exponential back-off, so it
+ * never blocks others.
  *
- *   ready <--> taken (it is being repaired) --> done
+ *   ready <--> taken (being repaired) --> done
  *     ^--- parked <--/
  *
- * Ready and parked blobs are in a heap each, those that are taken in none. A blob that changes its
- * place is pushed anew under another version; what is in the heaps under an older one is passed
- * over when it comes up.
+ * Ready and parked blobs have a heap each. A blob that moves is pushed again with a new version,
+ * and items with an old version are skipped.
  */
 import TinyQueue from 'tinyqueue';
 import { limits } from '../config/index.js';
@@ -25,7 +23,7 @@ interface QueuedBlob {
   isTaken: boolean;
 }
 
-/** Holds the order's keys as they were: those of the entry may change while it is in a heap. */
+/** Copies the sort keys, because those of the entry may change while the item is in a heap. */
 interface Item {
   readonly entry: QueuedBlob;
   readonly version: number;
@@ -52,8 +50,8 @@ export class RepairQueue {
   }
 
   /**
-   * Puts a blob in line, or takes note of what it can lose by now. False when the queue is full:
-   * the next survey finds it again.
+   * Queues a blob, or updates its redundancy. Returns false if the queue is full, unless
+   * `isForced`; the next survey finds the blob again.
    */
   add(blob: number, spare: number, nowMs: number, isForced = false): boolean {
     const known = this.#entries.get(blob);
@@ -66,7 +64,7 @@ export class RepairQueue {
       return true;
     }
     if (spare === known.spare) return true;
-    // What is worse than it was is tried at once, unless it is beyond help.
+    // A blob that lost more redundancy is retried at once, unless it is lost.
     if (spare < known.spare && spare >= 0) known.readyAtMs = Math.min(known.readyAtMs, nowMs);
     known.spare = spare;
     if (known.isTaken) return true;
@@ -74,9 +72,9 @@ export class RepairQueue {
     return true;
   }
 
-  /** Up to `count` blobs to repair now, the first ones; they are the caller's until told back. */
+  /** Takes up to `count` ready blobs. The caller ends each with `done`, `park` or `giveBack`. */
   take(nowMs: number, count: number): number[] {
-    this.#ripen(nowMs);
+    this.#promoteDue(nowMs);
     const taken: number[] = [];
     while (taken.length < count) {
       const item = this.#peekReady();
@@ -88,7 +86,7 @@ export class RepairQueue {
     return taken;
   }
 
-  /** A blob that was taken is in line again, as if it had not been. */
+  /** Returns a taken blob without counting an attempt. */
   giveBack(blob: number): void {
     const entry = this.#entries.get(blob);
     if (entry === undefined) return;
@@ -103,7 +101,7 @@ export class RepairQueue {
     this.#entries.delete(blob);
   }
 
-  /** Tries again in 60 s, then 120 s, ... up to 64 minutes. */
+  /** Retries after 60 s, then 120 s, ... up to 64 minutes. */
   park(blob: number, nowMs: number): void {
     const entry = this.#entries.get(blob);
     if (entry === undefined) return;
@@ -114,7 +112,7 @@ export class RepairQueue {
     this.#push(this.#parked, entry);
   }
 
-  /** Everything may be tried at once: something changed. */
+  /** Ends the back-off of the chosen blobs. */
   unpark(nowMs: number, isChosen: (blob: number) => boolean = () => true): void {
     for (const entry of this.#entries.values()) {
       if (entry.isTaken || entry.readyAtMs <= nowMs || !isChosen(entry.blob)) continue;
@@ -123,9 +121,8 @@ export class RepairQueue {
     }
   }
 
-  /** True while a blob may be repaired now. */
   hasReady(nowMs: number): boolean {
-    this.#ripen(nowMs);
+    this.#promoteDue(nowMs);
     return this.#peekReady() !== undefined;
   }
 
@@ -137,8 +134,8 @@ export class RepairQueue {
     return undefined;
   }
 
-  /** Parked blobs whose time has come are ready. */
-  #ripen(nowMs: number): void {
+  /** Moves parked blobs whose back-off has ended to the ready heap. */
+  #promoteDue(nowMs: number): void {
     for (let item = this.#parked.peek(); item !== undefined; item = this.#parked.peek()) {
       const { entry, version } = item;
       const isStale = version !== entry.version;
@@ -152,7 +149,7 @@ export class RepairQueue {
     entry.version += 1;
     const { version, readyAtMs } = entry;
     heap.push({ entry, version, rank: rankOf(entry), readyAtMs });
-    // What is stale never outnumbers the rest by much.
+    // Bounds the number of stale items.
     if (heap.length > 2 * this.#entries.size + 64) {
       const items = Array.from({ length: heap.length }, () => heap.pop() as Item);
       for (const item of items) if (item.version === item.entry.version) heap.push(item);

@@ -28,7 +28,7 @@ export class RepairTally {
     return this.#lastRepair;
   }
 
-  /** What went wrong last, until everything was whole. */
+  /** Cleared when a survey finds nothing missing. */
   get lastError(): string | null {
     return this.#lastError;
   }
@@ -53,7 +53,7 @@ export class RepairTally {
     this.note(error);
   }
 
-  /** Something went wrong; that the engine was stopped is nothing of that kind. */
+  /** Ignores the error of a stop. */
   note(error: ThemisError): void {
     if (error.code !== 'THEMIS_CLOSED') this.#lastError = error.message;
   }

@@ -1,5 +1,5 @@
 /**
- * Where the scrub is: the file `scrub` in the data folder, one block, twice the same
+ * The position of the scrub: the file `scrub` in the data folder, two copies of one block
  * (twin-file.ts).
  *
  *   offset  size  field
@@ -14,14 +14,14 @@
  *       64  4028  zero
  *     4092     4  CRC32C of everything before
  *
- * All integers are little-endian. It saves work and proves nothing: a note that is lost, damaged or
- * of another cluster means that a pass begins anew.
+ * All integers are little-endian. The note only saves work: if it is lost, damaged or from another
+ * cluster, the pass starts over.
  */
 import { bufferOf, readU64, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { readTwin, writeTwin } from '../device/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
-import type { TaskSetting } from './task-setting.js';
+import type { TaskContext } from './task-setting.js';
 
 const format: BlockFormat = { magic: 'THEMISSC', version: 1 };
 
@@ -74,9 +74,9 @@ export function decodeScrubNote(
   };
 }
 
-/** Runs in a compute thread. Null where there is none that can be used. */
-export function readScrubNote(place: ScrubPlace, setting: TaskSetting): ScrubNote | null {
-  const { fileSystem, kernel } = setting;
+/** Runs in a compute thread. Null if there is no usable note. */
+export function readScrubNote(place: ScrubPlace, context: TaskContext): ScrubNote | null {
+  const { fileSystem, kernel } = context;
   const read = readTwin(fileSystem, pathOf(place), (copy) =>
     decodeScrubNote(kernel, place.clusterId, copy),
   );
@@ -86,10 +86,10 @@ export function readScrubNote(place: ScrubPlace, setting: TaskSetting): ScrubNot
 /** Runs in a compute thread; durable when it returns. Throws the system's errors. */
 export function writeScrubNote(
   { place, note }: { readonly place: ScrubPlace; readonly note: ScrubNote },
-  setting: TaskSetting,
+  context: TaskContext,
 ): null {
-  const block = encodeScrubNote(setting.kernel, place.clusterId, note);
-  writeTwin(setting.fileSystem, pathOf(place), block);
+  const block = encodeScrubNote(context.kernel, place.clusterId, note);
+  writeTwin(context.fileSystem, pathOf(place), block);
   return null;
 }
 

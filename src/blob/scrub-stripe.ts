@@ -1,15 +1,12 @@
-/**
- * What the scrub does in compute threads: looks whether every fragment of a stripe is what was
- * written, and whether its parity is that of its data.
- */
+/** The compute task of the scrub: verifies every fragment of a stripe, and its parity. */
 import { must } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FragmentFailure, ReadPlace } from '../device/index.js';
+import type { ReadPlace } from '../device/index.js';
+import type { FragmentFinding } from './read-pieces.js';
 import type { Code } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskSetting } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-setting.js';
 
-/** A stripe, and where its fragments are. */
 export interface StripeToCheck extends Code {
   readonly slab: PostedSlab;
   /** Of a slot in the slab that holds the whole stripe, headers included. */
@@ -21,32 +18,29 @@ export interface StripeToCheck extends Code {
   readonly length: number;
   /** For each fragment, from the manifest. */
   readonly digests: Uint32Array;
-  /** For each fragment; null for one that is nowhere, or that is not to be read. */
+  /** For each fragment; null for one that is missing or not to be read. */
   readonly places: readonly (ReadPlace | null)[];
 }
 
-/** A fragment that is not what was written, or that cannot be read. */
-export type StripeFinding = { readonly number: number } & FragmentFailure;
-
 export interface StripeCheck {
-  /** Fragments that are not what was written, or cannot be read. */
-  readonly findings: readonly StripeFinding[];
+  /** Damaged or unreadable fragments. */
+  readonly findings: readonly FragmentFinding[];
   /** Bytes that were read from devices. */
   readonly bytes: number;
-  /** Fragments that are sound. */
+  /** Number of sound fragments. */
   readonly sound: number;
-  /** All fragments are sound, and yet the parity is not that of the data. */
+  /** All fragments are sound, but the parity does not match the data. */
   readonly parityDiffers: boolean;
 }
 
-/** Reads every fragment that is there past the system's cache, and verifies all there is to. */
-export function scrubStripe(argument: StripeToCheck, setting: TaskSetting): StripeCheck {
+/** Bypasses the page cache. */
+export function scrubStripe(argument: StripeToCheck, context: TaskContext): StripeCheck {
   const { blob, stripe, data, parity, length, offset, digests, places } = argument;
-  const slab = setting.slabOf(argument.slab);
-  const reader = setting.readerOf(argument.clusterId);
+  const slab = context.slabOf(argument.slab);
+  const reader = context.readerOf(argument.clusterId);
   const bytes = fragmentLength(argument, length);
   const stride = strideOf(bytes);
-  const findings: StripeFinding[] = [];
+  const findings: FragmentFinding[] = [];
   let read = 0;
   let sound = 0;
   for (const [number, place] of places.entries()) {
@@ -64,6 +58,6 @@ export function scrubStripe(argument: StripeToCheck, setting: TaskSetting): Stri
   const isWhole = sound === data + parity && parity > 0;
   const start = offset + limits.blockBytes;
   const parityDiffers =
-    isWhole && setting.coderOf(argument).verify(slab, start, stride, bytes) >= 0;
+    isWhole && context.coderOf(argument).verify(slab, start, stride, bytes) >= 0;
   return { findings, bytes: read, sound, parityDiffers };
 }

@@ -1,14 +1,11 @@
 /**
- * How a shard is, by rules that cannot take what is missing for well:
+ * The health of a shard's large values, which reports call documents. The first match applies:
  *
- *   a document lost more than its redundancy          FAILED
- *   repairs are under way or about to begin           REBUILDING
- *   a document lacks something, a device of the set
- *     is failed or degraded, or nothing was surveyed  DEGRADED
- *   everything was surveyed and is where it belongs   HEALTHY
- *
- * A document is a large value here. A catalog that is known to be empty is surveyed when it was
- * looked at; one that could not be read is not.
+ *   a document lost more than its redundancy                 FAILED
+ *   repairs run or are about to, or a device is rebuilding   REBUILDING
+ *   a document lacks a fragment, a device is failed or
+ *     degraded, or the catalog could not be surveyed         DEGRADED
+ *   otherwise                                                HEALTHY
  */
 export type ShardStatus = 'HEALTHY' | 'DEGRADED' | 'FAILED' | 'REBUILDING';
 
@@ -67,7 +64,7 @@ function statusOf(facts: ShardFacts): ShardStatus {
   return isWhole ? 'HEALTHY' : 'DEGRADED';
 }
 
-/** Several shards as one; `shardId` is empty. */
+/** Combines the reports of several shards; `shardId` is empty. */
 export function sumOfReports(reports: readonly ShardHealthReport[]): ShardHealthReport {
   const sum = (of: (report: ShardHealthReport) => number): number => {
     return reports.reduce((total, report) => total + of(report), 0);

@@ -316,7 +316,7 @@ export class ShardRepair {
   /** Starts as many repairs as may run. */
   #work(): void {
     if (!this.#isRunning) return;
-    const most = this.pace.most(this.#deps.places.valuesAtOnce);
+    const most = this.pace.concurrency(this.#deps.places.valuesAtOnce);
     for (const blob of this.#queue.take(this.#now, most - this.#running.size)) {
       const ended = this.#attempt(blob).finally(() => {
         this.#work();
@@ -362,7 +362,7 @@ export class ShardRepair {
       for (const watch of this.#watches) watch.rebuilt(blob);
     };
     const stripes = plans.map(({ stripe }) => stripe);
-    await repairStripes({ places, pace: () => this.pace.turn(), rebuilt }, value, stripes);
+    await repairStripes({ places, pace: () => this.pace.admit(), rebuilt }, value, stripes);
     if (isIncomplete) this.#tally.succeeded(this.#now - beganMs);
   }
 

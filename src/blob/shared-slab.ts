@@ -1,7 +1,7 @@
 /**
- * Memory that this thread and compute threads use together, in slots; allocated by its first user.
- * Sending whole buffers from thread to thread instead would save a copy and cost more: V8 collects
- * memory that comes from another thread only in full collections, every 64 MiB or so.
+ * Memory shared with compute threads, divided into slots and allocated on first use. Transferring
+ * buffers between threads would save a copy but cost more: V8 frees memory from another thread only
+ * in full collections, about every 64 MiB.
  */
 import type { RandomStream } from '../io/index.js';
 import { Slab } from '../kernel/index.js';

@@ -1,8 +1,8 @@
 /**
- * Room in the slab: page-granular, first fit, and a line for those who must wait.
+ * Allocates whole pages of the slab, first fit.
  *
- * Invariants: allocations are disjoint; free extents never touch each other; who came first is
- * served first, whatever it asks for, so that nobody starves behind smaller requests.
+ * Invariants: allocations are disjoint; free extents are never adjacent; requests are served in
+ * order, so a large one does not starve behind small ones.
  */
 import { alignUp, assert } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -17,7 +17,7 @@ interface SlabWaiter {
   readonly granted: (offset: number) => void;
 }
 
-/** Takes back a request that waits; after it was granted, does nothing. */
+/** Cancels a waiting request; does nothing once it is granted. */
 export type Withdraw = () => void;
 
 export class SlabAllocator {
@@ -39,18 +39,18 @@ export class SlabAllocator {
     return this.#freeBytes;
   }
 
-  /** Requests in line. */
+  /** Number of waiting requests. */
   get waiting(): number {
     return this.#waiting.length;
   }
 
   /**
-   * Calls `granted` with the offset of `bytes` contiguous bytes: at once, or when those who came
-   * before were served and room is free. The room is the caller's until it is freed.
+   * Calls `granted` with the offset of `bytes` contiguous bytes, synchronously if there is room and
+   * no earlier request waits.
    */
   request(bytes: number, granted: (offset: number) => void): Withdraw {
     const whole = alignUp(bytes, limits.blockBytes);
-    assert(whole > 0 && whole <= this.byteLength, 'the slab can hold what is asked for');
+    assert(whole > 0 && whole <= this.byteLength, 'a request fits in the slab');
     const offset = this.take(bytes);
     if (offset >= 0) {
       granted(offset);
@@ -66,10 +66,10 @@ export class SlabAllocator {
     return this.#waiting.length === 0 ? this.#take(alignUp(bytes, limits.blockBytes)) : -1;
   }
 
-  /** Gives room back and serves whoever can be served now. */
+  /** Also grants waiting requests that fit now. */
   free(offset: number): void {
     const bytes = this.#taken.get(offset);
-    assert(bytes !== undefined, 'what is freed was taken');
+    assert(bytes !== undefined, 'a freed slot was allocated');
     this.#taken.delete(offset);
     this.#giveBack({ offset, bytes });
     this.#freeBytes += bytes;

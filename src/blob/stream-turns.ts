@@ -1,4 +1,4 @@
-/** Streams take turns: some are written at once, more wait in the order of their calls. */
+/** Bounds concurrent streams; further ones wait in the order of their calls. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 
@@ -7,13 +7,13 @@ interface StreamWaiter {
   readonly fail: (error: ThemisError) => void;
 }
 
-export class StreamTurns {
+export class StreamLimiter {
   #running = 0;
   readonly #waiting = new Set<StreamWaiter>();
 
   /**
-   * Resolves when a stream may be written; `leave` ends its turn. Errors: THEMIS_OVERLOADED when
-   * too many wait, THEMIS_ABORTED when the signal fires before, and what `close` is given.
+   * Resolves when the stream may start; `leave` must follow. Errors: THEMIS_OVERLOADED if too many
+   * wait, THEMIS_ABORTED if the signal fires first, and the error passed to `close`.
    */
   async enter(signal?: AbortSignal): Promise<void> {
     if (this.#running < limits.blobStreamsMax) {
@@ -32,7 +32,7 @@ export class StreamTurns {
         const waiting = { begin: resolve, fail: reject };
         this.#waiting.add(waiting);
         abort = () => {
-          // The turn may have come in the same moment: then the stream itself is aborted.
+          // If the stream was just admitted, it handles the signal itself.
           if (this.#waiting.delete(waiting)) reject(abortedStream(signal));
         };
         signal?.addEventListener('abort', abort);
@@ -42,7 +42,7 @@ export class StreamTurns {
     }
   }
 
-  /** The next stream in line takes the place of one that ended. */
+  /** Admits the next waiting stream. */
   leave(): void {
     for (const next of this.#waiting) {
       this.#waiting.delete(next);
@@ -52,14 +52,13 @@ export class StreamTurns {
     this.#running -= 1;
   }
 
-  /** Fails those that wait. */
+  /** Rejects waiting streams. */
   close(error: ThemisError): void {
     for (const { fail } of this.#waiting) fail(error);
     this.#waiting.clear();
   }
 }
 
-/** The error of a stream whose caller gave it up. */
 export function abortedStream(signal?: AbortSignal): ThemisError {
   const message = 'The stream of a value was aborted; nothing of it is kept.';
   return new ThemisError('THEMIS_ABORTED', message, signal?.reason);

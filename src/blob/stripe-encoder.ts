@@ -1,16 +1,16 @@
-/** Encodes stripes in compute threads: those that wait share a task. */
+/** Encodes stripes in compute threads; waiting stripes share a task. */
 import type { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { EncodeArgument, StripeToEncode } from './encode-stripes.js';
 import { asThemisError } from './task-error.js';
-import { TaskLine } from './task-line.js';
+import { TaskBatcher } from './task-line.js';
 
 export class StripeEncoder {
-  readonly #line: TaskLine<StripeToEncode, Uint32Array>;
+  readonly #batcher: TaskBatcher<StripeToEncode, Uint32Array>;
 
   constructor(compute: BlobCompute, common: Omit<EncodeArgument, 'stripes'>) {
-    this.#line = new TaskLine<StripeToEncode, Uint32Array>({
+    this.#batcher = new TaskBatcher<StripeToEncode, Uint32Array>({
       run: async (stripes) => {
         const digests = await compute.run('encode-stripes', { ...common, stripes });
         let end = 0;
@@ -25,13 +25,13 @@ export class StripeEncoder {
     });
   }
 
-  /** Encodes a stripe; calls back with the digests of its fragments, or with an error. */
+  /** `done` receives the digests of the stripe's fragments. */
   add(
     stripe: StripeToEncode,
     done: (digests: Uint32Array) => void,
     failed: (error: ThemisError) => void,
   ): void {
-    this.#line
+    this.#batcher
       .run(stripe)
       .then(done)
       .catch((error: unknown) => {

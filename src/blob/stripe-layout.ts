@@ -6,8 +6,8 @@
  *
  * Every stripe but the last holds `stripeBytes` of the value, a multiple of k pages. Within a
  * stripe all fragments are equally long, and fragment i < k holds the bytes from i x length on;
- * what the value does not fill is zeros. So the padded stripe, its data fragments one behind the
- * other, begins with the value's bytes, and a healthy read puts each fragment at its final place.
+ * the rest is zeros. The concatenated data fragments (the padded stripe) therefore begin with the
+ * value's bytes, and a healthy read puts each fragment at its final place.
  *
  * In the slab a stripe is a slot of k + m strides: fragment i from slot + i x stride on, a page for
  * its header, then its data, then zeros up to the next page: as it lies on its device.
@@ -16,7 +16,7 @@ import { alignUp, assert } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Code } from './redundancy.js';
 
-/** Fragments are whole cache lines long, so that no kernel has a rest to do. */
+/** Fragments are whole cache lines long, so that kernels have no remainder to handle. */
 const fragmentStep = 64;
 
 export interface BlobLayout extends Code {
@@ -65,7 +65,7 @@ export function stripeLength({ length, stripeBytes }: BlobLayout, stripe: number
   return Math.min(stripeBytes, length - stripe * stripeBytes);
 }
 
-/** Bytes of data in each fragment of a stripe that holds so many bytes of the value. */
+/** Bytes of data in each fragment of a stripe that holds `stripeBytes` of the value. */
 export function fragmentLength({ data }: Code, stripeBytes: number): number {
   return alignUp(Math.ceil(stripeBytes / data), fragmentStep);
 }
@@ -104,8 +104,8 @@ export function stripeRanges(layout: BlobLayout, start: number, end: number): St
 }
 
 /**
- * The data fragments that hold a part of a stripe whose fragments have `fragmentBytes`, widened to
- * whole blocks of `blockBytes`, since only those can be verified. Adjoining in the padded stripe.
+ * The data fragments that hold a part of a stripe, widened to whole blocks, since only those can be
+ * verified. The ranges are adjacent in the padded stripe.
  */
 export function fragmentRanges(
   range: StripeRange,

@@ -1,9 +1,9 @@
 /**
- * One stripe on its way: from its slot in the slab to as many devices as it has fragments. A device
- * that refuses a fragment is replaced by one that has none of this stripe yet, while there is one.
+ * Writes the fragments of one stripe from its slot to distinct devices. A refused fragment is
+ * retried on a device that has none of this stripe.
  *
  *   encoded -> placed -> sufficient (data + spare durable) -> answered (no device reads the slot)
- *                    \-> insufficient: so many refused that it cannot become sufficient
+ *                    \-> insufficient: too many devices refused
  */
 
 import { assert, must, ThemisError } from '../base/index.js';
@@ -44,30 +44,29 @@ export class StripeWrite {
   readonly #deps: StripeDeps;
   readonly #listener: StripeListener;
   readonly #stride: number;
-  /** The device of each fragment, `nowhere` when none took it. */
+  /** The device of each fragment, or `nowhere`. */
   #devices: Int32Array = new Int32Array(0);
   readonly #isPending: boolean[] = [];
-  /** Devices that were handed a fragment of this stripe, whatever they answered. */
-  readonly #asked = new Set<number>();
+  /** Devices that were sent a fragment of this stripe, including those that refused it. */
+  readonly #tried = new Set<number>();
   #pending = 0;
   #durable = 0;
   #verdict: 'open' | 'sufficient' | 'insufficient' = 'open';
   #lastError: ThemisError | null = null;
 
-  constructor(shape: StripeShape, parts: StripeDeps, listener: StripeListener) {
+  constructor(shape: StripeShape, deps: StripeDeps, listener: StripeListener) {
     this.shape = shape;
-    this.#deps = parts;
+    this.#deps = deps;
     this.#listener = listener;
     this.#stride = strideOf(fragmentLength(shape.code, shape.length));
   }
 
-  /** Hands the encoded fragments to devices. */
   place(): void {
     const { code, blob, stripe } = this.shape;
     const usable = this.#deps.choice.usable(code.data + code.spare);
     const devices = placeFragments(code, usable, blob, stripe);
     if (devices === null) {
-      this.#judge(tooFewDevices(code, usable.length, this.#deps.choice));
+      this.#decide(tooFewDevices(code, usable.length, this.#deps.choice));
       this.#listener.answered(this);
       return;
     }
@@ -75,18 +74,17 @@ export class StripeWrite {
     // Counted before any is sent: a device may refuse at once.
     const placed = [...devices.keys()].filter((number) => devices[number] !== nowhere);
     this.#pending = placed.length;
-    for (const number of placed) this.#asked.add(must(devices[number], 'a device each'));
+    for (const number of placed) this.#tried.add(must(devices[number], 'a device each'));
     for (const number of placed) this.#append(number, must(devices[number], 'a device each'));
   }
 
-  /** Devices that have not answered yet. */
   *pendingDevices(): Iterable<number> {
     for (const [number, device] of this.#devices.entries()) {
       if (this.#isPending[number] === true) yield device;
     }
   }
 
-  /** Fragments that are not durable, so far. */
+  /** Fragments that are not durable yet. */
   *missing(): Iterable<FragmentName> {
     const { blob, stripe } = this.shape;
     for (const [number, device] of this.#devices.entries()) {
@@ -98,7 +96,7 @@ export class StripeWrite {
   #append(number: number, device: number): void {
     const { blob, stripe, offset } = this.shape;
     this.#isPending[number] = true;
-    this.#asked.add(device);
+    this.#tried.add(device);
     const start = offset + number * this.#stride;
     const name = { blob, stripe, number };
     const { devices, slab } = this.#deps;
@@ -123,21 +121,21 @@ export class StripeWrite {
       }
     }
     this.#pending -= 1;
-    this.#judge(null);
+    this.#decide(null);
     if (this.#pending === 0) this.#listener.answered(this);
   }
 
-  /** A usable device that has, and was asked for, nothing of this stripe. */
+  /** A usable device that was not sent a fragment of this stripe. */
   #anotherDevice(): number | undefined {
     const { choice } = this.#deps;
     const { code } = this.shape;
-    const isFree = (device: number): boolean => !this.#asked.has(device);
+    const isFree = (device: number): boolean => !this.#tried.has(device);
     const prompt = choice.usable(code.data + code.spare).find(isFree);
-    // A slow one is better than none.
+    // Falls back to slow devices.
     return prompt ?? choice.usable(Number.POSITIVE_INFINITY).find(isFree);
   }
 
-  #judge(refusal: ThemisError | null): void {
+  #decide(refusal: ThemisError | null): void {
     if (this.#verdict !== 'open') return;
     const { code } = this.shape;
     const least = code.data + code.spare;
@@ -163,7 +161,6 @@ export class StripeWrite {
   }
 }
 
-/** The error of a write that finds too few usable devices. */
 export function tooFewDevices(
   code: DurableCode,
   usable: number,

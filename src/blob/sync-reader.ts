@@ -1,16 +1,16 @@
-/** Reads that must return with the value: what the reading threads do, done by this one. */
+/** Synchronous reads: runs the reading task in the calling thread. */
 import { assert, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, planPiece } from './piece-plan.js';
-import { type JudgeDeps, ReadJudge } from './read-judge.js';
+import { ReadTriage, type TriageDeps } from './read-judge.js';
 import { pieceLayout, readPieces } from './read-pieces.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
-import { type TaskDeps, TaskSetting } from './task-setting.js';
+import { TaskContext, type TaskDeps } from './task-setting.js';
 
-export interface SyncReaderDeps extends TaskDeps, JudgeDeps {
+export interface SyncReaderDeps extends TaskDeps, TriageDeps {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;
   readonly clusterId: Uint8Array;
   readonly slab: SharedSlab;
@@ -18,14 +18,14 @@ export interface SyncReaderDeps extends TaskDeps, JudgeDeps {
 
 export class SyncReader {
   readonly #deps: SyncReaderDeps;
-  readonly #judge: ReadJudge;
-  /** Made by the first read. */
-  #setting: TaskSetting | null = null;
+  readonly #triage: ReadTriage;
+  /** Created by the first read. */
+  #context: TaskContext | null = null;
   readonly #progress = new Int32Array(1);
 
   constructor(deps: SyncReaderDeps) {
     this.#deps = deps;
-    this.#judge = new ReadJudge(deps);
+    this.#triage = new ReadTriage(deps);
   }
 
   /**
@@ -43,8 +43,8 @@ export class SyncReader {
   }
 
   close(): void {
-    this.#setting?.close();
-    this.#setting = null;
+    this.#context?.close();
+    this.#context = null;
   }
 
   #readStripe(manifest: Manifest, range: StripeRange, target: Uint8Array, at: number): void {
@@ -71,7 +71,7 @@ export class SyncReader {
 
   #readInto(manifest: Manifest, range: StripeRange, offset: number): void {
     const { devices, clusterId, slab } = this.#deps;
-    this.#setting ??= new TaskSetting(this.#deps);
+    this.#context ??= new TaskContext(this.#deps);
     for (let attempt = 1; attempt <= limits.blobReadAttempts; attempt++) {
       const table = new PathTable();
       const plan = planPiece(manifest, range, offset, devices, table, () => false);
@@ -79,11 +79,11 @@ export class SyncReader {
       const pieces = [plan.piece];
       const progress = this.#progress;
       const argument = { slab: slab.posted, clusterId, paths, pieces, progress };
-      const { kind, findings } = must(readPieces(argument, this.#setting)[0], 'a result');
-      this.#judge.note(plan, findings);
+      const { kind, findings } = must(readPieces(argument, this.#context)[0], 'a result');
+      this.#triage.note(plan, findings);
       if (kind === 'ok') return;
-      if (attempt === limits.blobReadAttempts || !this.#judge.mayChange(plan)) {
-        throw this.#judge.lost(plan, findings);
+      if (attempt === limits.blobReadAttempts || !this.#triage.mayChange(plan)) {
+        throw this.#triage.lost(plan, findings);
       }
     }
     assert(false, 'the last attempt returns or throws');

@@ -1,4 +1,4 @@
-/** What a task of a thread rejected with, as an error that callers may see. */
+/** Wraps errors of compute tasks for callers. */
 import { messageOf, ThemisError } from '../base/index.js';
 
 export function asThemisError(error: unknown, what: string): ThemisError {

@@ -1,18 +1,18 @@
 /**
- * A line of pieces of work that wait for a compute thread. What comes while tasks run is the next
- * task, so that there is one message for many small pieces under load, and no waiting without.
+ * Batches work for compute threads: pieces that arrive while tasks run form the next task. Under
+ * load one message carries many pieces; when idle, none waits.
  */
 
 import { must } from '../base/index.js';
 import { queueMicrotask } from '../io/index.js';
 
-export interface LineOptions<A, R> {
+export interface BatcherOptions<A, R> {
   /** Runs one task; the results come in the order of the pieces. */
   readonly run: (pieces: A[]) => Promise<readonly R[]>;
-  /** Tasks at once. */
+  /** Concurrent tasks. */
   readonly tasksMax: number;
   readonly bytesOf: (piece: A) => number;
-  /** Of a task, unless one piece alone has more. */
+  /** Bound of one task; a larger piece runs alone. */
   readonly bytesMax: number;
 }
 
@@ -22,23 +22,23 @@ interface QueuedPiece<A, R> {
   readonly reject: (error: unknown) => void;
 }
 
-export class TaskLine<A, R> {
-  readonly #options: LineOptions<A, R>;
+export class TaskBatcher<A, R> {
+  readonly #options: BatcherOptions<A, R>;
   #waiting: QueuedPiece<A, R>[] = [];
   #running = 0;
   #isScheduled = false;
 
-  constructor(options: LineOptions<A, R>) {
+  constructor(options: BatcherOptions<A, R>) {
     this.#options = options;
   }
 
-  /** Errors: those of the task, for every piece of it. */
+  /** An error of a task rejects all its pieces. */
   run(piece: A): Promise<R> {
     return new Promise((resolve, reject) => {
       this.#waiting.push({ piece, resolve, reject });
       if (this.#isScheduled) return;
       this.#isScheduled = true;
-      // What else this turn of the event loop brings goes into the same task.
+      // Pieces of the same tick share a task.
       queueMicrotask(() => {
         this.#isScheduled = false;
         this.#next();

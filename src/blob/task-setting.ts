@@ -1,4 +1,4 @@
-/** What the compute side of blobs stands on, in a thread or inline, and what it keeps for later. */
+/** The dependencies and caches of blob tasks, in a thread or inline. */
 import { bufferOf } from '../base/index.js';
 import { FragmentReader } from '../device/index.js';
 import type { FileSystem } from '../io/index.js';
@@ -11,22 +11,21 @@ export interface TaskDeps {
   readonly coding: CodingKernel;
 }
 
-/** A slab of a store, as it travels to a thread. */
+/** A slab as it is sent to a thread. */
 export interface PostedSlab extends SlabMemory {
-  /** Tells one slab from another. */
   readonly id: number;
 }
 
-/** One for writes and one for reads of a store, and those of another. */
+/** The slabs for reads and writes of two stores. */
 const slabsMax = 4;
 
-/** Kept from task to task: slabs under their ids, coders, and open files. */
-export class TaskSetting {
+/** Keeps slabs, coders and open files between tasks. */
+export class TaskContext {
   readonly kernel: Kernel;
   readonly fileSystem: FileSystem;
   readonly #coding: CodingKernel;
   readonly #coders = new Map<string, Coder>();
-  /** The last ones used, oldest first. */
+  /** Oldest first. */
   readonly #slabs = new Map<number, Slab>();
   #reader: { readonly clusterId: string; readonly reader: FragmentReader } | null = null;
 
@@ -46,7 +45,7 @@ export class TaskSetting {
     return slab;
   }
 
-  /** The coder of a code with parity. */
+  /** The code must have parity. */
   coderOf({ data, parity }: Code): Coder {
     const name = `${data}+${parity}`;
     let coder = this.#coders.get(name);
@@ -57,13 +56,13 @@ export class TaskSetting {
     return coder;
   }
 
-  /** The reader of a cluster's fragments, with the files that it holds open. */
+  /** Cached with its open files, for one cluster at a time. */
   readerOf(clusterId: Uint8Array): FragmentReader {
     const name = bufferOf(clusterId).toString('hex');
     if (this.#reader?.clusterId === name) return this.#reader.reader;
     this.#reader?.reader.close();
-    const parts = { fileSystem: this.fileSystem, kernel: this.kernel, clusterId };
-    this.#reader = { clusterId: name, reader: new FragmentReader(parts) };
+    const deps = { fileSystem: this.fileSystem, kernel: this.kernel, clusterId };
+    this.#reader = { clusterId: name, reader: new FragmentReader(deps) };
     return this.#reader.reader;
   }
 

@@ -1,6 +1,6 @@
 /**
- * The parts of a value that is in the caller's memory. As many as there is room for go to the slab
- * at the call, and `keep` copies the others, so that the caller may use its memory again.
+ * The parts of a value in the caller's memory. Those that fit go to the slab during the call;
+ * `keep` copies the rest, so that the caller may reuse its buffer.
  */
 import { must } from '../base/index.js';
 import type { PartSource } from './blob-writer.js';
@@ -8,9 +8,9 @@ import type { PartSource } from './blob-writer.js';
 export class ValueSource implements PartSource {
   readonly #length: number;
   readonly #partBytes: number;
-  /** Null when the rest was copied. */
+  /** Null after `keep`. */
   #value: Uint8Array | null;
-  /** Copies of the parts from `#at` on. Each is collected when it was taken. */
+  /** Copies of the parts from `#at` on; each is released when taken. */
   #kept: Uint8Array[] = [];
   #at = 0;
 
@@ -37,7 +37,7 @@ export class ValueSource implements PartSource {
     // No writer waits for space.
   }
 
-  /** Copies what was not taken yet. Values that the caller never changes need no copy. */
+  /** Copies the parts that were not taken yet. */
   keep(): void {
     const value = this.#value;
     if (value === null) return;

@@ -1,4 +1,4 @@
-/** The blobs that readable values name, as the applied state has them; read on its read handle. */
+/** The blobs that readable values name, according to the applied state. */
 import type { Kernel } from '../kernel/index.js';
 import { type BlobEntry, blobEntries, highestBlob, type KeyValueStore } from '../state/index.js';
 
@@ -11,7 +11,7 @@ export class BlobCatalog {
     this.#kernel = kernel;
   }
 
-  /** Up to `count` blobs behind `after`, in the order of their numbers. Throws THEMIS_STATE_CORRUPT. */
+  /** Up to `count` blobs after `after`, in ascending order. Throws THEMIS_STATE_CORRUPT. */
   async list(after: number, count: number): Promise<readonly BlobEntry[]> {
     const found: BlobEntry[] = [];
     for await (const entry of blobEntries(this.#store, this.#kernel, after, count)) {
@@ -21,7 +21,6 @@ export class BlobCatalog {
     return found;
   }
 
-  /** The numbers of all of them. */
   async blobs(): Promise<ReadonlySet<number>> {
     const found = new Set<number>();
     for await (const { blob } of blobEntries(this.#store, this.#kernel, 0)) found.add(blob);

@@ -1,4 +1,4 @@
-/** Problems of large values and their devices, in the sentences that `health` gives. */
+/** The findings of `health` about large values and their devices. */
 import type { ThemisError } from '../base/index.js';
 import type { ShardHealthReport } from '../blob/index.js';
 import type { DeviceStatus } from '../shard/index.js';

@@ -1,10 +1,10 @@
 /**
- * Large values, as the store sees them: devices, blobs and their repair, opened with the store when
- * it has large values, otherwise with the first one, so that others pay nothing.
+ * The large values of a plain store: devices, blobs and repair. They open with the store if it has
+ * large values, otherwise with the first one.
  *
- * Unreferenced blobs are deleted when that is durable: a buffered log is synced first, so that a
- * crash never restores a name without its data. Blobs that could not be deleted take space until
- * the next open. `health` reports them, and no call fails.
+ * An unreferenced blob is deleted only once the log has that durably: a buffered log is synced
+ * first, so that a crash never restores a name without its data. Blobs that could not be deleted
+ * take space until the next open; `health` reports them, and no call fails.
  */
 import { ThemisError } from '../base/index.js';
 import {
@@ -42,11 +42,11 @@ export interface BlobLayerDeps {
   readonly options: ValidatedOptions;
   readonly identity: Identity;
   readonly catalog: BlobCatalog;
-  /** Resolves when all that the log had at the open is applied. */
+  /** Resolves when the log as it was at the open is applied. */
   readonly recovered: () => Promise<void>;
-  /** Makes all that was committed survive a power cut. */
+  /** Makes all committed entries durable. */
   readonly syncLog: () => Promise<void>;
-  /** The blob that is the value of a key now; null when it is none. */
+  /** The current value of a key, or null if that is no blob. */
   readonly find: (key: Uint8Array) => Promise<BlobEntry | null>;
   readonly metrics: RepairMetrics;
 }
@@ -61,7 +61,7 @@ export class BlobLayer implements BlobSource, BlobSink {
   readonly #deps: BlobLayerDeps;
   #opening: Promise<OpenedLayer> | null = null;
   #opened: OpenedLayer | null = null;
-  #dead: BlobReference[] = [];
+  #unreferenced: BlobReference[] = [];
   #deleting: Promise<void> | null = null;
   #collecting: Promise<void> | null = null;
   #isClosed = false;
@@ -71,12 +71,12 @@ export class BlobLayer implements BlobSource, BlobSink {
     this.#deps = deps;
   }
 
-  /** True when some value may lie on devices. */
+  /** True once the devices are open. */
   get inUse(): boolean {
     return this.#opened !== null;
   }
 
-  /** Why what nothing names any more could not be forgotten, or null: the first reason. */
+  /** The first error in deleting unreferenced blobs, or null. */
   get garbageFailure(): ThemisError | null {
     return this.#garbageFailure;
   }
@@ -85,17 +85,17 @@ export class BlobLayer implements BlobSource, BlobSink {
     return this.#opened?.devices.devices.map(statusOf) ?? [];
   }
 
-  /** How the shard of large values is; empty while there are none. */
+  /** Empty while the devices are not open. */
   get reports(): readonly ShardHealthReport[] {
     return this.#opened === null ? [] : [this.#opened.repair.report];
   }
 
-  /** Brings the gauges of repair up to date. */
+  /** Updates the gauges of repair. */
   sample(): void {
     this.#opened?.repair.sample();
   }
 
-  /** Surveys or reads everything, or looks after one key, and repairs; resolves at the end. */
+  /** Resolves when the job has ended. */
   async repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
     this.#requireWritable();
     const { repair } = await this.#open();
@@ -139,8 +139,8 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   /**
-   * Opens the devices when there are large values, or when the options name devices. Throws what
-   * DeviceSet.open throws.
+   * Opens the devices if there are large values or the options name devices. Throws as
+   * DeviceSet.open.
    */
   async openIfUsed(): Promise<void> {
     const { backend, options, catalog } = this.#deps;
@@ -189,16 +189,16 @@ export class BlobLayer implements BlobSource, BlobSink {
 
   unreferenced(references: readonly BlobReference[]): void {
     if (this.#isClosed) return;
-    this.#dead.push(...references);
-    this.#deleting ??= this.#forgetting(() => this.#deleteUnreferenced()).finally(() => {
+    this.#unreferenced.push(...references);
+    this.#deleting ??= this.#inBackground(() => this.#deleteUnreferenced()).finally(() => {
       this.#deleting = null;
     });
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    this.#dead = [];
-    // Whoever asked for the devices has been told why they did not open.
+    this.#unreferenced = [];
+    // The call that opened the devices received the error.
     const opened = await this.#opening?.catch(() => null);
     await this.#deleting;
     await this.#collecting;
@@ -233,7 +233,7 @@ export class BlobLayer implements BlobSource, BlobSink {
       const repair = this.#createRepair(devices, blobs);
       const opened = { devices, blobs, repair };
       this.#opened = opened;
-      if (!options.readOnly) this.#collecting = this.#forgetting(() => this.#collect(opened));
+      if (!options.readOnly) this.#collecting = this.#inBackground(() => this.#collect(opened));
       return opened;
     } catch (error) {
       await devices.close();
@@ -326,7 +326,7 @@ export class BlobLayer implements BlobSource, BlobSink {
     return repair;
   }
 
-  /** Once it is known what is named: forgets what crashed writes left, and begins to repair. */
+  /** After recovery, deletes the fragments of crashed writes and starts repair. */
   async #collect({ blobs, repair }: OpenedLayer): Promise<void> {
     const { catalog, recovered } = this.#deps;
     await recovered();
@@ -338,20 +338,20 @@ export class BlobLayer implements BlobSource, BlobSink {
   /** Deletes unreferenced blobs in batches. The next open retries a failed batch. */
   async #deleteUnreferenced(): Promise<void> {
     const { blobs } = await this.#open();
-    while (this.#dead.length > 0 && !this.#isClosed) {
-      const dead = this.#dead;
-      this.#dead = [];
+    while (this.#unreferenced.length > 0 && !this.#isClosed) {
+      const batch = this.#unreferenced;
+      this.#unreferenced = [];
       if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
-      blobs.unreferenced(dead);
+      blobs.unreferenced(batch);
     }
   }
 
-  /** Nobody waits for what runs beside the calls: its failure is noted, and never a rejection. */
-  async #forgetting(work: () => Promise<void>): Promise<void> {
+  /** Background work has no caller, so its failure is recorded instead of thrown. */
+  async #inBackground(work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (error) {
-      const failure = asThemisError(error, 'forgetting dead values');
+      const failure = asThemisError(error, 'deleting unreferenced values');
       if (failure.code !== 'THEMIS_CLOSED') this.#garbageFailure ??= failure;
     }
   }

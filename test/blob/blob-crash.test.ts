@@ -10,7 +10,7 @@ import {
   decodeManifest,
   durableCode,
   inlineCompute,
-  TaskSetting,
+  TaskContext,
 } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import { DeviceSet } from '../../src/device/index.js';
@@ -64,7 +64,7 @@ async function open(fileSystem: FileSystem, seed: number, knownBlobMax = 0) {
   });
   const store = new BlobStore({
     devices,
-    compute: inlineCompute(new TaskSetting({ fileSystem, kernel, coding })),
+    compute: inlineCompute(new TaskContext({ fileSystem, kernel, coding })),
     kernel,
     coding,
     reads: null,

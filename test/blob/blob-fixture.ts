@@ -10,7 +10,7 @@ import {
   type FragmentDamage,
   inlineCompute,
   type Manifest,
-  TaskSetting,
+  TaskContext,
 } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import { seededRandom } from '../../src/io/index.js';
@@ -34,7 +34,7 @@ export interface FixtureOptions {
   readonly devices?: number | TwinDevices;
   readonly code?: Code;
   readonly spare?: number;
-  readonly compute?: (setting: TaskSetting) => BlobCompute;
+  readonly compute?: (setting: TaskContext) => BlobCompute;
   readonly parts?: Partial<BlobStoreDeps>;
 }
 
@@ -44,7 +44,7 @@ export function fixture(options: FixtureOptions = {}): Fixture {
   const clock = new ManualClock();
   const code = durableCode(options.code ?? { data: 4, parity: 2 }, options.spare);
   const { fileSystem } = devices;
-  const setting = new TaskSetting({ fileSystem, kernel, coding: portableCoding });
+  const setting = new TaskContext({ fileSystem, kernel, coding: portableCoding });
   const store = new BlobStore({
     devices,
     compute: (options.compute ?? inlineCompute)(setting),

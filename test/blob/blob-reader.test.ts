@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { type BlobCompute, type BlobTasks, inlineCompute } from '../../src/blob/blob-tasks.js';
 import type { ReadArgument } from '../../src/blob/read-pieces.js';
-import type { TaskSetting } from '../../src/blob/task-setting.js';
+import type { TaskContext } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import {
@@ -22,7 +22,7 @@ import {
 class HeldReads {
   readonly tasks: { argument: ReadArgument; run: () => void; fail: () => void }[] = [];
 
-  readonly compute = (setting: TaskSetting): BlobCompute => {
+  readonly compute = (setting: TaskContext): BlobCompute => {
     const inline = inlineCompute(setting);
     const tasks = this.tasks;
     return {

@@ -6,10 +6,10 @@ import { repairStripes } from '../../src/blob/blob-repair.js';
 import type { BlobCompute } from '../../src/blob/blob-tasks.js';
 import { DevicePlaces } from '../../src/blob/device-places.js';
 import type { Manifest } from '../../src/blob/manifest.js';
+import type { FragmentFinding } from '../../src/blob/read-pieces.js';
 import type { ReadBackArgument, RebuildArgument } from '../../src/blob/rebuild-stripes.js';
 import { defineRepairMetrics } from '../../src/blob/repair-metrics.js';
 import type { RepairDevices, RepairDeviceView } from '../../src/blob/repair-ports.js';
-import type { StripeFinding } from '../../src/blob/scrub-stripe.js';
 import { limits } from '../../src/config/index.js';
 import type { FragmentName, FragmentPlace } from '../../src/device/index.js';
 import { seededRandom } from '../../src/io/index.js';
@@ -34,7 +34,7 @@ interface Plan {
   /** More devices with a copy of fragment 0. */
   readonly copies?: readonly number[];
   /** Results of a scrub, and fragments that move during it. */
-  readonly findings?: readonly StripeFinding[];
+  readonly findings?: readonly FragmentFinding[];
   readonly moving?: readonly number[];
   readonly states?: Readonly<Record<number, RepairDeviceView['state']>>;
   readonly devices?: number;

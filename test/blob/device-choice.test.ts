@@ -35,7 +35,7 @@ test('active devices that are not failed are usable', () => {
 
 test('lagging devices are left out while enough others are there', () => {
   const choice = new DeviceChoice(devices);
-  choice.lags(1);
+  choice.markSlow(1);
   assert.equal(choice.usable(2), [0, 3]);
   assert.equal(choice.usable(3), [0, 1, 3]);
   choice.answered(1);

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeStripes } from '../../src/blob/encode-stripes.js';
 import { fragmentLength, slotBytes, strideOf } from '../../src/blob/stripe-layout.js';
-import { TaskSetting } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';
 import { decodeFragment, placeFragment } from '../../src/device/fragment.js';
 import {
@@ -29,7 +29,7 @@ function encode(data: number, parity: number, length: number, dirt: number) {
   for (let i = 0; i * bytes < length; i++) {
     slab.bytes.set(value.subarray(i * bytes, (i + 1) * bytes), page + i * stride + page);
   }
-  const setting = new TaskSetting({
+  const setting = new TaskContext({
     fileSystem: new MemoryFileSystem(),
     kernel,
     coding: portableCoding,

@@ -1,6 +1,6 @@
 /** Pieces of a stored value, planned into a slab of their own, and read. */
 import { must } from '../../src/base/index.js';
-import { type Manifest, TaskSetting } from '../../src/blob/index.js';
+import { type Manifest, TaskContext } from '../../src/blob/index.js';
 import { PathTable, type PiecePlan, planPiece } from '../../src/blob/piece-plan.js';
 import {
   type PieceResult,
@@ -29,7 +29,7 @@ export interface PlannedRead {
   readonly plans: readonly PiecePlan[];
   readonly table: PathTable;
   readonly argument: ReadArgument;
-  readonly setting: TaskSetting;
+  readonly setting: TaskContext;
   /** The wanted bytes of a piece, once it was read. */
   readonly bytesOf: (piece: number) => Buffer;
 }
@@ -58,7 +58,7 @@ export function planRange(
     progress: new Int32Array(new SharedArrayBuffer(4)),
   };
   const { fileSystem } = devices;
-  const setting = new TaskSetting({ fileSystem, kernel, coding: portableCoding });
+  const setting = new TaskContext({ fileSystem, kernel, coding: portableCoding });
   const bytesOf = (index: number): Buffer => {
     const { piece } = must(plans[index], 'a piece of the range');
     const from = piece.offset + pieceLayout(piece).start;

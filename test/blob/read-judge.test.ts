@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { type FragmentDamage, ReadJudge } from '../../src/blob/read-judge.js';
+import { type FragmentDamage, ReadTriage } from '../../src/blob/read-judge.js';
 import type { FragmentFinding } from '../../src/blob/read-pieces.js';
 import { randomValue, small } from './blob-fixture.js';
 import { planRange, storedValue } from './piece-fixture.js';
@@ -11,7 +11,7 @@ async function judged(avoid?: (device: number) => boolean) {
   const { devices, manifest } = await storedValue(randomValue(small));
   const plan = must(planRange({ devices, manifest }, 0, small, avoid).plans[0], 'a stripe');
   const damages: FragmentDamage[] = [];
-  const judge = new ReadJudge({ devices, damaged: (damage) => damages.push(damage) });
+  const judge = new ReadTriage({ devices, damaged: (damage) => damages.push(damage) });
   return { judge, plan, devices, manifest, damages };
 }
 

@@ -12,7 +12,7 @@ import {
   verifyFragments,
 } from '../../src/blob/rebuild-stripes.js';
 import { slotBytes } from '../../src/blob/stripe-layout.js';
-import { TaskSetting } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';
 import { fragmentHeaderBytes } from '../../src/device/index.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';
@@ -29,7 +29,7 @@ async function stored() {
   const { memory, byteLength } = slab;
   const posted = { id: 5, memory, byteLength };
   const fileSystem = new FaultyFileSystem(devices.fileSystem);
-  const setting = new TaskSetting({ fileSystem, kernel, coding: portableCoding });
+  const setting = new TaskContext({ fileSystem, kernel, coding: portableCoding });
   const manifests: Manifest[] = [];
   for (const [i, length] of lengths.entries()) {
     manifests.push(manifestOf(await put(store, randomValue(length, i))));

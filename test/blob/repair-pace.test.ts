@@ -13,7 +13,7 @@ function played(isBusy: boolean) {
   const pace = new RepairPace({ clock, timers, isBusy: () => foreground.isBusy });
   const turn = { ended: null as string | null };
   const take = (): void => {
-    pace.turn().then(
+    pace.admit().then(
       () => {
         turn.ended = 'ok';
       },
@@ -61,7 +61,7 @@ test('beside a busy foreground a few go on at a time, however many wait', async 
   const { pace, pass, foreground } = played(true);
   let ended = 0;
   const turns = Array.from({ length: 3 * limits.busyRepairsMax }, () =>
-    pace.turn().then(() => {
+    pace.admit().then(() => {
       ended += 1;
     }),
   );
@@ -77,10 +77,10 @@ test('beside a busy foreground a few go on at a time, however many wait', async 
 
 test('beside foreground work few repairs are under way, and never more than may be', () => {
   const { pace, foreground } = played(true);
-  assert.is(pace.most(64), limits.busyRepairsMax);
-  assert.is(pace.most(1), 1);
+  assert.is(pace.concurrency(64), limits.busyRepairsMax);
+  assert.is(pace.concurrency(1), 1);
   foreground.isBusy = false;
-  assert.is(pace.most(64), 64);
+  assert.is(pace.concurrency(64), 64);
 });
 
 test('a stop ends the wait at once, and every later one', async () => {
@@ -90,7 +90,7 @@ test('a stop ends the wait at once, and every later one', async () => {
   pace.stop();
   await pass(1);
   assert.is(turn.ended, 'THEMIS_CLOSED');
-  assert.is(await pace.turn().catch(codeOf), 'THEMIS_CLOSED');
+  assert.is(await pace.admit().catch(codeOf), 'THEMIS_CLOSED');
   pace.start();
   take();
   await pass(2 * limits.repairYieldMs);

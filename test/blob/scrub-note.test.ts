@@ -7,7 +7,7 @@ import {
   readScrubNote,
   writeScrubNote,
 } from '../../src/blob/scrub-note.js';
-import { TaskSetting } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-setting.js';
 import { portableKernel as kernel, portableCoding } from '../../src/kernel/index.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 
@@ -15,10 +15,10 @@ const clusterId = Uint8Array.from({ length: 16 }, (_, i) => i);
 const place = { directory: '/data', clusterId };
 const note = { passMs: 2 ** 41, after: 2 ** 40 + 3, found: 7, completedMs: 2 ** 40 };
 
-function setting(): { readonly files: MemoryFileSystem; readonly task: TaskSetting } {
+function setting(): { readonly files: MemoryFileSystem; readonly task: TaskContext } {
   const files = new MemoryFileSystem();
   files.makeDirectory('/data');
-  return { files, task: new TaskSetting({ fileSystem: files, kernel, coding: portableCoding }) };
+  return { files, task: new TaskContext({ fileSystem: files, kernel, coding: portableCoding }) };
 }
 
 test('a note comes back, also after a power cut and with one copy damaged', () => {
@@ -28,9 +28,9 @@ test('a note comes back, also after a power cut and with one copy damaged', () =
   writeScrubNote({ place, note }, task);
   const cut = files.crash('drop-unsynced');
   const parts = { fileSystem: cut, kernel, coding: portableCoding };
-  assert.equal(readScrubNote(place, new TaskSetting(parts)), note);
+  assert.equal(readScrubNote(place, new TaskContext(parts)), note);
   cut.flipBit('/data/scrub', 40, 1);
-  assert.equal(readScrubNote(place, new TaskSetting(parts)), note);
+  assert.equal(readScrubNote(place, new TaskContext(parts)), note);
 });
 
 test('every flipped bit, and another cluster, is no note', () => {

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { stripeToCheck } from '../../src/blob/device-places.js';
 import { scrubStripe } from '../../src/blob/scrub-stripe.js';
 import { fragmentLength, strideOf, stripeLength } from '../../src/blob/stripe-layout.js';
-import { TaskSetting } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-setting.js';
 import { limits } from '../../src/config/index.js';
 import { fragmentHeaderBytes } from '../../src/device/index.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';
@@ -16,7 +16,7 @@ const width = 6;
 
 function world({ devices, manifest }: Stored) {
   const { fileSystem } = devices;
-  const setting = new TaskSetting({ fileSystem, kernel, coding: portableCoding });
+  const setting = new TaskContext({ fileSystem, kernel, coding: portableCoding });
   const slab = Slab.allocate(limits.blobSlotBytesMax);
   const { memory, byteLength } = slab;
   const posted = { id: 5, memory, byteLength };

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { TaskLine } from '../../src/blob/task-line.js';
+import { TaskBatcher } from '../../src/blob/task-line.js';
 import { settled } from './blob-fixture.js';
 
 interface Task {
@@ -13,7 +13,7 @@ interface Task {
 
 function played(tasksMax: number) {
   const tasks: Task[] = [];
-  const line = new TaskLine<number, string>({
+  const line = new TaskBatcher<number, string>({
     run: (pieces) =>
       new Promise((resolve, reject) => {
         tasks.push({ pieces, resolve, reject });

@@ -1,13 +1,13 @@
 /** What a task's thread keeps: one slab under its id, coders by code, scratch that grows. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { TaskSetting } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-setting.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 import { clusterId } from './blob-fixture.js';
 
-function setting(): TaskSetting {
-  return new TaskSetting({ fileSystem: new MemoryFileSystem(), kernel, coding: portableCoding });
+function setting(): TaskContext {
+  return new TaskContext({ fileSystem: new MemoryFileSystem(), kernel, coding: portableCoding });
 }
 
 test('a posted slab is opened once; of many, the oldest goes', () => {

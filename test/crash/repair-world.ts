@@ -14,7 +14,7 @@ import {
   type RepairJob,
   type ShardHealthReport,
   stripeCount,
-  TaskSetting,
+  TaskContext,
 } from '../../src/blob/index.js';
 import { limits } from '../../src/config/index.js';
 import { DeviceSet, FragmentReader } from '../../src/device/index.js';
@@ -103,7 +103,7 @@ export async function openWorld(
     volumeBytes: options.volumeBytes ?? smallVolume,
   });
   await replaceEmptied(devices);
-  const setting = new TaskSetting({ ...ports, coding });
+  const setting = new TaskContext({ ...ports, coding });
   const blobs = new BlobStore({
     ...ports,
     devices,

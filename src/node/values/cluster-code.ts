@@ -1,4 +1,4 @@
-/** How much redundancy large values have in a cluster of so many nodes. */
+/** The redundancy of large values for a given number of nodes. */
 import {
   codeOfRedundancy,
   type DurableCode,
@@ -8,8 +8,8 @@ import {
 import type { RedundancyOption } from '../../config/index.js';
 
 /**
- * As many nodes may be lost as the log survives, at least one, and values are written while so many
- * are away. Each fragment lies on another node: 1+1 for three nodes, 2+2 for five.
+ * Tolerates as many lost nodes as the log does, at least one, and accepts writes while that many
+ * are unreachable. Each fragment is on another node: 1+1 for three nodes, 2+2 for five.
  */
 export function codeOfCluster(nodes: number, option: RedundancyOption | undefined): DurableCode {
   if (option !== undefined) return durableCode(codeOfRedundancy(option));
@@ -18,7 +18,7 @@ export function codeOfCluster(nodes: number, option: RedundancyOption | undefine
   return { data: Math.max(1, nodes - parity - 1), parity, spare: 1 };
 }
 
-/** All stripes of a value have the code of the first, whatever nodes came and went since. */
+/** All stripes of a value use the code of the first, even if the number of nodes has changed. */
 export function codeOfBegun({ data, parity }: Manifest, { spare }: DurableCode): DurableCode {
   return { data, parity, spare: Math.min(spare, parity) };
 }

@@ -1,14 +1,14 @@
 /**
- * Large values of a cluster at one of its nodes: fragments on the devices of several nodes, and
- * their manifests in the logs of the shards.
+ * A node's access to the large values of a cluster: fragments on the devices of several nodes,
+ * manifests in the logs of the shards.
  *
- *   stage    chunks -> stripes -> encode -> fragments on other nodes each -> manifest
+ *   stage    chunks -> stripes -> encode -> one fragment to each node -> manifest
  *   name     the manifest is the value of a key in the log of its shard
- *   read     manifest -> who has which fragment -> verify, make what is missing -> bytes
+ *   read     manifest -> find the fragments -> verify, reconstruct missing ones -> bytes
  *
- * A value that was staged is kept here until a write names it, or `unnamedValueMs` have passed. A
- * write is refused unless its value is kept, so that the fragments of what the log names are never
- * deleted. Another leader keeps a value after it has found the fragments.
+ * A staged value is kept until a write names it, or for `unnamedValueMs`. A write is refused unless
+ * its value is kept, so the log never names deleted fragments. Another leader keeps a value after
+ * it has found the fragments.
  */
 
 import { isThemisError, must, ThemisError } from '../../base/index.js';
@@ -95,7 +95,7 @@ export class ClusterValues implements ValueService {
     this.#names.raiseAbove(value);
   }
 
-  /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL, and what the chunks fail with. */
+  /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
   async stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array> {
     const { nodes, options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
@@ -107,8 +107,8 @@ export class ClusterValues implements ValueService {
       for await (const chunk of chunks) await stream.write(chunk);
       const { blob, manifest } = await (chunks.isCut === true ? stream.cut() : stream.finish());
       this.#writes.settle(blob, 'committed');
-      // Of a value that took long, other leaders may have seen no name, and nodes deleted a part.
-      // The question tells nodes that the parts before are still needed.
+      // Nodes may have deleted early stripes of a slow value as unnamed. The search also renews the
+      // lease on its earlier parts.
       const isLate = backend.clock.monotonicMs() - beganMs > limits.unnamedValueMs / 2;
       if (isLate || before !== undefined) {
         const holders = await this.#holdersOf(manifest);
@@ -131,12 +131,12 @@ export class ClusterValues implements ValueService {
     return this.isKept(value) || this.#writes.isWriting(value);
   }
 
-  /** A shard is led here from now on: until now, another leader said what it names. */
+  /** Called when this node starts to lead a shard, whose previous leader may have released them. */
   releaseAll(): void {
     this.#kept.clear();
   }
 
-  /** A write has named it. */
+  /** Called when a write has named the value. */
   release(value: number): void {
     this.#kept.delete(value);
   }
@@ -152,7 +152,7 @@ export class ClusterValues implements ValueService {
     });
   }
 
-  /** Another node may have kept it since, and found it in use: then it is not kept here. */
+  /** Does nothing unless the value is kept here: another node may have named it since. */
   abandon(manifest: Uint8Array): void {
     if (!this.#isClosed && this.isKept(this.#decode(manifest).blob)) this.remove([manifest]);
   }
@@ -162,7 +162,7 @@ export class ClusterValues implements ValueService {
     return readSync({ backend, clusterId, nodes, slab: this.#slab }, manifest);
   }
 
-  /** How many fragments of a value are on nodes that answer. */
+  /** Counts the fragments of a value on nodes that answer. */
   async presentOf(manifest: Uint8Array): Promise<number> {
     const counts = countPresent(this.#decode(manifest), await this.#holdersOf(manifest));
     return counts.reduce((sum, count) => sum + count, 0);
@@ -173,7 +173,7 @@ export class ClusterValues implements ValueService {
     return this.#search.hasSnapshots(group);
   }
 
-  /** Deletes the fragments of values that nothing names any more, when nobody reads them. */
+  /** Deletes the fragments of unreferenced values, after running reads. */
   remove(manifests: readonly Uint8Array[]): void {
     for (const bytes of manifests) {
       const manifest = this.#decode(bytes);
@@ -199,7 +199,7 @@ export class ClusterValues implements ValueService {
             const isLost = isThemisError(error, 'THEMIS_BLOB_LOST');
             if (!isLost || attempt === limits.blobReadAttempts) throw error;
           }
-          // Nodes come back, and fragments move; chunks that are read at once share the look.
+          // Nodes return and fragments move. Concurrent chunks share the new search.
           await pause(this.#deps.backend.timers, limits.findFragmentsMs / 2);
           if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
         }
@@ -209,7 +209,6 @@ export class ClusterValues implements ValueService {
     }
   }
 
-  /** The nodes as a leader repairs on them. */
   places(fence: RepairFence): ClusterPlaces {
     const { backend, nodes } = this.#deps;
     const { kernel } = backend.kernel;

@@ -1,4 +1,4 @@
-/** Asks nodes which large values they have fragments of, and which they may still show. */
+/** Queries the nodes about their fragments and snapshots, with a timeout for each. */
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { type Manifest, stripeCount } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
@@ -27,7 +27,7 @@ export class FragmentSearch {
     { nodes = this.#reachable(), fence }: SearchOptions = {},
   ): Promise<Holder[][]> {
     const asked = nodes.map(async (node) => {
-      return { node, found: await this.#inTime(node.find(manifests, fence)) };
+      return { node, found: await this.#withTimeout(node.find(manifests, fence)) };
     });
     const answers = (await Promise.allSettled(asked)).flatMap((answer) => {
       return answer.status === 'fulfilled' ? answer.value : [];
@@ -40,13 +40,13 @@ export class FragmentSearch {
   }
 
   /**
-   * Lets all nodes verify their fragments of the stripes [first, end) of a value; resolves with the
-   * bytes that were read. Throws THEMIS_DEADLINE_EXCEEDED, and THEMIS_CALL_UNKNOWN.
+   * Has all nodes verify their fragments of the stripes [first, end) of a value; resolves with the
+   * bytes read. Throws THEMIS_DEADLINE_EXCEEDED and THEMIS_CALL_UNKNOWN.
    */
   async verify(manifest: Uint8Array, first: number, end: number): Promise<number> {
     const asked = this.#reachable().map(async (node) => {
       try {
-        return await this.#inTime(node.verify(first, end, manifest), limits.verifyFragmentsMs);
+        return await this.#withTimeout(node.verify(first, end, manifest), limits.verifyFragmentsMs);
       } catch (error) {
         // The fragments of a node that is lost meanwhile count as missing.
         if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
@@ -57,14 +57,14 @@ export class FragmentSearch {
   }
 
   /**
-   * Whether another node may show values of a shard that the shard does not name any more: a
-   * snapshot stays readable at the node that led when it was taken.
+   * True if another node may still read values that the shard no longer names: a snapshot stays
+   * readable at the node that led when it was taken.
    */
   async hasSnapshots(group: number): Promise<boolean> {
     const [, ...others] = this.#nodes();
     const asked = others
       .filter(({ isReachable }) => isReachable)
-      .map((node) => this.#inTime(node.hasSnapshot(group)));
+      .map((node) => this.#withTimeout(node.hasSnapshot(group)));
     const answers = await Promise.allSettled(asked);
     return answers.some((answer) => {
       if (answer.status === 'fulfilled') return answer.value;
@@ -76,8 +76,8 @@ export class FragmentSearch {
     return this.#nodes().filter(({ isReachable }) => isReachable);
   }
 
-  /** A node that stands still is read around: others have the same. */
-  #inTime<T>(asked: Promise<T>, ms: number = limits.findFragmentsMs): Promise<T> {
+  /** A stalled node must not block the caller, which can use the others. */
+  #withTimeout<T>(asked: Promise<T>, ms: number = limits.findFragmentsMs): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.#timers.after(ms, () => {
         const message = 'A node did not answer in time about large values.';

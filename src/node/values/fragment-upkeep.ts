@@ -14,7 +14,7 @@ import type { LocalFragments } from './local-fragments.js';
 
 export interface FragmentUpkeepDeps {
   readonly fragments: LocalFragments;
-  /** Those of the values that no shard names, after each leader has shown that it leads. */
+  /** Filters for values that no shard names; each leader confirms its leadership first. */
   readonly unnamed: (values: readonly number[]) => Promise<readonly number[]>;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -22,7 +22,7 @@ export interface FragmentUpkeepDeps {
   readonly scrubBytesPerSecond: number;
 }
 
-/** Values that leaders are asked about at once. */
+/** Most values in one call to the leaders. */
 const askedMax = 1_000;
 
 export class FragmentUpkeep {
@@ -64,7 +64,7 @@ export class FragmentUpkeep {
     }
     if (garbage.size === 0) return 0;
     await this.#visitAll((value, remove) => {
-      // Another leader may have looked for it since: a write will name it.
+      // A leader may have searched for it meanwhile, for a write that will name it.
       if (garbage.has(value) && !fragments.recent.has(value)) remove();
     });
     return garbage.size;
@@ -106,12 +106,12 @@ export class FragmentUpkeep {
       this.#collectedMs = clock.monotonicMs();
       await this.collect();
     } catch (error) {
-      // Some shard has no leader, or the node is being stopped: the next round does it.
+      // A shard has no leader, or the node is stopping. Retried at the next interval.
       if (!isThemisError(error)) throw error;
     }
   }
 
-  /** Shows the value of each fragment, with a way to delete the fragment. */
+  /** Visits the value of each fragment, with a function that deletes the fragment. */
   async #visitAll(visit: (value: number, remove: () => void) => void): Promise<void> {
     const { fragments, timers } = this.#deps;
     const devices: DeviceSet | null = fragments.opened;
@@ -119,7 +119,7 @@ export class FragmentUpkeep {
       cursor = devices.visit(cursor, limits.garbageStepEntries, (name, place) => {
         visit(name.blob, () => devices.forgetFragment(name, place));
       });
-      // Others have a turn.
+      // Yields to the event loop.
       if (cursor !== null) await pause(timers, 0);
     }
   }

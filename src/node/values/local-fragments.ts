@@ -1,12 +1,14 @@
 /**
- * The fragments of a node on its own devices, which lie in its folder. Devices are opened with the
- * first fragment, or with the first question when there are some: others pay nothing.
+ * The fragments on a node's own devices, in its folder. The devices open with the first fragment,
+ * or with the first query if they exist, so a node without large values has none.
  */
 import { must, ThemisError } from '../../base/index.js';
 import {
   type BlobExtent,
   decodeManifest,
+  digestOf,
   fragmentLength,
+  isSamePlace,
   SharedSlab,
   strideOf,
   stripeCount,
@@ -47,7 +49,7 @@ export class LocalFragments implements FragmentNode {
   /** The highest ballot of each shard under which fragments were repaired. */
   readonly #fences = new Map<number, number>();
   readonly recent: RecentValues;
-  /** Nodes of one process come and go together. */
+  /** A node never treats itself as leaving. */
   readonly isLeaving = false;
 
   constructor(deps: LocalFragmentsDeps) {
@@ -65,12 +67,12 @@ export class LocalFragments implements FragmentNode {
     return !this.#isClosed;
   }
 
-  /** The devices; null while they are not open. */
+  /** Null until the devices are open. */
   get opened(): DeviceSet | null {
     return this.#opened;
   }
 
-  /** How many there are. */
+  /** Number of fragments. */
   get count(): number {
     return this.#opened?.devices.reduce((sum, { fragments }) => sum + fragments, 0) ?? 0;
   }
@@ -98,7 +100,7 @@ export class LocalFragments implements FragmentNode {
     throw failure;
   }
 
-  /** Appends a fragment that came over a connection, once it is verified. */
+  /** Verifies and appends a fragment that came over a connection. */
   async arrived(name: FragmentName, sealed: Uint8Array): Promise<void> {
     const { backend, identity } = this.#deps;
     const bytes = sealed.length;
@@ -122,23 +124,23 @@ export class LocalFragments implements FragmentNode {
     }
   }
 
-  /** A fragment of so many bytes for another node; undefined when none is here that is sound. */
+  /** A copy of a fragment for another node; undefined if there is no sound one. */
   copied(expected: ExpectedFragment, bytes: number): Promise<Uint8Array | undefined> {
-    return this.#readHere(expected, bytes, (offset) => {
+    return this.#readIntoSlab(expected, bytes, (offset) => {
       return this.#slab.bytes.slice(offset, offset + bytes);
     });
   }
 
   /** Reads and verifies a fragment, and deletes it when it is damaged. */
   async isSound(expected: ExpectedFragment, bytes: number): Promise<boolean> {
-    return (await this.#readHere(expected, bytes, () => true)) === true;
+    return (await this.#readIntoSlab(expected, bytes, () => true)) === true;
   }
 
   async read(expected: ExpectedFragment, { slab, offset, bytes }: SealedRoom): Promise<boolean> {
     const devices = await this.openIfUsed();
     if (devices === null) return false;
     const { backend, identity } = this.#deps;
-    // Compaction may move it between the look and the read.
+    // Compaction may move the fragment between the lookup and the read.
     for (let attempt = 0; attempt < limits.blobReadAttempts; attempt++) {
       const place = devices.places(expected).find((one) => {
         return one.digest === expected.digest && one.bytes === bytes;
@@ -149,18 +151,15 @@ export class LocalFragments implements FragmentNode {
       const argument = { slab: slab.posted, clusterId, fragments: [fragment] };
       const [read] = await backend.blobCompute.run('read-back', argument);
       if (read?.kind === 'ok') return true;
-      const isThere = devices.places(expected).some((now) => {
-        return (
-          now.device === place.device && now.volume === place.volume && now.offset === place.offset
-        );
-      });
-      if (isThere) this.#drop(devices, expected, place, must(read, 'a result for the fragment'));
+      const isThere = devices.places(expected).some((now) => isSamePlace(now, place));
+      if (isThere)
+        this.#deleteDamaged(devices, expected, place, must(read, 'a result for the fragment'));
     }
     return false;
   }
 
   async find(manifests: readonly Uint8Array[], fence?: RepairFence): Promise<Uint8Array[]> {
-    if (fence !== undefined) this.#check(fence);
+    if (fence !== undefined) this.#checkFence(fence);
     const devices = await this.openIfUsed();
     const { kernel } = this.#deps.backend.kernel;
     const lost = devices?.devices.filter(({ state }) => state === 'failed') ?? [];
@@ -186,12 +185,12 @@ export class LocalFragments implements FragmentNode {
   async verify(first: number, end: number, bytes: Uint8Array): Promise<number> {
     const devices = await this.openIfUsed();
     const manifest = decodeManifest(this.#deps.backend.kernel.kernel, bytes);
-    const { blob, data, parity, digests } = manifest;
+    const { blob, data, parity } = manifest;
     let read = 0;
     for (let stripe = first; stripe < Math.min(end, stripeCount(manifest)); stripe++) {
       const length = strideOf(fragmentLength(manifest, stripeLength(manifest, stripe)));
       for (let number = 0; number < data + parity; number++) {
-        const digest = must(digests[stripe * (data + parity) + number], 'a digest for each');
+        const digest = digestOf(manifest, { stripe, number });
         const expected = { blob, stripe, number, digest };
         const places = devices?.places(expected) ?? [];
         if (!places.some((place) => place.digest === digest)) continue;
@@ -216,19 +215,19 @@ export class LocalFragments implements FragmentNode {
 
   async drop(name: FragmentName, fence: RepairFence): Promise<void> {
     const devices = await this.openIfUsed();
-    this.#check(fence);
+    this.#checkFence(fence);
     for (const place of devices?.places(name) ?? []) devices?.forgetFragment(name, place);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    const devices = await this.#opening?.catch(() => null); // Whoever asked for them was told.
+    const devices = await this.#opening?.catch(() => null); // Its caller got the error.
     await devices?.close();
     this.#slab.close();
   }
 
   /** Throws THEMIS_NOT_LEADER. */
-  #check({ group, ballot }: RepairFence): void {
+  #checkFence({ group, ballot }: RepairFence): void {
     if (ballot < (this.#fences.get(group) ?? 0)) {
       const message = `Another node leads shard ${group} since; it repairs large values.`;
       throw new ThemisError('THEMIS_NOT_LEADER', message);
@@ -236,7 +235,7 @@ export class LocalFragments implements FragmentNode {
     this.#fences.set(group, ballot);
   }
 
-  async #readHere<T>(
+  async #readIntoSlab<T>(
     expected: ExpectedFragment,
     bytes: number,
     use: (offset: number) => T,
@@ -251,15 +250,15 @@ export class LocalFragments implements FragmentNode {
     }
   }
 
-  /** A fragment that is damaged is deleted here, and made anew from the others. */
-  #drop(
+  /** Deletes a damaged fragment; the leader of its shard rebuilds it. */
+  #deleteDamaged(
     devices: DeviceSet,
     name: FragmentName,
     place: Parameters<DeviceSet['forgetFragment']>[1],
     read: FragmentRead,
   ): void {
     if (read.kind === 'failed') devices.reportReadFailure(place.device, read.code, read.why);
-    // Other errors are those of a whole device, which may come back.
+    // Other errors concern the whole device, which may return.
     if (read.kind !== 'failed' || read.code === 'EIO') devices.forgetFragment(name, place);
   }
 

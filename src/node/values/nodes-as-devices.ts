@@ -1,4 +1,4 @@
-/** The nodes of a cluster as the devices that the fragments of a value are written to. */
+/** Presents the nodes of a cluster to BlobWrites as devices. */
 import { ThemisError } from '../../base/index.js';
 import { asThemisError, type WriteDevices } from '../../blob/index.js';
 import { type FragmentMemory, type FragmentName, placeFragment } from '../../device/index.js';
@@ -45,7 +45,7 @@ export class NodesAsDevices implements WriteDevices {
     );
   }
 
-  /** Writers ask it before they report missing fragments; a leader's survey finds those itself. */
+  /** Writers use it only to report missing fragments, which the leader's survey finds anyway. */
   locate(): null {
     return null;
   }
@@ -53,23 +53,23 @@ export class NodesAsDevices implements WriteDevices {
   forgetBlob(blob: number, stripes: number, width: number): void {
     for (const node of this.#nodes()) {
       const removed = node.remove([{ blob, stripes, width }]);
-      removed.catch(() => undefined); // The node finds them when it looks through its own.
+      removed.catch(() => undefined); // The node's own upkeep deletes them later.
     }
   }
 
   reportFault(): void {
-    // Heartbeats say which nodes are away.
+    // Heartbeats detect unreachable nodes.
   }
 }
 
-/** Appends a fragment that is sealed but for the volume that it goes to. */
+/** Appends a fragment that is sealed except for its volume. */
 export function sendFragment(
   kernel: Kernel,
   node: FragmentNode,
   name: FragmentName,
   sealed: SealedBytes,
 ): Promise<void> {
-  // Its header has a checksum from now on; each device seals it again for its own volume.
+  // Gives the header a checksum for the transfer; the device seals it again for its volume.
   placeFragment(kernel, sealed.memory.bytes, sealed.offset, 0);
   return node.append(name, sealed);
 }

@@ -1,10 +1,10 @@
-/** Large values that were touched within `unnamedValueMs`: they may wait for their name. */
+/** Large values touched within `unnamedValueMs`; a write may be about to name them. */
 import { limits } from '../../config/index.js';
 import type { Clock } from '../../io/index.js';
 
 export class RecentValues {
   readonly #clock: Clock;
-  /** When each was touched last, oldest first. */
+  /** Oldest first. */
   readonly #touchedMs = new Map<number, number>();
 
   constructor(clock: Clock) {

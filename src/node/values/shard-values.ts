@@ -1,6 +1,6 @@
 /**
- * The large values of one shard at one node, as its store reads and writes them. Only a replica
- * that leads deletes: the others apply the same deaths, and leave the fragments to it.
+ * The large values of one shard at one node, as its store reads and writes them. Only the leader
+ * deletes fragments, although followers apply the same deletions.
  */
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { type BlobDraft, type ByteRange, decodeManifest, stripeCount } from '../../blob/index.js';
@@ -41,7 +41,7 @@ export class ShardValues implements BlobSource, BlobSink {
     return this.#inUse;
   }
 
-  /** Everything committed is applied here: to be awaited before this replica leads. */
+  /** Call it before this replica leads, once all committed entries are applied. */
   async prepare(): Promise<void> {
     const { catalog, values } = this.#deps;
     const highest = await catalog.highest();
@@ -75,7 +75,7 @@ export class ShardValues implements BlobSource, BlobSink {
     }
   }
 
-  /** Those of the values that no reader of this shard needs; it has applied what is committed. */
+  /** Filters for values that no reader of this shard needs. Committed entries must be applied. */
   async unnamed(candidates: readonly number[]): Promise<number[]> {
     if (candidates.length === 0 || (await this.#hasSnapshotsElsewhere())) return [];
     const unnamed: number[] = [];
@@ -86,7 +86,7 @@ export class ShardValues implements BlobSource, BlobSink {
     return unnamed;
   }
 
-  /** The log names them. */
+  /** Called when the log names the values. */
   named(values: readonly number[]): void {
     for (const value of values) this.#deps.values.release(value);
   }
@@ -122,12 +122,14 @@ export class ShardValues implements BlobSource, BlobSink {
   unreferenced(blobs: readonly BlobReference[]): void {
     if (this.#deps.fence().ballot === 0) return;
     this.#remove(blobs).catch((error: unknown) => {
-      // The node is being stopped: the others find what it leaves.
+      // The node is stopping; the upkeep of each node deletes the rest.
       if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
     });
   }
 
-  /** An earlier leader may still serve a snapshot with the values; nodes then delete them later. */
+  /**
+   * An earlier leader may still serve a snapshot with the values; upkeep then deletes them later.
+   */
   async #remove(blobs: readonly BlobReference[]): Promise<void> {
     if (await this.#hasSnapshotsElsewhere()) return;
     this.#deps.values.remove(blobs.map(({ manifest }) => manifest));
@@ -137,7 +139,7 @@ export class ShardValues implements BlobSource, BlobSink {
     return this.#deps.values.hasSnapshots(this.#deps.fence().group);
   }
 
-  /** The node closes what its shards share. */
+  /** The node closes the shared ClusterValues. */
   async close(): Promise<void> {
     return undefined;
   }

@@ -1,6 +1,6 @@
 /**
- * Brings fragments of a stripe from the nodes that have them into the slab, and makes those that
- * no node has. Nothing is handed out that was not verified against the manifest.
+ * Fetches fragments of a stripe from nodes into the slab, and reconstructs those that no node has.
+ * Every fragment is verified against the manifest.
  */
 import { isThemisError, must, ThemisError } from '../../base/index.js';
 import {
@@ -14,7 +14,7 @@ import {
 } from '../../blob/index.js';
 import type { FragmentNode } from '../../shard/index.js';
 
-/** Which fragments of a value a node has: see FragmentNode.find. */
+/** The fragments of a value at one node; see FragmentNode.find. */
 export interface Holder {
   readonly node: FragmentNode;
   readonly found: Uint8Array;
@@ -40,7 +40,7 @@ export function gather(
   slot: StripeSlot,
   wanted: readonly number[],
 ): Promise<void> {
-  return new Gathering(deps, slot).bring(wanted);
+  return new Gathering(deps, slot).run(wanted);
 }
 
 class Gathering {
@@ -49,10 +49,10 @@ class Gathering {
   readonly #manifest: Manifest;
   readonly #stripe: number;
   readonly #offset: number;
-  /** Nodes that may have a fragment, by its number; those that failed leave. */
+  /** Nodes to try for each fragment; one that fails is removed. */
   readonly #sources: FragmentNode[][];
-  /** Fragments that lie in the slot, and who gave them. */
-  readonly #there = new Map<number, FragmentNode>();
+  /** Fragments in the slot, and the node that sent each. */
+  readonly #fetched = new Map<number, FragmentNode>();
 
   constructor(deps: GatheringDeps, { manifest, stripe, offset, holders }: StripeSlot) {
     const { data, parity } = manifest;
@@ -67,22 +67,22 @@ class Gathering {
     });
   }
 
-  async bring(wanted: readonly number[]): Promise<void> {
+  async run(wanted: readonly number[]): Promise<void> {
     for (;;) {
       const made = wanted.filter((number) => !this.#isAvailable(number));
-      const needed = made.length === 0 ? wanted : this.#enough(wanted);
-      const fetched = needed.filter((number) => !this.#there.has(number));
+      const needed = made.length === 0 ? wanted : this.#sourcesFor(wanted);
+      const fetched = needed.filter((number) => !this.#fetched.has(number));
       const came = await Promise.all(fetched.map((number) => this.#fetch(number)));
       if (came.every(Boolean) && (await this.#join(needed, made))) return;
     }
   }
 
   #isAvailable(number: number): boolean {
-    return this.#there.has(number) || must(this.#sources[number], 'a list for each').length > 0;
+    return this.#fetched.has(number) || must(this.#sources[number], 'a list for each').length > 0;
   }
 
-  /** As many fragments as the others are made from, the wanted ones first. */
-  #enough(wanted: readonly number[]): number[] {
+  /** Chooses the `data` fragments to reconstruct from, wanted ones first. */
+  #sourcesFor(wanted: readonly number[]): number[] {
     const { blob, data } = this.#manifest;
     const available = [...this.#sources.keys()].filter((number) => this.#isAvailable(number));
     const first = available.filter((number) => wanted.includes(number));
@@ -105,7 +105,7 @@ class Gathering {
     };
     try {
       if (await node.read({ ...name, digest: digestOf(this.#manifest, name) }, room)) {
-        this.#there.set(number, node);
+        this.#fetched.set(number, node);
         return true;
       }
     } catch (error) {
@@ -115,7 +115,7 @@ class Gathering {
     return false;
   }
 
-  /** False when some fragment is not what it should be: it is asked for elsewhere then. */
+  /** False if a fragment fails verification; the next round fetches it from another node. */
   async #join(present: readonly number[], wanted: readonly number[]): Promise<boolean> {
     const { slab, compute, clusterId } = this.#deps;
     const { blob, data, parity, digests } = this.#manifest;
@@ -134,7 +134,7 @@ class Gathering {
       wanted,
     });
     for (const { number } of wrong) {
-      this.#there.delete(number);
+      this.#fetched.delete(number);
       must(this.#sources[number], 'a list for each').shift();
     }
     return wrong.length === 0;

@@ -1,6 +1,6 @@
 /**
- * Numbers for the large values that a node writes. Within a shard none is given twice: its leader
- * gives higher ones than all that the shard names, whatever the clock did.
+ * Numbers for the large values that a node writes. They are unique within a shard even if the
+ * clock goes back, because its leader starts above the highest number that the shard names.
  *
  *   | milliseconds since 2020 (41 bits) | node (8 bits) | count (4 bits) |
  */
@@ -25,7 +25,7 @@ export class ValueNames implements BlobNames {
     this.nonce = nonce;
   }
 
-  /** Every number from now on is higher than this one. */
+  /** All later numbers are above `blob`. */
   raiseAbove(blob: number): void {
     this.#raise(Math.floor(blob / namesPerMs) + 1);
   }

@@ -7,7 +7,7 @@
  * for space on a full disk).
  */
 import { KiB, ThemisError } from '../../base/index.js';
-import { type BlobCompute, inlineCompute, TaskSetting } from '../../blob/index.js';
+import { type BlobCompute, inlineCompute, TaskContext } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import { type DeviceTasks, deviceTaskDeps, runDeviceTaskOn } from '../../device/index.js';
 import {
@@ -153,7 +153,7 @@ function blobDepsOf(
     blobCompute: {
       threads: 1,
       run: (task, argument) => {
-        tasks ??= inlineCompute(new TaskSetting({ fileSystem, kernel, coding: coding().kernel }));
+        tasks ??= inlineCompute(new TaskContext({ fileSystem, kernel, coding: coding().kernel }));
         return tasks.run(task, argument);
       },
     },
