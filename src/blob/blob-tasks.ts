@@ -23,7 +23,7 @@ import {
 } from './rebuild-stripes.js';
 import { readScrubNote, type ScrubNote, type ScrubPlace, writeScrubNote } from './scrub-note.js';
 import { type StripeCheck, type StripeToCheck, scrubStripe } from './scrub-stripe.js';
-import { TaskContext } from './task-setting.js';
+import { TaskContext } from './task-context.js';
 
 export interface BlobTasks {
   'encode-stripes': { argument: EncodeArgument; result: Uint32Array };

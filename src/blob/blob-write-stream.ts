@@ -4,7 +4,7 @@
  */
 import { ThemisError, Waiters } from '../base/index.js';
 import type { BlobDraft, PartSource } from './blob-writer.js';
-import { abortedStream } from './stream-turns.js';
+import { abortedStream } from './stream-limiter.js';
 
 export interface StreamTarget {
   readonly stripeBytes: number;

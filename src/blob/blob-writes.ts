@@ -23,7 +23,7 @@ import { DeviceChoice } from './device-choice.js';
 import { checkBlobLength, type Manifest } from './manifest.js';
 import type { DurableCode } from './redundancy.js';
 import { SharedSlab } from './shared-slab.js';
-import { StreamLimiter } from './stream-turns.js';
+import { StreamLimiter } from './stream-limiter.js';
 import { StripeEncoder } from './stripe-encoder.js';
 import { fullStripeBytes, layoutOf } from './stripe-layout.js';
 import { tooFewDevices } from './stripe-write.js';

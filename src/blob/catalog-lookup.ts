@@ -5,7 +5,7 @@
 import { limits } from '../config/index.js';
 import type { BlobEntry } from '../state/index.js';
 import type { BlobListing } from './repair-ports.js';
-import { TaskBatcher } from './task-line.js';
+import { TaskBatcher } from './task-batcher.js';
 
 /** The entries after the blob `first`, in pages of `surveyBatch`. */
 export async function* catalogPages(

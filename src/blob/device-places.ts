@@ -18,8 +18,8 @@ import type {
   LocatedValue,
 } from './fragment-places.js';
 import { digestOf, type Manifest } from './manifest.js';
-import { isSamePlace } from './read-judge.js';
 import type { FragmentFinding } from './read-pieces.js';
+import { isSamePlace } from './read-triage.js';
 import { type PlannedStripe, type StripeRebuild, stripesToRebuild } from './rebuild-stripes.js';
 import type { RepairMetrics } from './repair-metrics.js';
 import type { RepairDevices } from './repair-ports.js';
@@ -27,7 +27,7 @@ import type { StripeToCheck } from './scrub-stripe.js';
 import type { PlaceFacts } from './shard-health-report.js';
 import { SharedSlab } from './shared-slab.js';
 import { slotBytes, stripeLength } from './stripe-layout.js';
-import { TaskBatcher } from './task-line.js';
+import { TaskBatcher } from './task-batcher.js';
 
 export interface DevicePlacesDeps {
   readonly devices: RepairDevices;

@@ -7,7 +7,7 @@ import type { BlobEntry } from '../state/index.js';
 import { catalogPages } from './catalog-lookup.js';
 import { DevicePlaces, type DevicePlacesDeps } from './device-places.js';
 import { HotSpares } from './hot-spare.js';
-import type { FragmentDamage } from './read-judge.js';
+import type { FragmentDamage } from './read-triage.js';
 import { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
 import { showRedundancy } from './repair-metrics.js';
 import type { BlobListing, RepairDeviceView } from './repair-ports.js';

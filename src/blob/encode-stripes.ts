@@ -7,7 +7,7 @@ import { sealFragment } from '../device/index.js';
 import type { Slab } from '../kernel/index.js';
 import type { Code } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** A stripe whose data fragments are filled. */
 export interface StripeToEncode extends Code {

@@ -2,7 +2,7 @@
  * blob: large values on devices.
  *
  *   writing   blob-store -> blob-writes -> blob-writer -> stripe-encoder, stripe-write
- *   reading   blob-store -> direct-reader, blob-reader, sync-reader -> piece-plan, read-judge
+ *   reading   blob-store -> direct-reader, blob-reader, sync-reader -> piece-plan, read-triage
  *   repair    shard-repair -> repair-queue, blob-repair -> stripe-plan, fragment-places
  *             device-repair -> shard-repair, device-places, scrub, hot-spare
  *   threads   blob-tasks -> encode-stripes, read-pieces, rebuild-stripes, scrub-stripe
@@ -51,7 +51,7 @@ export {
   type Manifest,
   nonceBytes,
 } from './manifest.js';
-export { type FragmentDamage, isSamePlace } from './read-judge.js';
+export { type FragmentDamage, isSamePlace } from './read-triage.js';
 export {
   type Code,
   codeOfRedundancy,
@@ -69,7 +69,7 @@ export {
 } from './shard-health-report.js';
 export { ShardRepair } from './shard-repair.js';
 export { SharedSlab } from './shared-slab.js';
-export { abortedStream } from './stream-turns.js';
+export { abortedStream } from './stream-limiter.js';
 export {
   deviceBytes,
   fragmentLength,
@@ -80,5 +80,5 @@ export {
   stripeLength,
 } from './stripe-layout.js';
 export { SyncReader } from './sync-reader.js';
+export { TaskContext } from './task-context.js';
 export { asThemisError } from './task-error.js';
-export { TaskContext } from './task-setting.js';

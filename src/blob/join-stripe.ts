@@ -6,7 +6,7 @@ import { assert, must } from '../base/index.js';
 import { type ExpectedFragment, type FragmentHeader, judgeFragment } from '../device/index.js';
 import { makeWanted, type StripeInSlot } from './rebuild-stripes.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** `wanted` must be empty unless `data` fragments are present. */
 export interface JoinArgument extends StripeInSlot {

@@ -21,7 +21,7 @@ import {
   type StripeRange,
   strideOf,
 } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-context.js';
 
 /** A part of one stripe of a value. */
 export interface Piece extends Code, StripeRange {

@@ -20,7 +20,7 @@ import type { FragmentFinding } from './read-pieces.js';
 import type { Code } from './redundancy.js';
 import type { StripeToCheck } from './scrub-stripe.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-context.js';
 
 export interface StripeInSlot extends Code {
   /** Of a slot in the slab that has room for the whole stripe, headers included. */

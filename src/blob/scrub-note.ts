@@ -21,7 +21,7 @@ import { bufferOf, readU64, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { readTwin, writeTwin } from '../device/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
-import type { TaskContext } from './task-setting.js';
+import type { TaskContext } from './task-context.js';
 
 const format: BlockFormat = { magic: 'THEMISSC', version: 1 };
 

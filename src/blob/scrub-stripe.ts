@@ -5,7 +5,7 @@ import type { ReadPlace } from '../device/index.js';
 import type { FragmentFinding } from './read-pieces.js';
 import type { Code } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
-import type { PostedSlab, TaskContext } from './task-setting.js';
+import type { PostedSlab, TaskContext } from './task-context.js';
 
 export interface StripeToCheck extends Code {
   readonly slab: PostedSlab;

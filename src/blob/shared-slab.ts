@@ -6,7 +6,7 @@
 import type { RandomStream } from '../io/index.js';
 import { Slab } from '../kernel/index.js';
 import { SlabAllocator, type Withdraw } from './slab-allocator.js';
-import type { PostedSlab } from './task-setting.js';
+import type { PostedSlab } from './task-context.js';
 
 export class SharedSlab {
   readonly #random: RandomStream;

@@ -3,8 +3,8 @@ import type { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { BlobCompute } from './blob-tasks.js';
 import type { EncodeArgument, StripeToEncode } from './encode-stripes.js';
+import { TaskBatcher } from './task-batcher.js';
 import { asThemisError } from './task-error.js';
-import { TaskBatcher } from './task-line.js';
 
 export class StripeEncoder {
   readonly #batcher: TaskBatcher<StripeToEncode, Uint32Array>;

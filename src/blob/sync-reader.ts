@@ -4,11 +4,11 @@ import { limits } from '../config/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { Manifest } from './manifest.js';
 import { PathTable, planPiece } from './piece-plan.js';
-import { ReadTriage, type TriageDeps } from './read-judge.js';
 import { pieceLayout, readPieces } from './read-pieces.js';
+import { ReadTriage, type TriageDeps } from './read-triage.js';
 import type { SharedSlab } from './shared-slab.js';
 import { type StripeRange, stripeLength, stripeRanges } from './stripe-layout.js';
-import { TaskContext, type TaskDeps } from './task-setting.js';
+import { TaskContext, type TaskDeps } from './task-context.js';
 
 export interface SyncReaderDeps extends TaskDeps, TriageDeps {
   readonly devices: Pick<BlobDevices, 'locate' | 'readPlace' | 'reportReadFailure'>;

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { type BlobCompute, type BlobTasks, inlineCompute } from '../../src/blob/blob-tasks.js';
 import type { ReadArgument } from '../../src/blob/read-pieces.js';
-import type { TaskContext } from '../../src/blob/task-setting.js';
+import type { TaskContext } from '../../src/blob/task-context.js';
 import { limits } from '../../src/config/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import {

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { encodeStripes } from '../../src/blob/encode-stripes.js';
 import { fragmentLength, slotBytes, strideOf } from '../../src/blob/stripe-layout.js';
-import { TaskContext } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-context.js';
 import { limits } from '../../src/config/index.js';
 import { decodeFragment, placeFragment } from '../../src/device/fragment.js';
 import {

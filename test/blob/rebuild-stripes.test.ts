@@ -12,7 +12,7 @@ import {
   verifyFragments,
 } from '../../src/blob/rebuild-stripes.js';
 import { slotBytes } from '../../src/blob/stripe-layout.js';
-import { TaskContext } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-context.js';
 import { limits } from '../../src/config/index.js';
 import { fragmentHeaderBytes } from '../../src/device/index.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';

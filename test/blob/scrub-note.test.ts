@@ -7,7 +7,7 @@ import {
   readScrubNote,
   writeScrubNote,
 } from '../../src/blob/scrub-note.js';
-import { TaskContext } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-context.js';
 import { portableKernel as kernel, portableCoding } from '../../src/kernel/index.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 

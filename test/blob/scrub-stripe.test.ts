@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { stripeToCheck } from '../../src/blob/device-places.js';
 import { scrubStripe } from '../../src/blob/scrub-stripe.js';
 import { fragmentLength, strideOf, stripeLength } from '../../src/blob/stripe-layout.js';
-import { TaskContext } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-context.js';
 import { limits } from '../../src/config/index.js';
 import { fragmentHeaderBytes } from '../../src/device/index.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';

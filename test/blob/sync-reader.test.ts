@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import type { FragmentDamage } from '../../src/blob/read-judge.js';
+import type { FragmentDamage } from '../../src/blob/read-triage.js';
 import { SharedSlab } from '../../src/blob/shared-slab.js';
 import { SyncReader } from '../../src/blob/sync-reader.js';
 import { limits } from '../../src/config/index.js';

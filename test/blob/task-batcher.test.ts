@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { TaskBatcher } from '../../src/blob/task-line.js';
+import { TaskBatcher } from '../../src/blob/task-batcher.js';
 import { settled } from './blob-fixture.js';
 
 interface Task {

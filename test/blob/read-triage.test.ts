@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { type FragmentDamage, ReadTriage } from '../../src/blob/read-judge.js';
 import type { FragmentFinding } from '../../src/blob/read-pieces.js';
+import { type FragmentDamage, ReadTriage } from '../../src/blob/read-triage.js';
 import { randomValue, small } from './blob-fixture.js';
 import { planRange, storedValue } from './piece-fixture.js';
 

@@ -1,7 +1,7 @@
 /** What a task's thread keeps: one slab under its id, coders by code, scratch that grows. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { TaskContext } from '../../src/blob/task-setting.js';
+import { TaskContext } from '../../src/blob/task-context.js';
 import { portableKernel as kernel, portableCoding, Slab } from '../../src/kernel/index.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 import { clusterId } from './blob-fixture.js';
