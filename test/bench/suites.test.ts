@@ -1,4 +1,5 @@
 /** Every suite runs from its entry with tiny inputs and no peers. */
+// real-time: node processes must elect leaders before their clients' deadlines
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';

@@ -1,4 +1,5 @@
 /** Clients of three nodes that are reached over gRPC on loopback. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createServer, type ServerHttp2Session } from 'node:http2';

@@ -1,4 +1,5 @@
 /** Scans and snapshots of clients over several shards, whose leaders are behind connections. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must } from '../../src/base/index.js';

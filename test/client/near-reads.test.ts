@@ -1,4 +1,5 @@
 /** Reads at the nearest replica: never older than allowed, also when that one is cut off. */
+// real-time: it measures the staleness of reads by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** Clients that are cut off from a node which others reach. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must, ThemisError } from '../../src/base/index.js';

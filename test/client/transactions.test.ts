@@ -1,4 +1,5 @@
 /** Transactions of clients over several shards, whose leaders are behind connections. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';

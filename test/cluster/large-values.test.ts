@@ -1,4 +1,5 @@
 /** Large values while nodes leave the cluster, and are lost. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** Copies of the folder of a running node, which lack what it accepted since. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

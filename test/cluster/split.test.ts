@@ -1,4 +1,5 @@
 /** Shards that nodes split while clients go on. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** Deleting on small disks that are full; `npm run sweep -- emptied-disks` has more of them. */
+// real-time: btrfs frees the space of deleted files in the background
 import { test } from 'uvu';
 import { fillAndEmpty, type ValueKind } from './emptied-disk.js';
 import { type DiskKind, withSmallDisk } from './small-disk.js';

@@ -1,4 +1,5 @@
 /** Nodes in processes of their own; `npm run test:cluster` plays all scenarios. */
+// real-time: node processes must elect leaders before their clients' deadlines
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';

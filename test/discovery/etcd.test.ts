@@ -1,4 +1,5 @@
 /** Nodes that announce themselves in a real etcd, and clients that find them there. */
+// real-time: etcd must start, elect itself and answer within deadlines
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';

@@ -2,6 +2,7 @@
  * What is open for longer than the limit ends: every read path gets THEMIS_SNAPSHOT_EXPIRED, in the
  * process that has the store, over shards, and through connections.
  */
+// real-time: its clusters run on real timers beside the clock that it advances
 import { once } from 'node:events';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

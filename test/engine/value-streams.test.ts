@@ -2,6 +2,7 @@
  * Values from streams of every kind. What fails rejects with a code, keeps the value that the key
  * had and leaves nothing on the devices; keys are in the encodings of the database and sublevels.
  */
+// real-time: it waits five seconds for device threads to delete a failed stream's fragments
 import { addAbortSignal, PassThrough, Readable } from 'node:stream';
 import { buffer, text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';

@@ -1,4 +1,5 @@
 /** Calls to several servers on loopback, some of which stop, hang or come late. */
+// real-time: retries and hedges must end within deadlines of five seconds
 import { once } from 'node:events';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

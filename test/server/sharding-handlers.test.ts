@@ -1,4 +1,5 @@
 /** Any node answers the calls of any gRPC client, whoever leads the shard. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nodeTimers } from '../../src/io/index.js';

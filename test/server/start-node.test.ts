@@ -1,4 +1,5 @@
 /** Nodes that found a cluster, start again, and lose their folders. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,5 @@
 /** Programs without our client read versions and write under conditions, over any shards. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nodeTimers } from '../../src/io/index.js';

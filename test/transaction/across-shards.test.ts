@@ -1,4 +1,5 @@
 /** Transactions and batches over several shards of a cluster in this process. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** themis demo: the ledger that judges it, the writer that it kills, and a short run. */
+// real-time: node processes must elect leaders before their clients' deadlines
 import * as fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

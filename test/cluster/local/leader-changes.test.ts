@@ -1,4 +1,5 @@
 /** Transactions, watches, expiry and backups go on while the leader of their shard changes. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must, ThemisError } from '../../../src/base/index.js';

@@ -2,6 +2,7 @@
  * A fault of one node's state, log or drive costs that node its part and no call an error, and
  * health names the node.
  */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/base/index.js';

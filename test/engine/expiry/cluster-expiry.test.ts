@@ -1,4 +1,5 @@
 /** Expiry in a cluster: whoever leads deletes what has expired, and every replica does the same. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';

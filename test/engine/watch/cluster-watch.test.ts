@@ -1,4 +1,5 @@
 /** Watches of a cluster, over leaders that are replaced or lost. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';

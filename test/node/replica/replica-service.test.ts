@@ -1,4 +1,5 @@
 /** A group at a node, as routers call it: only a leader that shows it answers. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, must, ThemisError } from '../../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** A failure in the state of one replica affects that node's part only. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, MiB, must, ThemisError } from '../../../src/base/index.js';

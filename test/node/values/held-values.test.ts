@@ -1,4 +1,5 @@
 /** Large values that were replaced, and that a snapshot has still. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** Repairs and scrubs that somebody asks a cluster for, in its process and through its nodes. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';

@@ -1,4 +1,5 @@
 /** Streams of large values that are longer than what is kept of them while they are sent. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/base/index.js';

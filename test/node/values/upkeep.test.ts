@@ -1,4 +1,5 @@
 /** What becomes of fragments that are lost, damaged, or named by nothing. */
+// real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';

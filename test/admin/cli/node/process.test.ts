@@ -1,4 +1,5 @@
 /** Real nodes in processes of their own: probes, metrics, signals in each phase, taken ports. */
+// real-time: node processes must elect leaders before their clients' deadlines
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
