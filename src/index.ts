@@ -30,6 +30,7 @@ export type {
   SagaStatus,
   SagaStep,
 } from './saga/index.js';
+export { startNode } from './server/index.js';
 export type {
   DeviceStatus,
   Health,

@@ -52,8 +52,12 @@ export class DirectoryLeader {
     const introductions = this.#deps.introductions();
     const lost = this.#lostNodes(introductions);
     await directory.update((known) => {
-      const { nodes, groups } = this.#deps.record.membership;
-      if (known.slots === null) return foundingTopology(addressesOf(nodes), groups - 1);
+      const { nodes, groups, replicas } = this.#deps.record.membership;
+      const founding = () => foundingTopology(addressesOf(nodes), groups - 1, replicas);
+      if (known.slots === null) return founding();
+      // Embedded clusters of format 1 have no record of the metadata shard.
+      const lacksOwn = known.shards.every(({ shard }) => shard !== 0);
+      if (lacksOwn) return { shards: founding().shards.slice(0, 1) };
       return upkeepOf(known, { introductions, lost });
     });
     return this.#learn(directory);
@@ -126,7 +130,10 @@ export class DirectoryLeader {
       const message = `Node ${known.node} still runs as incarnation ${known.incarnation}.`;
       throw new ThemisError('LEVEL_LOCKED', message);
     }
-    const incarnation = Math.max(known.incarnation, former?.incarnation ?? 0) + 1;
+    // A recovery may have lost the directory's newest records; stored starts outlast it.
+    const start = this.#deps.record.membership.starts.find(({ node }) => node === known.node);
+    const used = [known, former, start].map((name) => name?.incarnation ?? 0);
+    const incarnation = Math.max(...used) + 1;
     const state = known.state === 'LEFT' ? 'JOINING' : known.state;
     return { ...known, incarnation, address, zone, state };
   }

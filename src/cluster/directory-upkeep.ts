@@ -37,6 +37,11 @@ function nodeAsSeen(
   { introductions, lost }: Observations,
 ): NodeRecord {
   const { node, incarnation, state } = record;
+  const newer = introductions.filter(isTakingPart).find(({ membership }) => {
+    return membership?.self.node === node && membership.self.incarnation > incarnation;
+  })?.membership?.self;
+  // A recovery may have lost the record that gave the node its name.
+  if (newer !== undefined) return { ...record, incarnation: newer.incarnation };
   const named = introductions.filter(({ membership }) => {
     return membership?.self.node === node && membership.self.incarnation === incarnation;
   });

@@ -6,7 +6,14 @@ import { type FoundingPlan, foundingTopology, type NodeMembership } from '../met
 import { isDamage, type NodeEngine, type NodeFolder } from '../node/index.js';
 import type { MetadataCalls } from '../rpc/index.js';
 import type { Gossip } from './gossip.js';
-import { type HandshakeStep, isAnnounced, isReplaced, nextStep } from './handshake.js';
+import {
+  type HandshakeStep,
+  isAnnounced,
+  isReplaced,
+  newestStarts,
+  nextStep,
+  withLastBoot,
+} from './handshake.js';
 import type { KnownJournals } from './known-journals.js';
 import type { MembershipRecord } from './membership-record.js';
 
@@ -31,6 +38,8 @@ export interface PlaceDeps {
   readonly random: Random;
   /** Why the node does not start yet. */
   readonly waits: (why: string) => void;
+  /** It asks for a new name, for this reason. */
+  readonly rejoins: (why: string) => void;
   readonly isStopped: () => boolean;
 }
 
@@ -38,6 +47,7 @@ export class PlaceFinder {
   readonly #deps: PlaceDeps;
   #damage: ThemisError | null = null;
   #takenSinceMs: number | null = null;
+  #hasJoined = false;
 
   constructor(deps: PlaceDeps) {
     this.#deps = deps;
@@ -64,13 +74,9 @@ export class PlaceFinder {
     const { current } = record;
     const state = { address, plan, damage: this.#damage, answers: gossip.answers };
     if (current === null) return { ...state, own: null };
-    const hasStarted = current.phase === 'entering' || current.phase === 'member';
-    const boot = hasStarted ? folder.lastBoot() : 0;
-    if (typeof boot === 'number' && (boot > 0 || current.phase !== 'member')) {
-      return { ...state, own: { ...current, self: { ...current.self, boot } } };
-    }
-    const why = typeof boot === 'string' ? boot : 'its superblock is missing';
-    const damage = new ThemisError('THEMIS_FOLDER_INVALID', `${folder.directory}: ${why}.`);
+    const own = withLastBoot(current, () => folder.lastBoot());
+    if (typeof own !== 'string') return { ...state, own };
+    const damage = new ThemisError('THEMIS_FOLDER_INVALID', `${folder.directory}: ${own}.`);
     return { ...state, own: current, damage };
   }
 
@@ -98,8 +104,13 @@ export class PlaceFinder {
         if (record.membership.phase === 'joining') folder.clear();
         await record.update((own) => own && { ...own, phase: 'entering' });
         return true;
-      case 'join':
+      case 'join': {
+        // A drive that damages new files at once would use up one incarnation after the other.
+        const { damage } = this.#state();
+        if (this.#hasJoined && damage !== null) throw damage;
+        this.#deps.rejoins(step.why);
         return this.#join(step.why);
+      }
     }
   }
 
@@ -139,6 +150,7 @@ export class PlaceFinder {
         const membership = await callsOf(peer).join({ address, zone, former });
         await record.update(() => membership);
         this.#damage = null;
+        this.#hasJoined = true;
         return true;
       } catch (error) {
         if (!isThemisError(error)) throw error;
@@ -179,10 +191,14 @@ export class PlaceFinder {
     }
     try {
       const { boot } = engine;
-      await record.update((now) => now && { ...now, self: { ...now.self, boot } });
+      await record.update((now) => {
+        if (now === null || isStopped()) return now;
+        const self = { ...now.self, boot };
+        return { ...now, self, starts: newestStarts(now.starts, [self]) };
+      });
       while (!isStopped() && !isReplaced(record.membership)) {
         await gossip.round();
-        if (isAnnounced(record.membership, gossip.answers)) return engine;
+        if (!isStopped() && isAnnounced(record.membership, gossip.answers)) return engine;
         waits('too few nodes have stored its start');
         await pause(this.#deps.timers, limits.startGossipMs);
       }

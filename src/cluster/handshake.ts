@@ -18,7 +18,7 @@
  * - A start is stored by a majority before the node takes part. Two majorities share a node, which
  *   knows the newest start, unless that node is the restored one itself.
  * - Answers may be old: nodes only move forward from founding to entering to member, and lose a
- *   folder only when they end. `test/server/handshake-model.test.ts` tries every order.
+ *   folder only when they end. `test/cluster/handshake-model.test.ts` tries every order.
  */
 import { must, ThemisError } from '../base/index.js';
 import {
@@ -53,6 +53,21 @@ export type HandshakeStep =
   /** Get a new name from the metadata shard, and begin with an empty folder. */
   | { readonly kind: 'join'; readonly why: string }
   | { readonly kind: 'refuse'; readonly error: ThemisError };
+
+/** Stored in place of a start, it makes every start of that incarnation an older one. */
+export const fenceBoot = Number.MAX_SAFE_INTEGER;
+
+/** The membership with the last start that the superblock shows, or why there is none. */
+export function withLastBoot(
+  membership: NodeMembership,
+  lastBoot: () => number | string,
+): NodeMembership | string {
+  const { phase, self } = membership;
+  const boot = phase === 'entering' || phase === 'member' ? lastBoot() : 0;
+  if (typeof boot === 'string') return boot;
+  if (boot === 0 && phase === 'member') return 'its superblock is missing';
+  return { ...membership, self: { ...self, boot } };
+}
 
 export function nextStep(state: HandshakeState): HandshakeStep {
   const { own, damage } = state;
@@ -157,11 +172,12 @@ function membersOf(clusterId: string, { answers }: HandshakeState): NodeMembersh
 }
 
 /** Why the folder is not the newest one of its node, or null. */
-function staleness(self: NodeStart, peers: readonly NodeMembership[]): string | null {
+export function staleness(self: NodeStart, peers: readonly NodeMembership[]): string | null {
   for (const { starts, nodes } of peers) {
     const start = starts.find(({ node }) => node === self.node);
     if (start !== undefined && isOlderStart(self, start)) {
-      return `its folder is of ${nameOf(self)}, and it has made ${nameOf(start)}`;
+      if (start.boot === fenceBoot) return 'a recovery went on without it';
+      return `its files are an older copy, of ${nameOf(self)}, and it has made ${nameOf(start)}`;
     }
     const record = nodes.find(({ node }) => node === self.node);
     if (record !== undefined && record.incarnation > self.incarnation) {

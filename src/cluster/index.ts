@@ -5,7 +5,14 @@
  */
 
 export { clusterHealth } from './cluster-health.js';
-export { findCluster } from './local/found-cluster.js';
+export {
+  clusterName,
+  holdsCluster,
+  memberName,
+  nodeFolder,
+  readCluster,
+} from './local/cluster-folder.js';
+export { findCluster, findNodes } from './local/found-cluster.js';
 export { openClusterOn } from './local/open-cluster.js';
 export { openScratchCluster } from './local/scratch-cluster.js';
 export type {

@@ -26,6 +26,11 @@ export class MembershipRecord {
     return must(this.#current, 'the node belongs to a cluster');
   }
 
+  /** Resolves when no write is under way. */
+  settled(): Promise<void> {
+    return this.#updates.take(async () => undefined);
+  }
+
   /** Writes what `next` makes of the newest version, if that is another one. */
   update(next: (current: NodeMembership | null) => NodeMembership | null): Promise<void> {
     return this.#updates.take(async () => {

@@ -1,7 +1,7 @@
 /** What a node stands on: how it is reached and reaches others, and time. */
 
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
-import type { NodeMachine } from '../node/index.js';
+import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type {
   MetadataCalls,
@@ -51,4 +51,16 @@ export interface NodeEnvironment {
   readonly random: Random;
   /** See limits.nodeLostMs. */
   readonly nodeLostMs: number;
+  /** Absent for a node that is a process of its own. */
+  readonly owner?: NodeOwner;
+}
+
+/** The embedded cluster that a node is part of. */
+export interface NodeOwner {
+  /** In place of `NodeEngine.open`. The node announces its start when this resolves. */
+  openEngine(deps: NodeEngineDeps): Promise<NodeEngine>;
+  /** The node cannot use its data, and asks for a new name. */
+  rejoins(why: string): void;
+  /** The node takes part, and every group has a journal there. */
+  started(): void;
 }

@@ -10,7 +10,12 @@ import type {
   NodeMembership,
   NodeRecord,
 } from '../metadata/index.js';
-import { NodeEngine, type NodeFolder, type ReplicaSummary } from '../node/index.js';
+import {
+  NodeEngine,
+  type NodeEngineDeps,
+  type NodeFolder,
+  type ReplicaSummary,
+} from '../node/index.js';
 import { noGuard, ServedNode } from '../session/index.js';
 import { DirectoryLeader } from './directory-leader.js';
 import { membersOf } from './directory-upkeep.js';
@@ -57,7 +62,9 @@ export class NodeProcess implements RunningNode {
   #address = '';
   #phase: NodePhase = 'starting';
   #waitsFor = 'it is starting';
+  #finding: Promise<NodeEngine> | null = null;
   #engine: NodeEngine | null = null;
+  #hasStarted = false;
   /** Made for the first client that needs it. */
   #store: NodeStore | null = null;
   #network: Network | null = null;
@@ -205,20 +212,31 @@ export class NodeProcess implements RunningNode {
       waits: (why) => {
         this.#waitsFor = why;
       },
+      rejoins: (why) => environment.owner?.rejoins(why),
       isStopped: () => this.#ending !== null,
     });
-    const engine = await finder.find();
-    this.#engine = engine;
+    this.#finding = finder.find().then((found) => {
+      this.#engine = found;
+      return found;
+    });
+    const engine = await this.#finding;
+    if (this.#ending !== null) return;
     this.#waitsFor = 'its shards have no leaders yet';
     await engine.start();
-    await this.#record.update((own) => own && { ...own, phase: 'member' });
+    await this.#record.update((own) => {
+      return own === null || own.phase === 'member' ? own : { ...own, phase: 'member' };
+    });
     if (this.#ending !== null) return;
+    this.#hasStarted = true;
+    environment.owner?.started();
+    this.#settle();
     this.#gossip.every(limits.gossipMs);
     this.#looks = timers.every(limits.gossipMs, () => {
       this.#look();
       // A leader that was handing over when the members should have changed goes on here.
       this.#lookAtMembers();
-      void this.#spread();
+      // Leaders of one process share its event loop, wherever they are.
+      if (environment.owner === undefined) void this.#spread();
     });
     this.#look();
   }
@@ -227,7 +245,8 @@ export class NodeProcess implements RunningNode {
     const network = this.#network;
     if (network === null) throw new ThemisError('THEMIS_CLOSED', 'The node does not listen.');
     this.#deps.environment.links.requireNumber(membership.self.node);
-    return NodeEngine.open({
+    const { owner } = this.#deps.environment;
+    const deps: NodeEngineDeps = {
       directory: this.#deps.folder.directory,
       machine: this.#deps.environment.machine,
       options: engine,
@@ -238,7 +257,8 @@ export class NodeProcess implements RunningNode {
       peerOf: (shard) => this.#routed().peerOf(shard),
       changed: (group) => this.#changed(group),
       failed: (error) => this.#fail(error),
-    });
+    };
+    return owner?.openEngine(deps) ?? NodeEngine.open(deps);
   }
 
   #services(): NodeHandlers {
@@ -333,6 +353,7 @@ export class NodeProcess implements RunningNode {
 
   #plan(): FoundingPlan | null {
     const { peers = [], shards = null } = this.#deps.options;
+    if (peers.length === 0) return { peers: [this.#address], shards };
     return peers.includes(this.#address) ? { peers, shards } : null;
   }
 
@@ -350,7 +371,13 @@ export class NodeProcess implements RunningNode {
 
   async #learn({ membership, led, journals = [] }: Introduction): Promise<void> {
     if (membership === null || this.#ending !== null) return;
-    await this.#record.update((own) => own && merged(own, membership));
+    try {
+      await this.#record.update((own) => own && merged(own, membership));
+    } catch (error) {
+      // It would wait for ever for answers that it cannot store.
+      if (!this.#hasStarted) this.#fail(error);
+      throw error;
+    }
     const isSame = membership.clusterId === this.#record.current?.clusterId;
     if (isSame) this.#journals.learn(journals);
     if (isSame && this.#phase === 'ready') this.#retire(led);
@@ -392,10 +419,10 @@ export class NodeProcess implements RunningNode {
   }
 
   #settle(): void {
-    if (this.#phase !== 'starting' || this.#engine === null) return;
-    const { revision, phase } = this.#record.membership;
+    if (this.#phase !== 'starting' || this.#engine === null || !this.#hasStarted) return;
+    const { revision } = this.#record.membership;
     const groups = this.#groups().filter(({ role }) => role !== 'none');
-    if (revision === 0 || phase !== 'member') return;
+    if (revision === 0) return;
     if (groups.some(({ leader }) => leader === null)) return;
     this.#setPhase('ready');
     this.#engine.keepFragments((values) => this.#routed().unnamed(values));
@@ -469,6 +496,14 @@ export class NodeProcess implements RunningNode {
     return this.#ending;
   }
 
+  async #stopEngine(): Promise<void> {
+    // The folder stays locked until an engine that is being opened has closed its files.
+    if (this.#engine === null) await this.#finding?.catch(() => null);
+    const engine = this.#engine;
+    this.#engine = null;
+    await engine?.stop();
+  }
+
   async #close(why: Error | null): Promise<void> {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
@@ -480,9 +515,8 @@ export class NodeProcess implements RunningNode {
     this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
     // Its calls end with the connections of those who made them.
     this.#store?.close().catch(() => undefined);
-    const engine = this.#engine;
-    this.#engine = null;
-    const ended = await Promise.allSettled([engine?.stop(), environment.links.close()]);
+    const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
+    await this.#record.settled();
     await folder.close();
     const failure = ended.find((result) => result.status === 'rejected');
     this.#stopped.resolve(why ?? (failure?.reason instanceof Error ? failure.reason : null));

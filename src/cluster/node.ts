@@ -27,7 +27,8 @@ export interface NodeOptions {
   readonly listen?: string | undefined;
   /**
    * Addresses of the nodes that found the cluster, the same list in the same order at all of them.
-   * A list without `listen` makes this node join the cluster of those nodes.
+   * A list without `listen` makes this node join the cluster of those nodes. Default: this node
+   * founds a cluster alone.
    */
   readonly peers?: readonly string[] | undefined;
   /** Folder with ca.crt, node.crt and node.key. Null: plaintext, on loopback addresses only. */

@@ -12,23 +12,25 @@ import { ThemisError } from '../base/index.js';
 import { NodeFolder } from '../node/index.js';
 import type { NodeOptions, RunningNode } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
-import { validateNodeOptions } from './node-options.js';
 import { NodeProcess } from './node-process.js';
 
-/** Starts a node on what is given. Throws what keeps it from listening; the rest is whenReady's. */
+/** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(
-  given: NodeOptions,
+  options: NodeOptions,
   environment: NodeEnvironment,
 ): Promise<RunningNode> {
-  const options = validateNodeOptions(given);
   const directory = resolve(options.directory);
   const folder = await NodeFolder.open(directory, environment.machine);
   try {
     const membership = await folder.read();
+    if (membership?.replicas !== undefined && environment.owner === undefined) {
+      const message = `${directory} is one node of a store with replicas. Open the folder that it lies in.`;
+      throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+    }
     const known = membership?.nodes.find(({ node }) => node === membership.self.node);
     const listen = options.listen ?? known?.address;
     if (listen === undefined) {
-      const message = `${directory} is empty: a first start needs the options listen and peers.`;
+      const message = `${directory} is empty: a first start needs the option listen.`;
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     const node = new NodeProcess({

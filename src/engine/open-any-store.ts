@@ -1,17 +1,18 @@
 /** Opens what the options ask for, or what the folder holds: one log, or a cluster in this process. */
 import type { Socket } from 'node:net';
+import { dirname } from 'node:path';
 import { codeOf, MiB, ThemisError } from '../base/index.js';
-import { openClusterOn, openScratchCluster } from '../cluster/index.js';
-import type { ValidatedOptions } from '../config/index.js';
-import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
-import { loadKernel } from '../kernel/index.js';
 import {
-  type ClusterManifest,
   clusterName,
   holdsCluster,
   memberName,
+  openClusterOn,
+  openScratchCluster,
   readCluster,
-} from '../node/index.js';
+} from '../cluster/index.js';
+import type { ValidatedOptions } from '../config/index.js';
+import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
+import { loadKernel } from '../kernel/index.js';
 import { serveStore } from '../session/index.js';
 import type { OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
@@ -60,13 +61,12 @@ export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}
   return createClusterBackends({ kernel, coder, ...threads, cacheBytes, ...use });
 }
 
-/** What is written to one node behind the backs of the others would be its end. */
+/** A write to one node that the others do not get would break its replicas. */
 function refuseNode(location: string): void {
-  const isProcess = existsIn(location, nodeFileName);
-  if (!isProcess && !existsIn(location, memberName)) return;
-  const advice = isProcess
-    ? 'Start it with "themis node", and use the cluster through connect or --endpoints.'
-    : 'Open the folder that it lies in.';
+  if (!existsIn(location, nodeFileName) && !existsIn(location, memberName)) return;
+  const advice = isCluster(dirname(location))
+    ? 'Open the folder that it lies in.'
+    : 'Start it with "themis node", and use the cluster through connect or --endpoints.';
   throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);
 }
 
@@ -100,8 +100,6 @@ function refuseClusterOptions({ shards, recovery }: ValidatedOptions): void {
 function statesOf({ location, kernel, replicas, shards }: ValidatedOptions): number {
   if (replicas !== undefined && shards !== undefined) return replicas * (shards + 1);
   const ports = { fileSystem: nodeFileSystem(), kernel: loadKernel({ force: kernel }).kernel };
-  const known: Pick<ClusterManifest, 'nodes' | 'groups'> | null = isCluster(location)
-    ? readCluster(ports, location)
-    : null;
+  const known = isCluster(location) ? readCluster(ports, location) : null;
   return (replicas ?? known?.nodes ?? 1) * (known?.groups ?? 2);
 }

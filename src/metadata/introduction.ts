@@ -32,6 +32,8 @@ export interface NodeMembership extends VersionedTopology {
   readonly groups: number;
   /** How many nodes founded the cluster: the first ones, in their first incarnation. */
   readonly founders: number;
+  /** Replicas of every shard in an embedded cluster; absent for nodes that are processes. */
+  readonly replicas?: number;
   /** The newest start of each node that this one has stored. */
   readonly starts: readonly NodeStart[];
 }

@@ -15,24 +15,32 @@ import type { NodeRecord, ShardRecord } from './topology.js';
 const replicasOfShard = 3;
 const replicasOfMetadata = 5;
 
-/** The topology of a new cluster. Every founder computes the same one from the addresses alone. */
-export function foundingTopology(addresses: readonly string[], shards: number): Topology {
+/**
+ * A new cluster: the same at every founding node, from the addresses alone. `replicas`: see
+ * NodeMembership.
+ */
+export function foundingTopology(
+  addresses: readonly string[],
+  shards: number,
+  replicas?: number,
+): Topology {
   const nodes = addresses.map((address, at): NodeRecord => {
     return { node: at + 1, incarnation: 1, address, zone: 'default', state: 'ACTIVE' };
   });
   const numbers = Array.from({ length: shards }, (_, at) => at + 1);
   const records = [0, ...numbers].map((shard): ShardRecord => {
-    return { shard, members: foundingMembers(shard, nodes.length), epoch: 1 };
+    return { shard, members: foundingMembers(shard, nodes.length, replicas), epoch: 1 };
   });
   return { nodes, shards: records, slots: SlotMap.initial(numbers) };
 }
 
 /** The nodes that a shard of a cluster of so many founders begins with. */
-export function foundingMembers(shard: number, founders: number): number[] {
-  const members = Array.from({ length: wantedReplicas(shard, founders) }, (_, at) => {
-    return ((shard + at) % founders) + 1;
-  });
-  return ascending(members);
+export function foundingMembers(
+  shard: number,
+  founders: number,
+  replicas = wantedReplicas(shard, founders),
+): number[] {
+  return ascending(Array.from({ length: replicas }, (_, at) => ((shard + at) % founders) + 1));
 }
 
 /**

@@ -1,7 +1,6 @@
 /**
- * One node of a cluster in this process: its folder, its one log, and a host for each group.
- * Opened in two steps, because a node that comes back without its folder has to learn from the
- * others who its groups consist of.
+ * The storage of a node: its one log, and a host for each group. It is opened first and started
+ * later, because it may vote only after the other nodes have stored its start.
  */
 import { isThemisError, must, ThemisError, type Undo } from '../base/index.js';
 import type { ShardRepair } from '../blob/index.js';
@@ -22,12 +21,12 @@ import { type Backend, type EngineMetrics, firstGroup, type LogReport } from '..
 import type { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { Log } from '../wal/index.js';
-import { portsOf } from './cluster-folder.js';
 import { isBehind, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
 import type { ReplicaHost } from './replica/replica-host.js';
 import { ReplicaNode } from './replica/replica-node.js';
 import { ReplicaService } from './replica/replica-service.js';
+import { portsOf } from './sealed-file.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
@@ -47,7 +46,7 @@ export interface ClusterNodeOptions {
   /** Fragments of large values at the other nodes of the cluster. */
   readonly others: () => readonly FragmentNode[];
   /** Election timeouts for this network. Default: consensusTiming. */
-  readonly timing?: ConsensusTiming;
+  readonly timing: ConsensusTiming | undefined;
   readonly metrics: EngineMetrics;
   /** Where `metrics` are; what the thread of the log counts is included. */
   readonly arena: MetricsArena;
@@ -177,7 +176,12 @@ export class ClusterNode {
     const { backend, directory, clusterId } = this.#options;
     const start = { clusterId, ...this.self, boot: this.report.boot };
     const ends = this.hosts.map(({ group }) => this.logEnd(group));
-    writeLogEnds(portsOf(backend), directory, start, ends);
+    try {
+      writeLogEnds(portsOf(backend), directory, start, ends);
+    } catch (error) {
+      // Without the file, a damaged log counts as one that may have held anything.
+      if (!isThemisError(systemFailure('Writing the ends of the logs', error))) throw error;
+    }
   }
 
   /** Looks after the fragments here from now on. `unnamed` asks the leaders of all shards. */
@@ -261,18 +265,9 @@ export class ClusterNode {
     this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
     try {
       for (const host of this.hosts) await host.close();
-      if (hasRun) this.#noteLogEnds();
+      if (hasRun) this.writeLogEnds();
     } finally {
       await this.#undo.run();
-    }
-  }
-
-  /** Its disk may refuse it: then a log that is found damaged may have held anything. */
-  #noteLogEnds(): void {
-    try {
-      this.writeLogEnds();
-    } catch (error) {
-      if (!isThemisError(systemFailure('Closing', error))) throw error;
     }
   }
 }

@@ -11,12 +11,12 @@
  * down when they were closed (log-ends.ts).
  */
 import { must, ThemisError } from '../base/index.js';
-import { quorumsOf, votersOf } from '../consensus/index.js';
+import { type MemberName, quorumsOf, votersOf } from '../consensus/index.js';
 import { type Backend, damageText } from '../store/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import { canElect } from './election-rehearsal.js';
 import { isBehind, type LogEnd, unknownEnd } from './log-ends.js';
-import type { LostNode } from './lost-nodes.js';
+import type { MissingNode } from './lost-nodes.js';
 import {
   bestLog,
   endOf,
@@ -33,9 +33,7 @@ export interface VerdictOptions {
   /** Nodes that have what they knew. */
   readonly nodes: readonly ClusterNode[];
   /** The others. */
-  readonly missing: readonly LostNode[];
-  /** Some of them may be whole: they do not answer for now. */
-  readonly isAnyAway: boolean;
+  readonly missing: readonly MissingNode[];
   /** Of other nodes: where their logs ended, by group, as far as that was written down. */
   readonly lostEnds: ReadonlyMap<number, readonly LogEnd[]>;
   readonly groups: number;
@@ -79,7 +77,7 @@ export function haveAll(options: Found & Pick<VerdictOptions, 'groups'>) {
 
 type Found = Pick<VerdictOptions, 'backend' | 'nodes' | 'lostEnds'>;
 
-function logsOf({ nodes }: Found, group: number) {
+function logsOf({ nodes }: Pick<Found, 'nodes'>, group: number) {
   return nodes.flatMap((node) => {
     const recovered = node.recovered(group);
     return recovered === null ? [] : [{ node, self: node.self, recovered }];
@@ -100,15 +98,29 @@ function furthest(found: Found, group: number): NodeLog | null {
   ]);
 }
 
+/** Whether these nodes can elect a leader of the group, as far as they have journals of it. */
+export function canGoOn(found: Omit<Found, 'lostEnds'>, group: number): boolean {
+  const { random } = found.backend;
+  const { kernel } = found.backend.kernel;
+  const candidates = logsOf(found, group);
+  const isUnsure = candidates.some(({ recovered }) => {
+    if (!recovered.tailKnown || endOf(recovered).index < lastIndexOf(recovered)) return true;
+    // Nodes that came back without their data do not vote yet.
+    const voters = votersOf(newestMembership(recovered, kernel));
+    const present = voters.filter((voter) => nodeNamed(found, voter) !== undefined);
+    return 2 * present.length <= voters.length;
+  });
+  return !isUnsure || canElect(group, candidates, { kernel, random });
+}
+
+function nodeNamed({ nodes }: Pick<Found, 'nodes'>, { node, incarnation }: MemberName) {
+  return nodes.find(({ self }) => self.node === node && self.incarnation === incarnation);
+}
+
 /** The log that becomes the group's, or null when the group can go on by itself. */
 function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
-  const { backend, isMajorityLost, isUnsafe, notes } = options;
-  const candidates = logsOf(options, group);
-  const isDamaged = candidates.some(({ recovered }) => {
-    return !recovered.tailKnown || endOf(recovered).index < lastIndexOf(recovered);
-  });
-  const ports = { kernel: backend.kernel.kernel, random: backend.random };
-  if (!isMajorityLost && (!isDamaged || canElect(group, candidates, ports))) return null;
+  const { isMajorityLost, isUnsafe, notes } = options;
+  if (!isMajorityLost && canGoOn(options, group)) return null;
   const best = furthest(options, group);
   if (best === null) return null;
   const who = `node ${best.node.self.node}`;
@@ -131,11 +143,11 @@ function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
  * than any quorum of the membership one change before.
  */
 function hasAll({ recovered }: NodeLog, found: Found, group: number): boolean {
-  const { nodes, lostEnds, backend } = found;
+  const { lostEnds, backend } = found;
   const end = endOf(recovered);
   const membership = newestMembership(recovered, backend.kernel.kernel);
   const uncertain = votersOf(membership).filter(({ node, incarnation }) => {
-    const voter = nodes.find(({ self }) => self.node === node && self.incarnation === incarnation);
+    const voter = nodeNamed(found, { node, incarnation });
     return isBehind(voter?.logEnd(group) ?? lostEnds.get(node)?.[group] ?? unknownEnd, end);
   });
   return uncertain.length < quorumsOf(membership).never;
@@ -147,10 +159,11 @@ function lastIndexOf({ blocks, baseIndex }: RepairedLog['recovered']): number {
 
 function unknownLog(
   group: number,
-  { nodes, missing, isAnyAway }: VerdictOptions,
+  { nodes, missing }: VerdictOptions,
   who: string,
   index: number,
 ): ThemisError {
+  const isAnyAway = missing.some(({ kind }) => kind === 'away');
   const damages = [
     ...missing.map(({ node, why }) => `node ${node}: ${why}`),
     ...nodes.flatMap(({ self, report }) =>

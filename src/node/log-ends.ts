@@ -9,7 +9,7 @@
  *       32     4  incarnation of the node
  *       36     2  groups
  *       38     1  the node's number
- *       40     8  boot: the start of the node that this is about (node-boots.ts)
+ *       40     8  boot: the start of the node that this is about
  *       48  16*g  for group 0, 1, ...: ballot and index of the last entry
  *     4092     4  CRC32C of bytes [0, 4092)
  *
@@ -21,7 +21,7 @@ import { limits } from '../config/index.js';
 import type { EntryName } from '../consensus/index.js';
 import type { BlockFormat } from '../kernel/index.js';
 import { isOlderStart, type NodeStart } from '../metadata/index.js';
-import { type ClusterPorts, readBlock, writeBlock } from './cluster-folder.js';
+import { type ClusterPorts, readBlock, writeBlock } from './sealed-file.js';
 
 export type LogEnd = Pick<EntryName, 'ballot' | 'index'>;
 

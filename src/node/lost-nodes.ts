@@ -1,106 +1,53 @@
-/**
- * Nodes of a cluster whose folders cannot be used as they are: why not, where what is left of them
- * goes, and what is said when they are too many.
- */
-
+/** Node folders that cannot be used as they are: why not, and where their files go. */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
-import { systemFailure } from '../io/index.js';
-import { isOlderStart } from '../metadata/index.js';
-import { lostName, nodeFileName } from '../store/index.js';
+import { limits } from '../config/index.js';
+import { readDamaged, systemFailure } from '../io/index.js';
+import { isIgnoredName, lostName, nodeFileName } from '../store/index.js';
 import { readSuperblock, superblockPath } from '../wal/index.js';
-import {
-  type ClusterPorts,
-  checkMember,
-  type FoundCluster,
-  memberName,
-  nodeFolder,
-} from './cluster-folder.js';
-import { type LogEnd, readLogEnds } from './log-ends.js';
+import type { ClusterPorts } from './sealed-file.js';
 
-const staying: ReadonlySet<string> = new Set([lostName, 'lost+found', 'lock', nodeFileName]);
+const staying: ReadonlySet<string> = new Set([lostName, 'lock', nodeFileName]);
 
-export interface LostNode {
+/** A node that does not take part with the data that it had. */
+export interface MissingNode {
+  /** `lost`: its data is gone, damaged or old. `away`: its drive fails, and its data may be whole. */
+  readonly kind: 'lost' | 'away';
   readonly node: number;
-  /** In words, for people. */
   readonly why: string;
 }
 
 /**
- * Why a node's folder is not the one that is expected, or null. Changes nothing but a
- * superblock's copies that a crash or damage left behind.
- * Throws THEMIS_FOLDER_FOREIGN, THEMIS_FORMAT_NEWER, and what isAway tells.
+ * The last start in a node's superblock, 0 for none, or why it cannot be told. Throws THEMIS_IO
+ * when the drive returns no block of the file, which says nothing about its contents.
  */
-export function whyLost(
-  ports: ClusterPorts,
-  location: string,
-  { manifest, members, newest }: FoundCluster,
-  node: number,
-): string | null {
-  const directory = nodeFolder(location, node);
-  if (!isFolderThere(ports, location, node)) return 'its folder is missing';
-  const member = members[node - 1] ?? null;
-  if (member === null) return 'its file member is missing or damaged';
-  checkMember(directory, member, manifest, node);
-  const expected = newest[node - 1] ?? { incarnation: 1, boot: 0 };
-  const { incarnation } = member;
-  if (incarnation !== expected.incarnation) {
-    return `its files are of incarnation ${incarnation}, and ${expected.incarnation} is the newest`;
-  }
-  const boot = lastBootOf(ports, directory);
-  if (typeof boot === 'string') return boot;
-  if (!isOlderStart({ incarnation, boot }, expected)) return null;
-  return `its files are an older copy, of start ${boot}, and it has made start ${expected.boot}`;
-}
-
-/** Whether a node has a folder. Throws THEMIS_IO when it is a link that leads nowhere. */
-export function isFolderThere(
-  { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
-  location: string,
-  node: number,
-): boolean {
-  const directory = nodeFolder(location, node);
-  if (fileSystem.stat(directory) !== null) return true;
-  if (!fileSystem.list(location).some((name) => directory.endsWith(`/${name}`))) return false;
-  const message = `${directory} is a link that leads nowhere. Is its drive mounted and its folder made?`;
-  throw new ThemisError('THEMIS_IO', message);
-}
-
-/** The last start of the node as its superblock tells it, or why that cannot be told. */
-export function lastBootOf(
-  { fileSystem, kernel }: ClusterPorts,
-  directory: string,
-): number | string {
+export function lastBootOf(ports: ClusterPorts, directory: string): number | string {
+  const path = superblockPath(directory);
   try {
-    const read = readSuperblock(fileSystem, superblockPath(directory), kernel);
-    return read.kind === 'absent' ? 'its superblock is missing' : read.superblock.sequence;
+    const read = readSuperblock(ports.fileSystem, path, ports.kernel);
+    return read.kind === 'absent' ? 0 : read.superblock.sequence;
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT')) throw error;
-    return messageOf(error);
+    if (!isUnreadable(ports, path)) return messageOf(error);
+    const message = `The drive fails every read of ${path}. Repair it, or empty the node's folder.`;
+    throw new ThemisError('THEMIS_IO', message, error);
   }
 }
 
-/** Where the logs of lost nodes ended, by node and group, as far as their folders still say it. */
-export function endsOf(
-  ports: ClusterPorts,
-  location: string,
-  { newest, manifest: { clusterId } }: FoundCluster,
-  lost: readonly LostNode[],
-): Map<number, readonly LogEnd[]> {
-  const found = new Map<number, readonly LogEnd[]>();
-  for (const { node } of lost) {
-    const boot = newest[node - 1];
-    if (boot === undefined) continue;
-    const ends = readLogEnds(ports, nodeFolder(location, node), { clusterId, node, ...boot });
-    if (ends !== null) found.set(node, ends);
+function isUnreadable({ fileSystem }: ClusterPorts, path: string): boolean {
+  const file = fileSystem.open(path, { access: 'read' });
+  try {
+    const block = new Uint8Array(limits.blockBytes);
+    const blocks = Math.floor(file.size() / block.length);
+    for (let at = 0; at < blocks; at++) {
+      if (readDamaged(file, block, block.length, at * block.length)) return false;
+    }
+    return blocks > 0;
+  } finally {
+    file.close();
   }
-  return found;
 }
 
-/**
- * Errors that mean: the folder of a node, or its drive, does not answer, or LevelDB does not open a
- * state that was just checked or rebuilt. The node takes no part until the next open, and what lies
- * there may be whole.
- */
+/** The node's drive fails, or LevelDB does not open a state that was just checked or rebuilt. */
 export function isAway(error: unknown): boolean {
   const typed = systemFailure('', error);
   return (
@@ -113,35 +60,24 @@ export function isAway(error: unknown): boolean {
 }
 
 /**
- * Moves what is left in a node's folder to a place inside it; returns that, or null for nothing.
- * The folder stays where it is: it may be a drive of its own, or lead to one.
+ * Moves a node's data into `lost/` inside its folder. The folder stays where it is: it may be a
+ * mount point, or a link to one.
  */
 export function setAside(
   { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
   directory: string,
-): string | null {
-  if (fileSystem.stat(directory)?.kind !== 'directory') return null;
-  const names = fileSystem.list(directory).filter((name) => !staying.has(name));
-  if (names.length === 0) return null;
+): void {
+  if (fileSystem.stat(directory)?.kind !== 'directory') return;
+  const names = fileSystem
+    .list(directory)
+    .filter((name) => !staying.has(name) && !isIgnoredName(name));
+  if (names.length === 0) return;
   const lost = `${directory}/${lostName}`;
   if (fileSystem.stat(lost) === null) fileSystem.makeDirectory(lost);
   let number = 1;
   while (fileSystem.stat(`${lost}/${number}`) !== null) number++;
   const aside = `${lost}/${number}`;
   fileSystem.makeDirectory(aside);
-  // First what makes it a member: whatever an interruption leaves is moved the next time.
-  names.sort((a, b) => Number(b === memberName) - Number(a === memberName));
   for (const name of names) fileSystem.rename(`${directory}/${name}`, `${aside}/${name}`);
   for (const folder of [aside, lost, directory]) fileSystem.syncDirectory(folder);
-  return aside;
-}
-
-export function majorityLost(nodes: number, lost: readonly LostNode[]): ThemisError {
-  const what = lost.map(({ node, why }) => `node ${node}: ${why}`).join('; ');
-  return new ThemisError(
-    'THEMIS_UNAVAILABLE',
-    `${lost.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ` +
-      'Put their newest folders back, or an older copy of the whole cluster; nothing changed. ' +
-      "recovery: 'unsafe-recover' goes on without them, and may lose acknowledged writes.",
-  );
 }

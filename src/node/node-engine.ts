@@ -1,17 +1,24 @@
 /**
- * The engine of a node that is alone in its process: its folder, its groups and their members. The
- * other nodes are behind the network.
+ * The engine of a node: its folder, its groups and their members. The other nodes are behind the
+ * network.
  */
 import type { ThemisError } from '../base/index.js';
 import type { ShardHealthReport } from '../blob/index.js';
 import { limits, type ThemisOptions } from '../config/index.js';
-import { defineConsensusMetrics, type MemberName, type Membership } from '../consensus/index.js';
+import {
+  type ConsensusMetrics,
+  type ConsensusTiming,
+  defineConsensusMetrics,
+  type MemberName,
+  type Membership,
+} from '../consensus/index.js';
 import { type Network, systemFailure } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import {
   ClusterDirectory,
   foundingMembers,
   type GroupMembers,
+  type NodeBoot,
   type NodeMembership,
 } from '../metadata/index.js';
 import {
@@ -36,9 +43,10 @@ import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { openClusterNode } from './open-cluster-node.js';
 import type { ReplicaNode } from './replica/replica-node.js';
 import { sampleNodes } from './sample-nodes.js';
+import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 
-export interface NodeEngineOptions {
+export interface NodeEngineDeps {
   /** Locked by the caller as long as the engine runs (node-folder.ts). */
   readonly directory: string;
   readonly machine: NodeMachine;
@@ -52,10 +60,28 @@ export interface NodeEngineOptions {
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
+  /** Default: consensusTiming. */
+  readonly timing?: ConsensusTiming;
+  /** Absent: the node has its own. */
+  readonly telemetry?: NodeTelemetry;
   /** Members, the leader or the service of a group changed. */
   readonly changed: (group: number) => void;
   /** The engine has ended by itself. */
   readonly failed: (error: ThemisError) => void;
+}
+
+/** The instruments of one node, or of all nodes of an embedded cluster. */
+export interface NodeTelemetry {
+  readonly arena: MetricsArena;
+  readonly metrics: EngineMetrics;
+  readonly consensus: ConsensusMetrics;
+}
+
+export function nodeTelemetry(groups: number): NodeTelemetry {
+  const arena = new MetricsArena();
+  const metrics = defineMetrics(arena);
+  const numbers = Array.from({ length: groups }, (_, group) => group);
+  return { arena, metrics, consensus: defineConsensusMetrics(arena, numbers) };
 }
 
 /** One group's replica at this node. */
@@ -69,7 +95,7 @@ export interface ReplicaSummary extends GroupMembers {
 }
 
 export class NodeEngine {
-  readonly #node: ClusterNode;
+  readonly node: ClusterNode;
   readonly #membership: NodeMembership;
   /** Of what callers of this node have open, whatever shard it reads. */
   readonly leases: SnapshotLeases;
@@ -83,14 +109,12 @@ export class NodeEngine {
   #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
 
   /** Opens the folder; nothing is sent yet. Throws what `isDamage` tells. */
-  static async open(options: NodeEngineOptions): Promise<NodeEngine> {
+  static async open(options: NodeEngineDeps): Promise<NodeEngine> {
     const { directory, membership } = options;
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
     const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
     const { clusterId, self, groups, phase } = membership;
-    const arena = new MetricsArena();
-    const metrics = defineMetrics(arena);
-    const numbers = Array.from({ length: groups }, (_, group) => group);
+    const telemetry = options.telemetry ?? nodeTelemetry(groups);
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
@@ -101,12 +125,11 @@ export class NodeEngine {
         completeGroups: phase === 'member' ? groups : 0,
         clusterId: Buffer.from(clusterId, 'hex'),
         groups,
-        lastBoot: self,
+        lastBoot: storedStart(membership),
         network: options.network,
         others: options.others,
-        metrics,
-        arena,
-        consensus: defineConsensusMetrics(arena, numbers),
+        ...telemetry,
+        timing: options.timing,
         peerOf: options.peerOf,
         changed: ({ group }) => {
           engine?.look(group);
@@ -114,7 +137,7 @@ export class NodeEngine {
         },
         failed: (_, error) => options.failed(error),
       });
-      engine = new NodeEngine(node, options, machine, { arena, metrics });
+      engine = new NodeEngine(node, options, machine, telemetry);
       return engine;
     } catch (error) {
       await machine.own.close();
@@ -124,11 +147,11 @@ export class NodeEngine {
 
   private constructor(
     node: ClusterNode,
-    { membership, wanted }: NodeEngineOptions,
+    { membership, wanted }: NodeEngineDeps,
     machine: EngineMachine,
-    { arena, metrics }: { readonly arena: MetricsArena; readonly metrics: EngineMetrics },
+    { arena, metrics }: NodeTelemetry,
   ) {
-    this.#node = node;
+    this.node = node;
     this.#membership = membership;
     this.#machine = machine;
     const { timers } = machine.own;
@@ -147,47 +170,47 @@ export class NodeEngine {
 
   /** See ClusterNode. */
   keepFragments(unnamed: (values: readonly number[]) => Promise<readonly number[]>): void {
-    this.#node.keepFragments(unnamed);
+    this.node.keepFragments(unnamed);
   }
 
   /** How whole the large values are of the shards that are led here. */
   get valueReports(): ShardHealthReport[] {
-    return this.#node.redundancies.map(({ report }) => report);
+    return this.node.redundancies.map(({ report }) => report);
   }
 
   get largeValues(): LargeValues {
-    return this.#node.largeValues;
+    return this.node.largeValues;
   }
 
   /** Grows with every open of the folder. */
   get boot(): number {
-    return this.#node.report.boot;
+    return this.node.report.boot;
   }
 
   /** Durable records that the journals of the first groups have had: a crash costs none. */
   journalled(groups: number): number {
     let records = 0;
     for (let group = 0; group < groups; group++) {
-      const replica = this.#isJournalled ? this.#node.replicaNode?.replica(group) : undefined;
-      records += replica?.journalled ?? this.#node.recovered(group)?.sequence ?? 0;
+      const replica = this.#isJournalled ? this.node.replicaNode?.replica(group) : undefined;
+      records += replica?.journalled ?? this.node.recovered(group)?.sequence ?? 0;
     }
     return records;
   }
 
   /** Damage hides a part of its log. */
   get isDamaged(): boolean {
-    return this.#node.report.damages.length > 0;
+    return this.node.report.damages.length > 0;
   }
 
   get isRunning(): boolean {
-    return this.#node.isRunning;
+    return this.node.isRunning;
   }
 
-  /** Takes part. Resolves when every group has its journal here. */
-  async start(): Promise<void> {
-    await this.#node.start((group) => this.#firstMembers(group));
+  /** Takes part. Resolves when every group has its journal here. `forced`: see ClusterNode. */
+  async start(forced?: ReadonlyMap<number, ForcedGroup>): Promise<void> {
+    await this.node.start((group) => this.#firstMembers(group), forced);
     this.#isHosted = true;
-    await this.#node.whenJournalled();
+    await this.node.whenJournalled();
     this.#isJournalled = true;
   }
 
@@ -197,11 +220,11 @@ export class NodeEngine {
   }
 
   groups(): ReplicaSummary[] {
-    return this.#node.hosts.map((host) => {
+    return this.node.hosts.map((host) => {
       const { group } = host;
       const replica = this.#running?.replica(group);
       const members = replica?.membership.members ?? [];
-      const isMember = members.some(({ node }) => node === this.#node.self.node);
+      const isMember = members.some(({ node }) => node === this.node.self.node);
       return {
         group,
         epoch: replica?.membership.epoch ?? 0,
@@ -218,12 +241,12 @@ export class NodeEngine {
 
   /** A group as routers call it; undefined without a replica. */
   serviceOf(group: number): ShardService | undefined {
-    return this.#node.serviceOf(group);
+    return this.node.serviceOf(group);
   }
 
   /** Of every state here. */
   async takeSnapshot(): Promise<void> {
-    for (const { replica } of this.#node.hosts) await replica?.checkpoint.take();
+    for (const { replica } of this.node.hosts) await replica?.checkpoint.take();
   }
 
   /** Checksums in use. */
@@ -240,21 +263,21 @@ export class NodeEngine {
 
   /** Deletes what is left of replicas that the leaders of their groups have removed. */
   async retire(led: readonly GroupMembers[]): Promise<void> {
-    const { self } = this.#node;
+    const { self } = this.node;
     const gone = led.filter(({ voters, learners }) => {
       return [...voters, ...learners].every(({ node }) => node !== self.node);
     });
-    await Promise.all(gone.map(({ group, epoch }) => this.#node.hosts[group]?.retire(epoch)));
+    await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));
   }
 
   /** Sentences for people about replicas that are not well. */
   findings(): string[] {
-    return this.#isHosted ? this.#node.hosts.flatMap(({ findings }) => findings) : [];
+    return this.#isHosted ? this.node.hosts.flatMap(({ findings }) => findings) : [];
   }
 
   /** The cluster's directory, while this node leads the metadata shard; updates need no more. */
   async directory(): Promise<ClusterDirectory | null> {
-    const replica = this.#node.hosts[0]?.replica ?? null;
+    const replica = this.node.hosts[0]?.replica ?? null;
     if (replica === null || !this.#isServing(0)) return null;
     await replica.confirm();
     const { ballot } = replica.store;
@@ -267,12 +290,12 @@ export class NodeEngine {
 
   /** Groups that have a journal here, the metadata shard included. */
   get groupCount(): number {
-    return this.#node.hosts.length;
+    return this.node.hosts.length;
   }
 
   /** Takes part in the next group; resolves when it is durable. */
   addGroup(founders: readonly MemberName[]): Promise<void> {
-    return this.#node.addGroup(firstMembership(founders));
+    return this.node.addGroup(firstMembership(founders));
   }
 
   /** What is wanted of a group may have changed. */
@@ -304,7 +327,7 @@ export class NodeEngine {
     this.#keeper.close();
     try {
       await this.#metrics.close();
-      await this.#node.stop();
+      await this.node.stop();
       await this.#keeper.settled();
     } finally {
       await this.#machine.own.close();
@@ -312,20 +335,29 @@ export class NodeEngine {
   }
 
   get #running(): ReplicaNode | null {
-    return this.#node.isRunning ? this.#node.replicaNode : null;
+    return this.node.isRunning ? this.node.replicaNode : null;
   }
 
   #isServing(group: number): boolean {
-    return this.#node.hosts[group]?.isServing === true;
+    return this.node.hosts[group]?.isServing === true;
   }
 
   /** What a group began with. This node is one of them only if it founded the cluster itself. */
   #firstMembers(group: number): Membership {
     const record = this.#membership.shards.find(({ shard }) => shard === group);
     if (record?.founders !== undefined) return firstMembership(record.founders);
-    const members = foundingMembers(group, this.#membership.founders);
+    const { founders, replicas } = this.#membership;
+    const members = foundingMembers(group, founders, replicas);
     return firstMembership(members.map((node) => ({ node, incarnation: 1 })));
   }
+}
+
+/** The last start in which the node may have voted. An open that was refused stored none. */
+function storedStart({ self, starts }: NodeMembership): NodeBoot {
+  const isOwn = ({ node, incarnation }: MemberName) => {
+    return node === self.node && incarnation === self.incarnation;
+  };
+  return starts.find(isOwn) ?? self;
 }
 
 function nameOf({ node, incarnation }: MemberName): MemberName {

@@ -1,6 +1,6 @@
 /**
- * The folder of a node that is alone in its process. Beside what every node has (folder.ts) it
- * holds the file `node`: the node's name, and its copy of what the cluster knows of itself.
+ * The folder of a node. Beside the files of every store (folder.ts) it holds `shards/group-<g>/` for
+ * each state, and the file `node`: the node's name, and its copy of the cluster's directory.
  *
  *   offset  size  field
  *        0    16  magic "THEMISND", format version 1, checksum algorithm
@@ -11,19 +11,45 @@
  *
  * It is written aside, synced and renamed, so that a crash leaves the old one or the new one.
  */
-import { messageOf, ThemisError, viewOf } from '../base/index.js';
+import { isThemisError, messageOf, ThemisError, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { systemFailure } from '../io/index.js';
-import { type BlockFormat, checkSeal, type LoadedKernel, sealBlock } from '../kernel/index.js';
+import { readDamaged, systemFailure } from '../io/index.js';
+import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
 import { nodeFileName, prepareFolder } from '../store/index.js';
-import { portsOf } from './cluster-folder.js';
+import { releaseReserve, superblockPath } from '../wal/index.js';
 import { lastBootOf, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
+import { type ClusterPorts, portsOf } from './sealed-file.js';
 
 const format: BlockFormat = { magic: 'THEMISND', version: 1 };
 const textOffset = 20;
 const crcBytes = 4;
+
+export function shardFolder(nodeDirectory: string, group: number): string {
+  return `${nodeDirectory}/shards/group-${group}`;
+}
+
+/**
+ * Reads the file `node` of a folder that is not locked; null when it is missing or damaged. Throws
+ * THEMIS_FORMAT_NEWER and the system's errors.
+ */
+export function readNodeFile(ports: ClusterPorts, directory: string): NodeMembership | null {
+  const path = `${directory}/${nodeFileName}`;
+  const found = ports.fileSystem.stat(path);
+  if (found?.kind !== 'file' || found.bytes > limits.nodeFileBytesMax) return null;
+  const file = ports.fileSystem.open(path, { access: 'read' });
+  try {
+    const block = new Uint8Array(found.bytes);
+    if (!readDamaged(file, block, block.length, 0)) return null;
+    return decodeMembership(path, block, ports.kernel);
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_FOLDER_INVALID')) return null;
+    throw error;
+  } finally {
+    file.close();
+  }
+}
 
 export class NodeFolder {
   readonly directory: string;
@@ -37,7 +63,15 @@ export class NodeFolder {
     } catch (error) {
       throw systemFailure(`Opening ${directory}`, error);
     }
-    return new NodeFolder(directory, machine, await machine.lock(directory));
+    const unlock = await machine.lock(directory);
+    try {
+      // A start writes the file `node` before it opens the log.
+      releaseReserve(machine.fileSystem, directory);
+    } catch (error) {
+      await unlock();
+      throw systemFailure(`Opening ${directory}`, error);
+    }
+    return new NodeFolder(directory, machine, unlock);
   }
 
   private constructor(directory: string, machine: NodeMachine, unlock: () => Promise<void>) {
@@ -53,7 +87,7 @@ export class NodeFolder {
     const block = await files.read(path, limits.nodeFileBytesMax).catch((error: unknown) => {
       throw systemFailure(`Reading ${path}`, error);
     });
-    if (block !== null) return decodeMembership(path, block, kernel);
+    if (block !== null) return decodeMembership(path, block, kernel.kernel);
     if (fileSystem.stat(`${this.directory}/identity`) === null) return null;
     const message =
       `${this.directory} holds data, but no file ${nodeFileName}: it is no node of a cluster of ` +
@@ -65,23 +99,18 @@ export class NodeFolder {
   async write(membership: NodeMembership): Promise<void> {
     const { files, kernel } = this.#machine;
     try {
-      await files.replace(this.#path, encodeMembership(membership, kernel));
+      await files.replace(this.#path, encodeMembership(membership, kernel.kernel));
     } catch (error) {
       throw systemFailure(`Writing ${this.#path}`, error);
     }
   }
 
-  /**
-   * The last start that the folder knows of, 0 for none, or why that cannot be told. Throws
-   * THEMIS_IO.
-   */
+  /** See lastBootOf. Throws THEMIS_IO. */
   lastBoot(): number | string {
-    const path = `${this.directory}/superblock`;
     try {
-      if (this.#machine.fileSystem.stat(path) === null) return 0;
       return lastBootOf(portsOf(this.#machine), this.directory);
     } catch (error) {
-      throw systemFailure(`Reading ${path}`, error);
+      throw systemFailure(`Reading ${superblockPath(this.directory)}`, error);
     }
   }
 
@@ -103,7 +132,7 @@ export class NodeFolder {
   }
 }
 
-function encodeMembership(membership: NodeMembership, { kernel }: LoadedKernel): Uint8Array {
+function encodeMembership(membership: NodeMembership, kernel: Kernel): Uint8Array {
   const { slots } = membership;
   const map = slots === null ? null : Buffer.from(slots.encode()).toString('base64');
   const text = Buffer.from(JSON.stringify({ ...membership, slots: map }));
@@ -115,11 +144,7 @@ function encodeMembership(membership: NodeMembership, { kernel }: LoadedKernel):
   return block;
 }
 
-function decodeMembership(
-  path: string,
-  block: Uint8Array,
-  { kernel }: LoadedKernel,
-): NodeMembership {
+function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): NodeMembership {
   const seal =
     block.length < limits.blockBytes
       ? ({ kind: 'bad' } as const)

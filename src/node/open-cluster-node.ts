@@ -14,7 +14,6 @@ import {
 } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import type { Identity } from '../wal/index.js';
-import { portsOf, shardFolder } from './cluster-folder.js';
 import { ClusterNode, type ClusterNodeOptions } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';
 import {
@@ -23,8 +22,10 @@ import {
   groupSnapshotLogBytesMax,
   keptBytesMaxOf,
 } from './log-limits.js';
+import { shardFolder } from './node-folder.js';
 import { ReplicaHost } from './replica/replica-host.js';
 import { type PreparedReplica, prepareReplicaState } from './replica/replica-state.js';
+import { portsOf } from './sealed-file.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
 

@@ -1,42 +1,14 @@
-/** Starts a node on real files, sockets and clocks. */
-import { join, resolve } from 'node:path';
-import {
-  type NodeOptions,
-  type RunningNode,
-  startNodeOn,
-  validateNodeOptions,
-} from '../cluster/index.js';
-import { limits } from '../config/index.js';
-import { etcdAddressOf } from '../discovery/index.js';
-import { nodeClock, nodeJsonCalls, nodeTimers, systemRandom } from '../io/index.js';
-import { nodeMachine } from '../node/index.js';
-import { announceNode } from './announce-node.js';
-import { GrpcLinks } from './grpc-links.js';
+/** The public way to make this process a node. */
+import type { NodeOptions, RunningNode } from '../cluster/index.js';
 
 /**
- * Starts the process of a node, and resolves when it listens; `whenReady` says when it serves.
+ * Starts a node in this process, and resolves when it listens; `whenReady` says when it serves.
  *
  * Errors: THEMIS_CONFIG_INVALID, THEMIS_CERTIFICATE_INVALID, THEMIS_FOLDER_INVALID,
  * THEMIS_FORMAT_NEWER, LEVEL_LOCKED when the folder is in use, THEMIS_PORT_UNAVAILABLE.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
-  const clock = nodeClock();
-  const timers = nodeTimers();
-  const { certificates, directory, engine } = validateNodeOptions(options);
-  const auditPath = join(resolve(directory), 'audit.log');
-  const { callFailed = () => undefined } = options;
-  const machine = nodeMachine(engine?.kernel);
-  const { files } = machine;
-  const links = await GrpcLinks.open({ auditPath, certificates, callFailed, clock, timers, files });
-  const { nodeLostMs } = limits;
-  try {
-    const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const node = await startNodeOn(options, environment);
-    const etcd = etcdAddressOf(options.announce ?? '');
-    if (etcd !== null) void announceNode(node, options.zone, etcd, nodeJsonCalls(), timers);
-    return node;
-  } catch (error) {
-    await links.close();
-    throw error;
-  }
+  // Loaded only now: embedded stores need no gRPC.
+  const { startWithSockets } = await import('./start-with-sockets.js');
+  return startWithSockets(options);
 }

@@ -81,9 +81,9 @@ test('a node whose folder is gone or damaged comes back as a new member', async 
   const node = (n: number): string => join(location, `node-${n}`);
   const losses: [number, string, () => void][] = [
     [1, 'its folder is removed', () => rmSync(node(1), { recursive: true })],
-    [2, 'only its identity is left', () => removeAllBut(node(2), 'identity', 'member')],
+    [2, 'only its identity is left', () => removeAllBut(node(2), 'identity', 'node')],
     [3, 'its log is damaged', () => damage(join(node(3), 'log'))],
-    [1, 'its file member is removed', () => rmSync(join(node(1), 'member'))],
+    [1, 'its file node is removed', () => rmSync(join(node(1), 'node'))],
   ];
   let keys = 200;
   for (const [n, what, lose] of losses) {
@@ -202,7 +202,7 @@ test('a drive that is gone is done without, one that lost its files is used agai
   await whole(empty);
   assert.equal(await missing(empty, 40), []);
   await empty.close();
-  assert.ok(existsSync(join(drive, 'member')), 'it lies on its drive again');
+  assert.ok(existsSync(join(drive, 'node')), 'it lies on its drive again');
   rmSync(drive, { recursive: true });
 });
 

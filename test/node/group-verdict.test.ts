@@ -139,10 +139,10 @@ for (const [valueBytes, code] of [
 test('a refused open leaves a lost node as it was: its file can be put back', async () => {
   const disk = await crashed(50 * KiB, [2]);
   cutLogs(disk, [2]);
-  disk.fileSystem.flipBit('/cluster/node-3/member', 36, 0);
+  disk.fileSystem.flipBit('/cluster/node-3/node', 36, 0);
   const outcome = await openOnDisk(disk, clusterOptions()).then(() => 'it opened', messageOf);
-  assert.match(outcome, /damaged to say .* ended \(node 3: its file member .*node 2: .*log/);
-  disk.fileSystem.flipBit('/cluster/node-3/member', 36, 0);
+  assert.match(outcome, /damaged to say .* ended \(node 3: its file node .*node 2: .*log/);
+  disk.fileSystem.flipBit('/cluster/node-3/node', 36, 0);
   const store = await openOnDisk(disk, clusterOptions());
   await expectWhole(store, 50 * KiB);
   await store.close();

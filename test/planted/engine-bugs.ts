@@ -12,15 +12,15 @@ function bug(name: string, file: string, find: string, replace: string): Simulat
 export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'yesterday’s files are taken for those of today',
-    'src/node/lost-nodes.js',
-    `if (!isOlderStart({ incarnation, boot }, expected))`,
-    `if (isOlderStart({ incarnation, boot }, expected) || true)`,
+    'src/cluster/handshake.js',
+    `if (start !== undefined && isOlderStart(self, start))`,
+    `if (false)`,
   ),
   bug(
     'a node without its files is the member that it was',
-    'src/cluster/local/open-nodes.js',
-    `{ incarnation: boot.incarnation + 1, boot: 0 }`,
-    `{ incarnation: boot.incarnation, boot: 0 }`,
+    'src/cluster/directory-leader.js',
+    `Math.max(...used) + 1`,
+    `Math.max(...used)`,
   ),
   bug(
     'a write that the next leader does not have is taken for written',

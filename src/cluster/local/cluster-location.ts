@@ -1,17 +1,11 @@
 /** The folder that a cluster is opened in: what is there, what may be created, and its manifest. */
 import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
-import {
-  type FoundCluster,
-  holdsCluster,
-  isFolderThere,
-  isNodeName,
-  portsOf,
-  writeCluster,
-} from '../../node/index.js';
-import type { Backend } from '../../store/index.js';
+import { portsOf } from '../../node/index.js';
+import { type Backend, isIgnoredName } from '../../store/index.js';
 import { identityBytes } from '../../wal/index.js';
-import { findCluster } from './found-cluster.js';
+import { holdsCluster, isNodeName } from './cluster-folder.js';
+import { type FoundCluster, findCluster } from './found-cluster.js';
 
 /** Checks that a cluster is there, or may be created; makes the folder if it is missing. */
 export function prepareLocation(
@@ -35,8 +29,10 @@ export function prepareLocation(
     throw invalid(`${location} already exists, and errorIfExists is true.`);
   }
   if (isCluster) return;
-  const known = ['lock', 'lost+found', 'cluster.partial'];
-  const unknown = names.find((name) => !known.includes(name) && !isNodeName(name));
+  const known = ['lock', 'cluster.partial'];
+  const unknown = names.find(
+    (name) => !known.includes(name) && !isNodeName(name) && !isIgnoredName(name),
+  );
   if (unknown !== undefined) throw invalid(`${location} holds ${unknown}, but no cluster.`);
   if (!options.createIfMissing) throw invalid(`${location} holds no cluster.`);
 }
@@ -49,32 +45,31 @@ function makeWithParents(fileSystem: Backend['fileSystem'], path: string): void 
   fileSystem.syncDirectory(parent);
 }
 
-/** Opens the existing cluster, or creates one as the options say and writes its manifest. */
+/** The existing cluster, or a new one as the options say. Writes nothing. */
 export function findOrCreate(backend: Backend, options: ValidatedOptions): FoundCluster {
-  const ports = portsOf(backend);
   const { location, replicas, shards } = options;
-  const found = findCluster(ports, location) ?? newCluster(backend, replicas ?? 1, shards ?? 1);
+  const found =
+    findCluster(portsOf(backend), location) ?? newCluster(backend, replicas ?? 1, shards ?? 1);
   const { manifest } = found;
   const isOther = replicas !== undefined && replicas !== manifest.nodes;
   if (isOther || (shards !== undefined && shards + 1 !== manifest.groups)) {
     const is = `${manifest.nodes} replicas and ${manifest.groups - 1} shards`;
     throw new ThemisError('THEMIS_CONFIG_INVALID', `${location} is a cluster of ${is}.`);
   }
-  // A new cluster needs all its folders; one that is there goes on without some of them.
-  if (manifest.state === 'creating') {
-    for (let node = 1; node <= manifest.nodes; node++) isFolderThere(ports, location, node);
-  }
-  writeCluster(ports, location, manifest);
   return found;
 }
 
 function newCluster({ random }: Backend, nodes: number, shards: number): FoundCluster {
-  const clusterId = new Uint8Array(identityBytes);
-  random.stream('cluster id').fill(clusterId);
+  const id = new Uint8Array(identityBytes);
+  random.stream('cluster id').fill(id);
   const incarnations = new Array<number>(nodes).fill(1);
   const shape = { nodes, groups: shards + 1, incarnations, isTakenOver: false };
-  const manifest = { clusterId, state: 'creating', ...shape } as const;
-  return { manifest, members: [], newest: [], isManifestLost: false };
+  const manifest = {
+    clusterId: Buffer.from(id).toString('hex'),
+    state: 'creating',
+    ...shape,
+  } as const;
+  return { manifest, isManifestLost: false };
 }
 
 function invalid(what: string): ThemisError {

@@ -45,7 +45,6 @@ export class ClusterStore extends RoutedStore {
     });
     this.cluster = cluster;
     this.#deps = deps;
-    for (const node of cluster.nodes) node?.keepFragments((values) => this.unnamed(values));
   }
 
   async takeSnapshot(): Promise<void> {

@@ -1,59 +1,46 @@
-/**
- * A cluster in this process: nodes on folders of their own, over a network in memory. Looks after
- * memberships: a node that comes back as a new incarnation becomes a learner of every group, and a
- * voter when it has caught up.
- */
-import { must } from '../../base/index.js';
+/** The nodes of an embedded cluster, as its router, its status and its health see them. */
+import { messageOf, must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { MemberName } from '../../consensus/index.js';
-import type { Clock } from '../../io/index.js';
-import {
-  type ClusterManifest,
-  type ClusterNode,
-  MembershipKeeper,
-  type ReplicaHost,
-  type ShardReplica,
-} from '../../node/index.js';
+import type { ClusterNode, ReplicaHost, ShardReplica } from '../../node/index.js';
 import { ShardLeader } from '../../router/index.js';
 import type { FragmentNode, GroupStatus, ReplicaStatus, ShardService } from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
+import type { ClusterShape } from './cluster-folder.js';
+import type { LocalNode } from './local-node.js';
 
 export class Cluster {
-  readonly nodes: (ClusterNode | null)[];
   /** The way to each group's leader, by number; 0 is the metadata shard. */
   readonly leaders: readonly ShardLeader[];
-  readonly #clock: Clock;
-  readonly #members: MembershipKeeper;
-  /** The members of groups are brought to those that run. */
-  #keepsMembers = false;
+  readonly #backend: Pick<Backend, 'clock' | 'hold'>;
+  /** Of node 1, 2, ...; null for one that was not started. */
+  readonly #members: (LocalNode | null)[];
 
   constructor(
-    { nodes, groups }: Pick<ClusterManifest, 'nodes' | 'groups'>,
-    { clock, timers, hold }: Pick<Backend, 'clock' | 'timers' | 'hold'>,
+    { nodes, groups }: ClusterShape,
+    backend: Pick<Backend, 'clock' | 'timers' | 'hold'>,
   ) {
-    this.#clock = clock;
-    this.nodes = new Array(nodes).fill(null);
+    const { timers, hold } = backend;
+    this.#backend = backend;
+    this.#members = new Array(nodes).fill(null);
     this.leaders = Array.from({ length: groups }, (_, group) => {
       const services = () => this.servicesOf(group);
       const { leaderWaitMs } = limits;
       return new ShardLeader({ group, services, timers, hold, leaderWaitMs });
     });
-    this.#members = new MembershipKeeper({
-      timers,
-      leaderOf: (group) => this.leaderOf(group)?.node ?? null,
-      wanted: (group) => this.#wanted(group),
-    });
+  }
+
+  add(node: LocalNode): void {
+    this.#members[node.number - 1] = node;
+  }
+
+  /** Of node 1, 2, ...; null for one whose log is not open. */
+  get nodes(): (ClusterNode | null)[] {
+    return this.#members.map((member) => member?.storage ?? null);
   }
 
   /** Every group, by number. */
   get numbers(): number[] {
     return this.leaders.map(({ group }) => group);
-  }
-
-  /** All nodes that can be opened are open: memberships are looked after from now on. */
-  keepMembers(): void {
-    this.#keepsMembers = true;
-    for (const group of this.numbers) this.changed(group);
   }
 
   hostsOf(group: number): ReplicaHost[] {
@@ -96,14 +83,9 @@ export class Cluster {
     }
   }
 
-  /** Members or roles of a group changed at one of its replicas. */
-  changed(group: number): void {
-    this.#members.changed(group);
-  }
-
   /** Stops a node as a crash would; the others go on. */
   async stopNode(node: number): Promise<void> {
-    await this.nodes[node - 1]?.stop();
+    await this.#members[node - 1]?.stop();
   }
 
   /** Hands the leadership of a group to another node; resolves with whether that came about. */
@@ -142,12 +124,15 @@ export class Cluster {
   /** Problems of nodes and groups, in sentences. */
   findings(): string[] {
     const findings: string[] = [];
-    const nowMs = this.#clock.monotonicMs();
+    const nowMs = this.#backend.clock.monotonicMs();
     for (const [at, node] of this.nodes.entries()) {
       const why = node?.isRunning === true ? node.replicaNode?.fitness.finding(nowMs) : undefined;
       if (typeof why === 'string') findings.push(`Node ${at + 1}: ${why}.`);
       if (node?.isRunning === true) continue;
-      findings.push(`Node ${at + 1} does not run: ${node?.failure?.message ?? 'it was lost'}`);
+      const stage = this.#members[at]?.stage;
+      const error = (stage?.kind === 'stopped' ? stage.error : null) ?? node?.failure ?? null;
+      const reason = error === null ? 'it has not started' : messageOf(error);
+      findings.push(`Node ${at + 1} does not run: ${reason}`);
     }
     for (const host of this.runningHosts()) findings.push(...host.findings);
     for (const { group, leader, replicas } of this.groups()) {
@@ -159,25 +144,17 @@ export class Cluster {
     return findings;
   }
 
-  async close(): Promise<void> {
-    this.#members.close();
-    for (const leader of this.leaders) leader.close();
-    const failures: unknown[] = [];
-    for (const node of this.nodes) {
-      await node?.stop().catch((error: unknown) => failures.push(error));
-    }
-    await this.#members.settled();
-    if (failures.length > 0) throw failures[0];
+  /** Stops all nodes in one tick, so that none stands for election. */
+  async stopNodes(): Promise<void> {
+    const release = this.#backend.hold();
+    const stopped = await Promise.allSettled(this.#members.map((member) => member?.stop()));
+    release();
+    this.#members.fill(null);
+    for (const result of stopped) if (result.status === 'rejected') throw result.reason;
   }
 
-  /** All running nodes belong to every group; the others keep their places. */
-  #wanted(group: number): readonly MemberName[] | null {
-    const membership = this.leaderOf(group)?.node.replica(group)?.membership;
-    if (!this.#keepsMembers || membership === undefined) return null;
-    const running = this.nodes.flatMap((node) => (node?.isRunning === true ? [node.self] : []));
-    const others = membership.members.filter((member) => {
-      return !running.some(({ node }) => node === member.node);
-    });
-    return [...running, ...others.filter(({ role }) => role === 'voter')];
+  close(): Promise<void> {
+    for (const leader of this.leaders) leader.close();
+    return this.stopNodes();
   }
 }

@@ -1,50 +1,159 @@
-/** What the files of a cluster say of it before any node is opened. Nothing is changed. */
-import { bufferOf, ThemisError } from '../../base/index.js';
+/**
+ * The files of an embedded cluster before any node starts. Nodes apply the same rules in their
+ * handshake, but they write while they do, and a refused open must leave the folders usable.
+ */
+import { messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { NodeMembership } from '../../metadata/index.js';
+import {
+  type ClusterPorts,
+  isAway,
+  lastBootOf,
+  type MissingNode,
+  readNodeFile,
+} from '../../node/index.js';
+import { newestStarts, staleness, withLastBoot } from '../handshake.js';
 import {
   type ClusterManifest,
-  type ClusterPorts,
-  clusterOfMembers,
-  type FoundCluster,
+  foundingMembership,
   holdsCluster,
-  type MemberFile,
+  nodeFolder,
+  nodeName,
   readCluster,
-  readMembers,
-} from '../../node/index.js';
-import { newestBoots } from './node-boots.js';
+  readMember,
+} from './cluster-folder.js';
 
-/**
- * Null when there is none yet. Throws THEMIS_FOLDER_INVALID when there are nodes, and nothing says
- * what they were, and THEMIS_FORMAT_NEWER.
- */
-export function findCluster(ports: ClusterPorts, location: string): FoundCluster | null {
-  const members = readMembers(ports, location, limits.nodesOfClusterMax);
-  const written = readCluster(ports, location);
-  const known = written ?? clusterOfMembers(members);
-  if (known === null) {
-    if (!holdsCluster(ports.fileSystem, location)) return null;
-    const message =
-      `${location} holds nodes, but neither its file cluster nor any node's file member can be ` +
-      'read. Restore one of them from a backup; if no open has ever ended here, delete the folder.';
-    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
-  }
-  const newest = newestBoots(known, members);
-  const incarnations = newest.map(({ incarnation }) => incarnation);
-  const state = isCreated(known, members) ? 'created' : 'creating';
-  const manifest = { ...known, state, incarnations } as const;
-  return { manifest, members, newest, isManifestLost: written === null };
+export interface FoundCluster {
+  readonly manifest: ClusterManifest;
+  /** The file `cluster` is gone, and the nodes' files say what was in it. */
+  readonly isManifestLost: boolean;
+}
+
+export interface FoundNodes {
+  /** Each with the newest starts that any node has stored. */
+  readonly present: readonly NodeMembership[];
+  readonly missing: readonly MissingNode[];
 }
 
 /**
- * Members are complete shortly before the file `cluster` says so; one that says otherwise beside a
- * majority of them is an older copy, or its last write was cut off.
+ * Null when there is none yet. Throws THEMIS_FOLDER_INVALID when there are nodes and no file says
+ * of which cluster, and THEMIS_FORMAT_NEWER.
  */
-function isCreated(
-  { state, clusterId, nodes }: ClusterManifest,
-  members: readonly (MemberFile | null)[],
-): boolean {
-  const complete = members.filter((member) => {
-    return member !== null && bufferOf(member.clusterId).equals(clusterId);
+export function findCluster(ports: ClusterPorts, location: string): FoundCluster | null {
+  const written = readCluster(ports, location);
+  const memberships = readMemberships(ports, location);
+  const known = written ?? manifestOf(memberships);
+  if (known === null) {
+    if (!holdsCluster(ports.fileSystem, location)) return null;
+    const message =
+      `${location} holds nodes, but neither its file cluster nor any node's file node can be ` +
+      'read. Restore one of them from a backup; if no open has ever ended here, delete the folder.';
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+  // The file `cluster` is written after the nodes' files, and may be an older copy.
+  const complete = memberships.filter(({ clusterId, phase }) => {
+    return clusterId === known.clusterId && phase === 'member';
   });
-  return state === 'created' || 2 * complete.length > nodes;
+  const state = 2 * complete.length > known.nodes ? 'created' : known.state;
+  return { manifest: { ...known, state }, isManifestLost: written === null };
+}
+
+/**
+ * Changes nothing but damaged copies in superblocks. Throws THEMIS_FOLDER_FOREIGN and
+ * THEMIS_FORMAT_NEWER, and the errors of a drive while the cluster is being created.
+ */
+export function findNodes(
+  ports: ClusterPorts,
+  location: string,
+  manifest: ClusterManifest,
+): FoundNodes {
+  const peers = readMemberships(ports, location).filter(({ clusterId }) => {
+    return clusterId === manifest.clusterId;
+  });
+  const present: NodeMembership[] = [];
+  const missing: MissingNode[] = [];
+  for (let node = 1; node <= manifest.nodes; node++) {
+    try {
+      const found = findNode(ports, { location, manifest, peers }, node);
+      if (typeof found === 'string') missing.push({ kind: 'lost', node, why: found });
+      else present.push(found);
+    } catch (error) {
+      if (manifest.state === 'creating' || !isAway(error)) throw error;
+      missing.push({ kind: 'away', node, why: messageOf(error) });
+    }
+  }
+  return { present, missing };
+}
+
+/** Null when the file is missing or damaged. `member` is deleted only after `node` is durable. */
+function readMembership(ports: ClusterPorts, directory: string): NodeMembership | null {
+  return readMember(ports, directory) ?? readNodeFile(ports, directory);
+}
+
+function readMemberships(ports: ClusterPorts, location: string): NodeMembership[] {
+  return Array.from({ length: limits.nodesOfClusterMax }, (_, at) => {
+    try {
+      return readMembership(ports, nodeFolder(location, at + 1)) ?? [];
+    } catch (error) {
+      // `findNode` reports the drive.
+      if (isAway(error)) return [];
+      throw error;
+    }
+  }).flat();
+}
+
+function manifestOf(memberships: readonly NodeMembership[]): ClusterManifest | null {
+  const known = memberships.find(({ replicas }) => replicas !== undefined);
+  if (known === undefined) return null;
+  const { clusterId, founders: nodes, groups } = known;
+  const incarnations = new Array<number>(nodes).fill(1);
+  return { clusterId, nodes, groups, state: 'created', incarnations, isTakenOver: false };
+}
+
+interface Survey {
+  readonly location: string;
+  readonly manifest: ClusterManifest;
+  readonly peers: readonly NodeMembership[];
+}
+
+/** The node's membership, or why its data cannot be used. */
+function findNode(
+  ports: ClusterPorts,
+  { location, manifest, peers }: Survey,
+  node: number,
+): NodeMembership | string {
+  const directory = nodeFolder(location, node);
+  const isThere = ports.fileSystem.stat(directory) !== null;
+  if (!isThere && ports.fileSystem.list(location).includes(nodeName(node))) {
+    const message = `${directory} is a link that leads nowhere. Is its drive mounted and its folder made?`;
+    throw new ThemisError('THEMIS_IO', message);
+  }
+  const founding = manifest.state === 'creating' ? foundingMembership(manifest, node) : null;
+  const read = readMembership(ports, directory) ?? founding;
+  if (read === null)
+    return isThere ? 'its file node is missing or damaged' : 'its folder is missing';
+  checkOwner(directory, read, manifest, node);
+  if (read.phase === 'joining') return 'it was interrupted while it came back';
+  const { incarnation } = read.self;
+  const lowest = manifest.incarnations[node - 1] ?? 1;
+  if (incarnation < lowest) return `its folder is of incarnation ${incarnation}, not ${lowest}`;
+  const booted = withLastBoot(read, () => lastBootOf(ports, directory));
+  if (typeof booted === 'string') return booted;
+  const starts = peers.reduce((known, peer) => newestStarts(known, peer.starts), read.starts);
+  return staleness(booted.self, peers) ?? { ...read, starts };
+}
+
+function checkOwner(
+  directory: string,
+  { clusterId, self }: NodeMembership,
+  manifest: ClusterManifest,
+  node: number,
+): void {
+  if (clusterId === manifest.clusterId && self.node === node) return;
+  const what =
+    clusterId === manifest.clusterId
+      ? `is a copy of the folder of node ${self.node}`
+      : `belongs to cluster ${clusterId}, not to ${manifest.clusterId}`;
+  const advice = 'Put its own folder back, or remove it: the node then joins anew.';
+  throw new ThemisError('THEMIS_FOLDER_FOREIGN', `${directory} ${what}. ${advice}`);
 }

@@ -1,46 +1,32 @@
-/**
- * Opens a cluster in this process, step by step:
- *
- *   1  lock        the folder as a whole
- *   2  manifest    the file `cluster`, or what the members know, or a new cluster
- *   3  nodes       each node's folder, states and log; what is lost, damaged or old waits
- *   4  rejoin      with a majority there, lost nodes come back as their next incarnation
- *   5  start       members write down each other's starts; then all take part, and a leader for
- *                  every group is waited for
- *   6  directory   nodes, shards and slots are in the metadata shard
- */
-
+/** Opens an embedded cluster: locks its folder, starts its nodes, and puts a router before them. */
 import { ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
-import { systemFailure } from '../../io/index.js';
-import { sampleNodes } from '../../node/index.js';
+import { backgroundFilesOver, systemFailure } from '../../io/index.js';
+import { SlotMap } from '../../metadata/index.js';
+import { type NodeMachine, nodeTelemetry, sampleNodes } from '../../node/index.js';
 import { createLeases, type RecoveryReport } from '../../shard/index.js';
-import { type ClusterBackends, damageText, defineMetrics, Metrics } from '../../store/index.js';
-import { MetricsArena } from '../../telemetry/index.js';
+import { type ClusterBackends, damageText, Metrics } from '../../store/index.js';
 import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
 import { ClusterStore } from './cluster-store.js';
-import { openDirectory } from './open-directory.js';
-import { openNodes } from './open-nodes.js';
-import type { Opening } from './opening.js';
-import { startNodes } from './start-nodes.js';
+import { ClusterStart } from './start-cluster.js';
 
 export async function openClusterOn(
-  { own: backend, member, network }: ClusterBackends,
+  backends: ClusterBackends,
   options: ValidatedOptions,
 ): Promise<ClusterStore> {
   const undo = new Undo();
-  undo.add(() => backend.close());
-  const beganMs = backend.clock.monotonicMs();
-  const arena = new MetricsArena();
-  const metrics = defineMetrics(arena);
-  const opening = { options, member, network, backend, undo, arena, metrics, notes: [], beganMs };
+  undo.add(() => backends.own.close());
+  // Nodes wait by timers, which keep no process alive.
+  const release = backends.own.hold();
   try {
     checkOptions(options);
-    return await openAll(opening);
+    return await openAll(backends, options, undo);
   } catch (error) {
     await undo.runAfterFailure();
     throw systemFailure(`Opening ${options.location}`, error);
+  } finally {
+    release();
   }
 }
 
@@ -53,53 +39,73 @@ function checkOptions({ durability, devices, spares }: ValidatedOptions): void {
   throw new ThemisError('THEMIS_CONFIG_INVALID', wrong);
 }
 
-async function openAll(opening: Opening): Promise<ClusterStore> {
-  const { backend, options, undo, notes } = opening;
+async function openAll(
+  backends: ClusterBackends,
+  options: ValidatedOptions,
+  undo: Undo,
+): Promise<ClusterStore> {
+  const { own: backend, network } = backends;
+  const beganMs = backend.clock.monotonicMs();
   prepareLocation(backend, options);
   undo.add(await backend.lock(options.location));
-  const found = findOrCreate(backend, options);
-  if (found.isManifestLost) notes.push('The file cluster was lost and was written again.');
-  const cluster = new Cluster(found.manifest, backend);
+  const { manifest, isManifestLost } = findOrCreate(backend, options);
+  const notes = isManifestLost ? ['The file cluster was lost and was written again.'] : [];
+  const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
-  const joined = await openNodes(opening, cluster, found);
-  await startNodes(opening, cluster, joined);
-  const slots = await openDirectory(cluster, joined.manifest);
-  const leases = createLeases(backend, options, opening.metrics);
+  const telemetry = nodeTelemetry(manifest.groups);
+  const machine = machineOf(backends, options);
+  const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
+  await new ClusterStart(deps).run();
+  const leases = createLeases(backend, options, telemetry.metrics);
   const sample = () => {
     const nodes = cluster.nodes.filter((node) => node !== null);
-    sampleNodes(opening.metrics, nodes, leases);
+    sampleNodes(telemetry.metrics, nodes, leases);
   };
-  const metrics = new Metrics({ arena: opening.arena, backend, sample });
+  const metrics = new Metrics({ arena: telemetry.arena, backend, sample });
   undo.add(() => metrics.close());
   await metrics.listen(options, () => {
     const group = cluster.groups().find(({ leader }) => leader === null);
     return group === undefined ? null : `Group ${group.group} has no leader.`;
   });
-  const { sagas: sagaMeter, transactions } = opening.metrics;
+  const { sagas: sagaMeter, transactions } = telemetry.metrics;
   const store = new ClusterStore({
     options,
     backend,
     cluster,
-    slots,
+    slots: SlotMap.initial(cluster.numbers.slice(1)),
     leases,
     sagaMeter,
     conflicted: transactions.percolator.conflicted,
     metrics,
-    recovery: recoveryReport(opening, cluster),
+    recovery: recoveryReport(cluster, backend.clock.monotonicMs() - beganMs),
     notes,
     shutDown: () => undo.run(),
   });
-  cluster.keepMembers();
   await store.whenServed();
   return store;
 }
 
-function recoveryReport({ backend, beganMs }: Opening, cluster: Cluster): RecoveryReport {
+/** All nodes share the threads, the cache and the options of the store. */
+function machineOf(
+  { own, member, files }: ClusterBackends,
+  options: ValidatedOptions,
+): NodeMachine {
+  const { fileSystem, kernel, clock, random } = own;
+  const borrowed = { ...own, close: async () => undefined };
+  return {
+    ...{ fileSystem, kernel, clock, random },
+    files: files ?? backgroundFilesOver(fileSystem),
+    lock: (directory) => own.lock(directory),
+    engine: () => ({ own: borrowed, member, options }),
+  };
+}
+
+function recoveryReport(cluster: Cluster, durationMs: number): RecoveryReport {
   const reports = cluster.nodes.flatMap((node) => (node === null ? [] : [node.report]));
   const sum = (of: (report: (typeof reports)[number]) => number) =>
     reports.reduce((total, report) => total + of(report), 0);
   return {
-    durationMs: backend.clock.monotonicMs() - beganMs,
+    durationMs,
     logRecords: sum(({ records }) => records),
     logBytes: sum(({ bytes }) => bytes),
     replayedRecords: 0,

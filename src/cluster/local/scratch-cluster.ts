@@ -12,7 +12,6 @@ import {
   removeFolder,
   shadowFolder,
 } from '../../io/index.js';
-import { clusterName, isNodeName } from '../../node/index.js';
 import type { PublicStore } from '../../shard/index.js';
 import {
   acquireReadLock,
@@ -21,6 +20,7 @@ import {
   readingOnly,
   unchangingStore,
 } from '../../store/index.js';
+import { clusterName, isNodeName } from './cluster-folder.js';
 import { prepareLocation } from './cluster-location.js';
 import { openClusterOn } from './open-cluster.js';
 

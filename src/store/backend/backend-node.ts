@@ -3,10 +3,12 @@ import { limits } from '../../config/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
 import {
   atEndOfTick,
+  type BackgroundFiles,
   type Clock,
   holdProcess,
   MemoryNetwork,
   type Network,
+  nodeBackgroundFiles,
   nodeClock,
   nodeTimers,
   setImmediate,
@@ -161,12 +163,14 @@ export function createClusterBackends(
     await compute.close();
   };
   const network = new MemoryNetwork({ defer: own.defer });
-  return { own: { ...own, close }, member, network };
+  return { own: { ...own, close }, member, network, files: nodeBackgroundFiles() };
 }
 
 export interface ClusterBackends {
   readonly own: Backend;
   readonly network: Network;
+  /** Default: the file system of `own`, on the calling thread. */
+  readonly files?: BackgroundFiles;
   member(): Backend;
 }
 

@@ -57,11 +57,13 @@ const subfolders = ['log', 'snapshots', 'state', 'aside', 'lock'] as const;
 const identityName = 'identity';
 /** What a node of a cluster had before it came back without it (lost-nodes.ts). */
 export const lostName = 'lost';
-/** Of a node that is alone in its process: what it knows of its cluster (node-file.ts). */
+/** A node's name, and its copy of the cluster's directory (node-folder.ts). */
 export const nodeFileName = 'node';
 const partialName = 'identity.partial';
 /** Of whoever runs the process; also while it is written, under a longer name. */
 const settingsName = 'settings.json';
+const ignoredNames =
+  /^(?:lost\+found|\.(?:gitkeep|gitignore|gitattributes|hgignore|dockerignore|keep|placeholder|empty|directory|DS_Store|localized|metadata_never_index|fseventsd|Spotlight-V100|Trashes|Trash-\d+|snapshots?|zfs|_.*)|Thumbs\.db|[Dd]esktop\.ini|CACHEDIR\.TAG)$/;
 
 type FolderPorts = Pick<Backend, 'fileSystem' | 'clock' | 'random' | 'kernel'>;
 type FolderOptions = Pick<ValidatedOptions, 'location' | 'createIfMissing' | 'errorIfExists'>;
@@ -135,6 +137,11 @@ export function openFolder(
   return folder;
 }
 
+/** Files that version control, file managers and file systems put into folders of their own accord. */
+export function isIgnoredName(name: string): boolean {
+  return ignoredNames.test(name);
+}
+
 /** Refuses a folder without identity that holds anything but the remains of its creation. */
 function refuseData(fileSystem: FileSystem, location: string, names: readonly string[]): void {
   const known: readonly string[] = [
@@ -144,9 +151,9 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
     `${nodeFileName}.partial`,
     'superblock',
     lostName,
-    'lost+found',
   ];
-  const isKnown = (name: string): boolean => known.includes(name) || name.startsWith(settingsName);
+  const isKnown = (name: string): boolean =>
+    known.includes(name) || isIgnoredName(name) || name.startsWith(settingsName);
   const unknown = names.find((name) => !isKnown(name));
   if (unknown !== undefined) {
     const what = `holds ${unknown}, but no Themis database`;

@@ -45,13 +45,13 @@ test('a power cut while a cluster is created leaves one that opens', async () =>
   const left: ClusterDisk[] = [];
   const watched = new FaultyFileSystem(disk.fileSystem, {
     onCall: ({ operation, target }, phase) => {
-      if (phase === 'before' || operation !== 'rename' || !target?.endsWith('/member')) return;
+      if (phase === 'before' || operation !== 'rename' || !target?.endsWith('/node')) return;
       const stores = disk.stores.crashed((_path, unsynced) => unsynced);
       left.push({ fileSystem: disk.fileSystem.crash('keep-all'), stores });
     },
   });
   await (await openOnDisk(disk, clusterOptions(), watched)).close();
-  assert.is(left.length, 3, 'one moment for each node that was complete');
+  assert.ok(left.length >= 9, 'each node is founded, stores its start, and becomes a member');
   for (const cut of left) {
     const store = await openOnDisk(cut, clusterOptions());
     await store.put(bytes('a'), bytes('1'));
@@ -65,7 +65,7 @@ test('a node whose drive fails while the cluster opens is done without, and name
   const first = await openOnDisk(disk, clusterOptions());
   await first.put(bytes('a'), bytes('1'));
   await first.close();
-  const path = 'node-1/member';
+  const path = 'node-1/node';
   const faulty = new FaultyFileSystem(disk.fileSystem, {
     rules: [{ operation: 'rename', path, error: 'EIO' }],
   });

@@ -3,8 +3,9 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
+import { nodeFolder } from '../../../src/cluster/index.js';
 import { holdProcess, nodeClock } from '../../../src/io/index.js';
-import { nodeFolder, shardFolder } from '../../../src/node/cluster-folder.js';
+import { shardFolder } from '../../../src/node/index.js';
 import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 

@@ -1,7 +1,7 @@
 /** What happens to a process and to what it stands on, while it runs. */
 
+import { nodeFolder } from '../../../src/cluster/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
-import { nodeFolder } from '../../../src/node/cluster-folder.js';
 import type { FaultPlan } from '../fault-plan.js';
 import type { Scheduler } from '../scheduler.js';
 import { location } from './engine-disk.js';

@@ -1,7 +1,7 @@
 /** The drive of one node, as its files and as LevelDB see it. It fails, fills up and is mended. */
 import { ThemisError } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
-import { shardFolder } from '../../../src/node/cluster-folder.js';
+import { shardFolder } from '../../../src/node/index.js';
 import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import type { EngineDisk } from './engine-disk.js';
 

@@ -1,8 +1,9 @@
 /** What must be true of a cluster once all is healed and it was opened anew. */
 import { isThemisError } from '../../../src/base/index.js';
+import { nodeFolder } from '../../../src/cluster/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { ClusterDirectory } from '../../../src/metadata/index.js';
-import { type ClusterPorts, nodeFolder, shardFolder } from '../../../src/node/cluster-folder.js';
+import { type ClusterPorts, shardFolder } from '../../../src/node/index.js';
 import { metadataStoreOn } from '../../../src/node/metadata-port.js';
 import type { ReplicaHost } from '../../../src/node/replica/replica-host.js';
 import { listSnapshots } from '../../../src/wal/index.js';

@@ -14,11 +14,11 @@
  * belongs there: not another one's, and not an older copy.
  */
 import { codeOf, messageOf, must } from '../../../base/index.js';
-import { findCluster } from '../../../cluster/index.js';
+import { findCluster, findNodes, holdsCluster, nodeFolder } from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
 import { alignedBytes, type FileSystem, unchangedFiles } from '../../../io/index.js';
 import { type LoadedKernel, loadKernel } from '../../../kernel/index.js';
-import { holdsCluster, nodeFolder, shardFolder, whyLost } from '../../../node/index.js';
+import { shardFolder } from '../../../node/index.js';
 import { auditLevelDb } from '../../../state/index.js';
 import {
   acquireFolderLock,
@@ -119,26 +119,28 @@ function checkOf(context: CommandContext, folder: string): Check {
   };
 }
 
+const missingAdvice = {
+  lost: 'with a majority left, the next open lets it rejoin',
+  away: 'with a majority left, the store opens without it; repair or mount its drive',
+};
+
 /** Whether each node can take part, and whether they are enough. */
 function checkCluster(check: Check): Finding[] {
   const { folder, files, kernel } = check;
   const ports = { fileSystem: files, kernel: kernel.kernel };
   const findings: Finding[] = [];
-  let left = 0;
   const cluster = attempt('cluster', () => {
-    const found = must(findCluster(ports, folder), 'a cluster lies there');
-    const { nodes, groups } = found.manifest;
+    const { manifest } = must(findCluster(ports, folder), 'a cluster lies there');
+    const { nodes, groups } = manifest;
+    const { present, missing } = findNodes(ports, folder, manifest);
+    const left = present.length;
     for (let node = 1; node <= nodes; node++) {
       const topic = `node ${node}`;
-      const own = attempt(topic, () => {
-        const why = whyLost(ports, folder, found, node);
-        if (why === null) return good(topic, 'its folder is the newest');
-        return fail(topic, why, 'with a majority left, the next open lets it rejoin');
-      });
-      findings.push(own);
-      if (own.verdict !== 'OK') continue;
-      left++;
-      findings.push(...checkNode({ ...check, folder: nodeFolder(folder, node) }, topic, groups));
+      const gone = missing.find((one) => one.node === node);
+      if (gone === undefined) {
+        findings.push(good(topic, 'its folder is the newest'));
+        findings.push(...checkNode({ ...check, folder: nodeFolder(folder, node) }, topic, groups));
+      } else findings.push(fail(topic, gone.why, missingAdvice[gone.kind]));
     }
     const text = `${left} of ${nodes} nodes have their folders, ${plural(groups - 1, 'shard')}`;
     if (2 * left > nodes) return good('cluster', text);

@@ -1,0 +1,99 @@
+/** One node of an embedded cluster: the node of `themis node`, and how far its start has come. */
+import { type ConsensusTiming, consensusTiming } from '../../consensus/index.js';
+import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../node/index.js';
+import type { RunningNode } from '../node.js';
+import type { NodeEnvironment, NodeOwner } from '../node-links.js';
+import { Outcome } from '../outcome.js';
+import { startNodeOn } from '../start-node-on.js';
+import { nodeFolder, nodeName } from './cluster-folder.js';
+
+export type StartStage =
+  | { readonly kind: 'opening' }
+  /** Its log is open, and it waits until it is admitted. */
+  | { readonly kind: 'opened' }
+  | { readonly kind: 'rejoining' }
+  | { readonly kind: 'started' }
+  /** `error`: null when it was asked to stop. */
+  | { readonly kind: 'stopped'; readonly error: unknown };
+
+export interface LocalNodeDeps {
+  readonly location: string;
+  readonly nodes: number;
+  readonly environment: Omit<NodeEnvironment, 'owner'>;
+  /** Parts of the engine that the nodes of one process have in common. */
+  readonly shared: Pick<NodeEngineDeps, 'others' | 'telemetry'>;
+  /** The node stores and announces its start only after this resolves. */
+  readonly admitted: Promise<void>;
+  readonly changed: () => void;
+}
+
+/** Nodes of one process answer within a tick or two, so that two candidates seldom meet. */
+const timing: ConsensusTiming = { ...consensusTiming, electionMinMs: 5, electionMaxMs: 60 };
+
+export class LocalNode implements NodeOwner {
+  readonly number: number;
+  stage: StartStage = { kind: 'opening' };
+  /** Null until its log is open. */
+  storage: ClusterNode | null = null;
+  /** Why it gave up its data, or null. */
+  lostBecause: string | null = null;
+  readonly #deps: LocalNodeDeps;
+  readonly #stopping = new Outcome<void>();
+  #running: RunningNode | null = null;
+
+  constructor(number: number, deps: LocalNodeDeps) {
+    this.number = number;
+    this.#deps = deps;
+  }
+
+  /** Resolves when the node listens, or has stopped. `prepare` writes its folder first. */
+  async start(prepare: () => Promise<void>): Promise<void> {
+    const { location, nodes, environment } = this.#deps;
+    const listen = nodeName(this.number);
+    const all = Array.from({ length: nodes }, (_, at) => nodeName(at + 1));
+    const directory = nodeFolder(location, this.number);
+    const options = { directory, listen, peers: all, certificates: null };
+    try {
+      await prepare();
+      this.#running = await startNodeOn(options, { ...environment, owner: this });
+      void this.#running.whenStopped().then((error) => this.#reach({ kind: 'stopped', error }));
+    } catch (error) {
+      this.#reach({ kind: 'stopped', error });
+    }
+  }
+
+  async openEngine(deps: NodeEngineDeps): Promise<NodeEngine> {
+    const engine = await NodeEngine.open({ ...deps, ...this.#deps.shared, timing });
+    this.storage = engine.node;
+    this.#reach({ kind: 'opened' });
+    await Promise.race([this.#deps.admitted, this.#stopping.promise]);
+    // The ends that a damaged log hides are stored for the previous start only.
+    if (!engine.node.areEndsKnown) engine.node.writeLogEnds();
+    return engine;
+  }
+
+  rejoins(why: string): void {
+    this.lostBecause ??= why;
+    this.#reach({ kind: 'rejoining' });
+  }
+
+  started(): void {
+    this.#reach({ kind: 'started' });
+  }
+
+  /** Stops it as a crash would. Rejects when its files do not close. */
+  async stop(): Promise<void> {
+    const running = this.#running;
+    const hasEnded = running?.phase === 'stopped';
+    const stopped = running?.stop();
+    this.#stopping.resolve();
+    await stopped;
+    const failure = await running?.whenStopped();
+    if (!hasEnded && failure instanceof Error) throw failure;
+  }
+
+  #reach(stage: StartStage): void {
+    this.stage = stage;
+    this.#deps.changed();
+  }
+}

@@ -1,0 +1,256 @@
+/**
+ * Starts the nodes of an embedded cluster, and does for them what an operator does for processes:
+ * it founds them, empties the folders of lost ones, and recovers them when they cannot elect.
+ *
+ *   1  open     nodes that have their data open their logs, and wait
+ *   2  recover  only if they cannot elect a leader of every group; then step 1 again
+ *   3  admit    they announce their starts and take part; lost nodes join as new incarnations
+ */
+import { messageOf, Waiters } from '../../base/index.js';
+import { limits, type ValidatedOptions } from '../../config/index.js';
+import { type Network, RunDeadline } from '../../io/index.js';
+import type { NodeMembership } from '../../metadata/index.js';
+import {
+  canGoOn,
+  isAway,
+  isDamage,
+  type MissingNode,
+  NodeFolder,
+  type NodeMachine,
+  type NodeTelemetry,
+  portsOf,
+  setAside,
+} from '../../node/index.js';
+import { type Backend, lostName, nodeFileName } from '../../store/index.js';
+import { MemoryLinks } from '../memory-links.js';
+import { Outcome } from '../outcome.js';
+import { majorityLost, recoverNodes } from '../recover-nodes.js';
+import type { Cluster } from './cluster.js';
+import { type ClusterManifest, memberName, nodeFolder, writeCluster } from './cluster-folder.js';
+import { type FoundNodes, findNodes } from './found-cluster.js';
+import { LocalNode, type StartStage } from './local-node.js';
+
+export interface ClusterStartDeps {
+  readonly options: ValidatedOptions;
+  readonly backend: Backend;
+  readonly machine: NodeMachine;
+  readonly network: Network;
+  readonly telemetry: NodeTelemetry;
+  readonly cluster: Cluster;
+  readonly manifest: ClusterManifest;
+  /** Gets a sentence for each problem that the start met. */
+  readonly notes: string[];
+}
+
+/** The nodes that were started together. */
+interface Attempt {
+  readonly links: MemoryLinks;
+  readonly admitted: Outcome<void>;
+  readonly nodes: readonly LocalNode[];
+}
+
+export class ClusterStart {
+  readonly #deps: ClusterStartDeps;
+  readonly #changes = new Waiters();
+  #manifest: ClusterManifest;
+
+  constructor(deps: ClusterStartDeps) {
+    this.#deps = deps;
+    this.#manifest = deps.manifest;
+  }
+
+  /** Resolves when every group has a leader. The caller closes the cluster after a failure. */
+  async run(): Promise<void> {
+    const { cluster } = this.#deps;
+    const found = this.#find();
+    const { nodes, isTakenOver, state } = this.#manifest;
+    const mayElect = 2 * found.present.length > nodes && !isTakenOver;
+    const first = mayElect ? await this.#open(found, nodes) : null;
+    const { attempt, missing, voters } =
+      first !== null && this.#canElect(first)
+        ? { attempt: first, missing: found.missing, voters: nodes }
+        : await this.#recover(found);
+    attempt.admitted.resolve();
+    const lost = missing.filter(({ kind }) => kind === 'lost');
+    const joining = await Promise.all(lost.map((node) => this.#rejoin(attempt, node)));
+    await this.#untilPast(attempt.nodes, voters, ['opening', 'opened']);
+    if (!this.#hasMajority(attempt.nodes, voters)) {
+      throw majorityLost(nodes, [...missing, ...attempt.nodes.flatMap(missingOf)]);
+    }
+    await Promise.all(cluster.numbers.map((group) => cluster.whenServed(group)));
+    await this.#untilJoined([...attempt.nodes, ...joining]);
+    this.#report(missing, [...attempt.nodes, ...joining]);
+    if (state === 'creating' || this.#manifest.isTakenOver) {
+      this.#write({ state: 'created', isTakenOver: false });
+    }
+  }
+
+  #find(): FoundNodes {
+    const { backend, options } = this.#deps;
+    return findNodes(portsOf(backend), options.location, this.#manifest);
+  }
+
+  #write(change: Partial<ClusterManifest>): void {
+    const { backend, options } = this.#deps;
+    this.#manifest = { ...this.#manifest, ...change };
+    writeCluster(portsOf(backend), options.location, this.#manifest);
+  }
+
+  /** Step 1. It ends early when no majority of so many `voters` is left. */
+  async #open({ present }: FoundNodes, voters: number): Promise<Attempt> {
+    const { backend, network } = this.#deps;
+    this.#write({});
+    // All nodes answer the first round of gossip, so that none waits for a second.
+    const listening = new Outcome<void>();
+    const links = new MemoryLinks(network, backend.timers, listening.promise);
+    const admitted = new Outcome<void>();
+    const started = present.map(async (membership) => {
+      const node = this.#add({ links, admitted }, membership.self.node);
+      await node.start(() => this.#store(membership));
+      return node;
+    });
+    const nodes = await Promise.all(started);
+    listening.resolve();
+    await this.#untilPast(nodes, voters, ['opening']);
+    return { links, admitted, nodes };
+  }
+
+  #canElect({ nodes }: Attempt): boolean {
+    const { backend, cluster } = this.#deps;
+    const opened = nodes.flatMap(
+      ({ stage, storage }) => (stage.kind === 'opened' && storage) || [],
+    );
+    if (2 * opened.length <= this.#manifest.nodes) return false;
+    return cluster.numbers.every((group) => canGoOn({ backend, nodes: opened }, group));
+  }
+
+  async #recover(found: FoundNodes) {
+    const { cluster, machine, options, notes } = this.#deps;
+    await cluster.stopNodes();
+    const before = await recoverNodes({
+      machine,
+      folderOf: (node) => nodeFolder(options.location, node),
+      ...found,
+      isUnsafe: options.recovery === 'unsafe-recover',
+      isTakenOver: this.#manifest.isTakenOver,
+      decided: (isTakenOver) => this.#write({ isTakenOver }),
+      stored: (node) => this.#unlink(node, [memberName]),
+      notes,
+    });
+    const after = this.#find();
+    const missing = after.missing.map((now) => {
+      return { ...now, why: before.find(({ node }) => node === now.node)?.why ?? now.why };
+    });
+    const voters = after.present.length;
+    return { attempt: await this.#open(after, voters), missing, voters };
+  }
+
+  async #rejoin(attempt: Attempt, { node: number, why }: MissingNode): Promise<LocalNode> {
+    const { backend, options } = this.#deps;
+    const node = this.#add(attempt, number);
+    node.lostBecause = why;
+    await node.start(async () => {
+      // Without these files the folder stays lost, wherever the move is interrupted.
+      this.#unlink(number, [memberName, nodeFileName]);
+      setAside(backend, nodeFolder(options.location, number));
+    });
+    return node;
+  }
+
+  #add({ links, admitted }: Omit<Attempt, 'nodes'>, number: number): LocalNode {
+    const { options, backend, machine, telemetry, cluster } = this.#deps;
+    const { clock, timers, random } = backend;
+    // Its replicas have no other node to move to.
+    const nodeLostMs = Number.POSITIVE_INFINITY;
+    const node = new LocalNode(number, {
+      location: options.location,
+      nodes: this.#manifest.nodes,
+      environment: { links: links.add(), machine, clock, timers, random, nodeLostMs },
+      shared: { telemetry, others: () => cluster.fragmentsBeside(number) },
+      admitted: admitted.promise,
+      changed: () => this.#changes.wake(),
+    });
+    cluster.add(node);
+    return node;
+  }
+
+  /** Gives a new node, or one of format 1, its file `node`. */
+  async #store(membership: NodeMembership): Promise<void> {
+    const { machine, options } = this.#deps;
+    const directory = nodeFolder(options.location, membership.self.node);
+    const has = (name: string) => machine.fileSystem.stat(`${directory}/${name}`) !== null;
+    if (this.#manifest.state === 'created' && !has(memberName)) return;
+    const folder = await NodeFolder.open(directory, machine);
+    try {
+      await folder.write(membership);
+      this.#unlink(membership.self.node, [memberName]);
+    } finally {
+      await folder.close();
+    }
+  }
+
+  #unlink(node: number, names: readonly string[]): void {
+    const { fileSystem } = this.#deps.backend;
+    const directory = nodeFolder(this.#deps.options.location, node);
+    for (const name of names) {
+      if (fileSystem.stat(`${directory}/${name}`) === null) continue;
+      fileSystem.unlink(`${directory}/${name}`);
+      fileSystem.syncDirectory(directory);
+    }
+  }
+
+  /** Waits while a node with its data is at one of the stages, and a majority is left. */
+  async #untilPast(
+    nodes: readonly LocalNode[],
+    voters: number,
+    stages: readonly StartStage['kind'][],
+  ): Promise<void> {
+    const isBusy = ({ stage, lostBecause }: LocalNode) => {
+      return lostBecause === null && stages.includes(stage.kind);
+    };
+    while (this.#hasMajority(nodes, voters) && nodes.some(isBusy)) await this.#changes.wait();
+  }
+
+  /** Throws the error of a node that the others may not go on without. */
+  #hasMajority(nodes: readonly LocalNode[], voters: number): boolean {
+    this.#checkErrors(nodes);
+    return 2 * nodes.filter((node) => missingOf(node).length === 0).length > voters;
+  }
+
+  #checkErrors(nodes: readonly LocalNode[]): void {
+    for (const { stage } of nodes) {
+      if (stage.kind !== 'stopped') continue;
+      const isOfDrive = isAway(stage.error) || isDamage(stage.error);
+      if (!isOfDrive || this.#manifest.state === 'creating') throw stage.error;
+    }
+  }
+
+  /** A node that takes longer goes on in the background. */
+  async #untilJoined(nodes: readonly LocalNode[]): Promise<void> {
+    const isBusy = ({ stage }: LocalNode) => stage.kind !== 'started' && stage.kind !== 'stopped';
+    const { timers } = this.#deps.backend;
+    const deadline = new RunDeadline(timers, limits.leaderWaitMs, () => this.#changes.wake());
+    while (!deadline.isPassed && nodes.some(isBusy)) await this.#changes.wait();
+    deadline.cancel();
+    this.#checkErrors(nodes);
+  }
+
+  #report(missing: readonly MissingNode[], nodes: readonly LocalNode[]): void {
+    const { backend, options, notes } = this.#deps;
+    const away = [...missing, ...nodes.flatMap(missingOf)].filter(({ kind }) => kind === 'away');
+    for (const { number, lostBecause } of nodes) {
+      if (lostBecause === null || away.some(({ node }) => node === number)) continue;
+      const aside = `${nodeFolder(options.location, number)}/${lostName}`;
+      const kept = backend.fileSystem.stat(aside) === null ? '' : `; its old files lie in ${aside}`;
+      notes.push(`Node ${number} came back without its data (${lostBecause})${kept}.`);
+    }
+    for (const { node, why } of away) {
+      notes.push(`Node ${node} takes no part, since its folder cannot be used: ${why}`);
+    }
+  }
+}
+
+function missingOf({ number: node, stage, lostBecause }: LocalNode): MissingNode[] {
+  if (stage.kind === 'stopped') return [{ kind: 'away', node, why: messageOf(stage.error) }];
+  return lostBecause === null ? [] : [{ kind: 'lost', node, why: lostBecause }];
+}

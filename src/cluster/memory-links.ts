@@ -1,0 +1,66 @@
+/** Links between the nodes of one process: direct calls, and queues in memory. */
+import { ThemisError } from '../base/index.js';
+import { type FramePort, memoryFramePorts, type Network, type Timers } from '../io/index.js';
+import { noGuard } from '../session/index.js';
+import type { NodeHandlers, NodeLinks } from './node-links.js';
+
+export class MemoryLinks {
+  readonly #handlers = new Map<string, NodeHandlers>();
+  readonly #network: Network;
+  readonly #timers: Pick<Timers, 'defer'>;
+  readonly #opened: Promise<void> | undefined;
+
+  /** Introductions wait until `opened` resolves. */
+  constructor(network: Network, timers: Pick<Timers, 'defer'>, opened?: Promise<void>) {
+    this.#network = network;
+    this.#timers = timers;
+    this.#opened = opened;
+  }
+
+  /** The links of one more node. */
+  add(): NodeLinks {
+    let own: string | null = null;
+    return {
+      listen: async (address, handlers) => {
+        if (this.#handlers.has(address)) {
+          throw new ThemisError('THEMIS_PORT_UNAVAILABLE', `${address} is taken.`);
+        }
+        own = address;
+        this.#handlers.set(address, handlers);
+        return address;
+      },
+      callsOf: (address) => ({
+        introduce: async (introduction) => {
+          await this.#opened;
+          return this.#at(address).introduce(introduction);
+        },
+        join: async (request) => this.#at(address).join(request),
+        change: async (change) => this.#at(address).change(change),
+      }),
+      openSession: (address) => this.openSession(address),
+      network: () => this.#network,
+      numberNamed: null,
+      requireNumber: () => undefined,
+      findings: () => [],
+      setServing: () => undefined,
+      metricsText: async () => '',
+      close: async () => {
+        if (own !== null) this.#handlers.delete(own);
+      },
+    };
+  }
+
+  /** Throws THEMIS_UNAVAILABLE when no node listens there. */
+  openSession(address: string): FramePort {
+    const handlers = this.#at(address);
+    const [near, far] = memoryFramePorts(this.#timers);
+    handlers.session(far, noGuard);
+    return near;
+  }
+
+  #at(address: string): NodeHandlers {
+    const handlers = this.#handlers.get(address);
+    if (handlers !== undefined) return handlers;
+    throw new ThemisError('THEMIS_UNAVAILABLE', `${address} does not run.`);
+  }
+}

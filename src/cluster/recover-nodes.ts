@@ -1,0 +1,187 @@
+/**
+ * Recovery of stopped nodes that cannot elect leaders: a majority is lost, or damage hides how the
+ * logs ended. It works on their folders, and group-verdict.ts decides.
+ *
+ *   1  open     the folders that are left; nothing is sent
+ *   2  decide   a refusal leaves every node's data as it was
+ *   3  fence    each remaining node stores that the missing ones may not start with their data
+ *   4  force    the best log of each group gets its node as the only voter
+ *
+ * Afterwards the nodes start as always, and the missing ones join as new incarnations.
+ */
+import { messageOf, ThemisError, Undo } from '../base/index.js';
+import { MemoryNetwork, setImmediate } from '../io/index.js';
+import type { NodeMembership, NodeStart } from '../metadata/index.js';
+import {
+  forcedGroups,
+  haveAll,
+  isAway,
+  isDamage,
+  type MissingNode,
+  NodeEngine,
+  NodeFolder,
+  type NodeMachine,
+  portsOf,
+  readLogEnds,
+} from '../node/index.js';
+import { fenceBoot, newestStarts } from './handshake.js';
+
+export interface NodeRecovery {
+  readonly machine: NodeMachine;
+  readonly folderOf: (node: number) => string;
+  /** Of the nodes that seem to have their data; each with the newest starts that any has stored. */
+  readonly present: readonly NodeMembership[];
+  readonly missing: readonly MissingNode[];
+  /** Acknowledged writes may be given up. */
+  readonly isUnsafe: boolean;
+  /** An interrupted recovery found that the remaining nodes have all that was accepted. */
+  readonly isTakenOver: boolean;
+  /** Called before the first change, to store that finding: the fences hide its evidence. */
+  readonly decided: (isTakenOver: boolean) => void;
+  /** The fences are durable in the file `node` of this node. */
+  readonly stored: (node: number) => void;
+  /** Gets a sentence for each group that was forced. */
+  readonly notes: string[];
+}
+
+interface OpenedFolder {
+  readonly membership: NodeMembership;
+  readonly folder: NodeFolder;
+  readonly engine: NodeEngine;
+}
+
+/** Returns the missing nodes. Throws THEMIS_UNAVAILABLE and THEMIS_LOG_UNKNOWN. */
+export async function recoverNodes(recovery: NodeRecovery): Promise<MissingNode[]> {
+  const undo = new Undo();
+  const opened: OpenedFolder[] = [];
+  const missing = [...recovery.missing];
+  try {
+    for (const membership of recovery.present) {
+      try {
+        opened.push(await openFolder(recovery, membership, undo));
+      } catch (error) {
+        if (!isDamage(error) && !isAway(error)) throw error;
+        const kind = isDamage(error) ? 'lost' : 'away';
+        missing.push({ kind, node: membership.self.node, why: messageOf(error) });
+      }
+    }
+    missing.sort((a, b) => a.node - b.node);
+    await recover(recovery, opened, missing);
+  } catch (error) {
+    await undo.runAfterFailure();
+    throw error;
+  }
+  await undo.run();
+  return missing;
+}
+
+export function majorityLost(nodes: number, missing: readonly MissingNode[]): ThemisError {
+  const what = missing.map(({ node, why }) => `node ${node}: ${why}`).join('; ');
+  return new ThemisError(
+    'THEMIS_UNAVAILABLE',
+    `${missing.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ` +
+      'Put their newest folders back, or an older copy of the whole cluster; nothing changed. ' +
+      "recovery: 'unsafe-recover' goes on without them, and may lose acknowledged writes.",
+  );
+}
+
+async function openFolder(
+  { machine, folderOf }: NodeRecovery,
+  membership: NodeMembership,
+  undo: Undo,
+): Promise<OpenedFolder> {
+  const directory = folderOf(membership.self.node);
+  const folder = await NodeFolder.open(directory, machine);
+  undo.add(() => folder.close());
+  const engine = await NodeEngine.open({
+    directory,
+    machine,
+    options: {},
+    membership,
+    network: new MemoryNetwork({ defer: setImmediate }),
+    others: () => [],
+    wanted: () => null,
+    peerOf: () => {
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'The cluster is being recovered.');
+    },
+    changed: () => undefined,
+    failed: () => undefined, // `start` rejects.
+  });
+  undo.add(() => engine.stop());
+  return { membership, folder, engine };
+}
+
+async function recover(
+  recovery: NodeRecovery,
+  opened: readonly OpenedFolder[],
+  missing: readonly MissingNode[],
+): Promise<void> {
+  const { machine: backend, isUnsafe, notes } = recovery;
+  const count = opened.length + missing.length;
+  const known = opened[0]?.membership;
+  if (known === undefined) throw majorityLost(count, missing);
+  const isMajorityLost = missing.length >= opened.length;
+  const lostEnds = endsOf(recovery, known, isMajorityLost ? missing : []);
+  const found = {
+    backend,
+    nodes: opened.map(({ engine }) => engine.node),
+    lostEnds,
+    groups: known.groups,
+  };
+  // A node that is away may come back with more.
+  const mayTakeOver = isMajorityLost && missing.every(({ kind }) => kind === 'lost');
+  const isTakenOver = recovery.isTakenOver || (mayTakeOver && haveAll(found));
+  if (isMajorityLost && !isTakenOver && !isUnsafe) throw majorityLost(count, missing);
+  const forced = forcedGroups({
+    ...found,
+    missing,
+    isMajorityLost: isMajorityLost || isTakenOver,
+    haveAll: isTakenOver,
+    isUnsafe,
+    notes,
+  });
+  if (forced.size === 0) return;
+  recovery.decided(isTakenOver);
+  for (const { membership, folder } of opened) {
+    await folder.write(fenced(membership, missing));
+    recovery.stored(membership.self.node);
+  }
+  for (const { engine } of opened) {
+    const groups = forced.get(engine.node);
+    if (groups !== undefined) await engine.start(groups);
+  }
+}
+
+/** Where the logs of lost nodes ended, by node and group, as far as their folders still say it. */
+function endsOf(
+  { machine, folderOf }: NodeRecovery,
+  { clusterId, starts }: NodeMembership,
+  missing: readonly MissingNode[],
+) {
+  const found = starts.flatMap((start) => {
+    if (!missing.some(({ kind, node }) => kind === 'lost' && node === start.node)) return [];
+    const owner = { ...start, clusterId: Buffer.from(clusterId, 'hex') };
+    const ends = readLogEnds(portsOf(machine), folderOf(start.node), owner);
+    return ends === null ? [] : [[start.node, ends] as const];
+  });
+  return new Map(found);
+}
+
+/**
+ * LOST nodes are no witnesses of a start. Revision 0 makes the node read the directory again, which
+ * may have lost its newest records.
+ */
+function fenced(membership: NodeMembership, missing: readonly MissingNode[]): NodeMembership {
+  const isMissing = (node: number): boolean => missing.some((one) => one.node === node);
+  const fences = [...membership.nodes, ...membership.starts]
+    .filter(({ node }) => isMissing(node))
+    .map(({ node, incarnation }): NodeStart => ({ node, incarnation, boot: fenceBoot }));
+  return {
+    ...membership,
+    revision: 0,
+    nodes: membership.nodes.map((record) => {
+      return isMissing(record.node) ? { ...record, state: 'LOST' } : record;
+    }),
+    starts: fences.reduce((starts, fence) => newestStarts(starts, [fence]), membership.starts),
+  };
+}

@@ -1,0 +1,194 @@
+/** Which folders of an embedded cluster are used, set aside or done without; and format 1. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { viewOf, writeU64 } from '../../../src/base/index.js';
+import { nodeFolder } from '../../../src/cluster/index.js';
+import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import { FaultyFileSystem, holdProcess } from '../../../src/io/index.js';
+import { portableKernel as kernel } from '../../../src/kernel/index.js';
+import { readBlock, readNodeFile, writeBlock } from '../../../src/node/index.js';
+import {
+  bytes,
+  type ClusterDisk,
+  clusterOptions,
+  newDisk,
+  openOnDisk,
+} from '../../engine/cluster-world.js';
+import { codeOfFailure } from '../../fixtures/failures.js';
+
+const release = holdProcess();
+test.after(release);
+
+const own = nodeFolder('/cluster', 2);
+
+async function closedCluster(replicas = 3): Promise<ClusterDisk> {
+  const disk = newDisk();
+  const store = await openOnDisk(disk, clusterOptions({ replicas }));
+  await store.put(bytes('a'), bytes('1'));
+  await store.close();
+  return disk;
+}
+
+function copyOf({ fileSystem, stores }: ClusterDisk): ClusterDisk {
+  return { fileSystem: fileSystem.crash('keep-all'), stores: stores.crashed((_, all) => all) };
+}
+
+/** Waits until every node votes in every group; returns their incarnations. */
+async function whenWhole(store: ClusterStore): Promise<number[]> {
+  assert.is(String(await store.get(bytes('a'))), '1');
+  const isWhole = () => {
+    const replicas = store.cluster.groups().flatMap((group) => group.replicas);
+    return replicas.every(({ role, lag }) => lag === 0 && /leader|follower/.test(role));
+  };
+  while (!isWhole()) await new Promise(setImmediate);
+  return store.cluster.nodes.map((node) => node?.self.incarnation ?? 0);
+}
+
+/** Rewrites the files that differ in format 1. */
+function toFormat1({ fileSystem }: ClusterDisk): void {
+  const ports = { fileSystem, kernel };
+  const cluster = readBlock(ports, '/cluster/cluster', { magic: 'THEMISCL', version: 2 });
+  assert.ok(cluster);
+  writeBlock(ports, '/cluster', 'cluster', cluster, { magic: 'THEMISCL', version: 1 });
+  for (let node = 1; node <= (cluster[33] ?? 0); node++) {
+    const directory = nodeFolder('/cluster', node);
+    const membership = readNodeFile(ports, directory);
+    assert.ok(membership);
+    const member = cluster.slice().fill(0, 36);
+    const view = viewOf(member);
+    view.setUint8(32, node);
+    view.setUint32(36, membership.self.incarnation, true);
+    for (const start of membership.starts) {
+      view.setUint32(28 + 12 * start.node, start.incarnation, true);
+      writeU64(view, 32 + 12 * start.node, start.boot);
+    }
+    writeBlock(ports, directory, 'member', member, { magic: 'THEMISME', version: 1 });
+    fileSystem.unlink(`${directory}/node`);
+  }
+}
+
+const closed = closedCluster();
+
+const losses: readonly (readonly [string, (disk: ClusterDisk) => void, RegExp])[] = [
+  [
+    'a flipped bit in its file node',
+    (disk) => disk.fileSystem.flipBit(`${own}/node`, 36, 0),
+    /file node is missing or damaged/,
+  ],
+  [
+    'the loss of its superblock',
+    (disk) => disk.fileSystem.unlink(`${own}/superblock`),
+    /superblock is missing/,
+  ],
+  [
+    'damage to three copies of its superblock',
+    ({ fileSystem }) => {
+      for (const copy of [0, 1, 3]) fileSystem.flipBit(`${own}/superblock`, copy * 4096 + 56, 0);
+    },
+    /1 of 4 copies are valid/,
+  ],
+  ['the loss of its log', (disk) => disk.fileSystem.removeTree(`${own}/log`), /node-2/],
+];
+
+for (const [what, befall, why] of losses) {
+  test(`a node comes back as a new incarnation after ${what}`, async () => {
+    const disk = copyOf(await closed);
+    befall(disk);
+    const store = await openOnDisk(disk, clusterOptions());
+    assert.match(store.health().findings[0] ?? '', /Node 2 came back without its data/);
+    assert.match(store.health().findings[0] ?? '', why);
+    assert.equal(await whenWhole(store), [1, 2, 1]);
+    assert.ok(disk.fileSystem.list(`${own}/lost/1`).includes('identity'));
+    await store.close();
+  });
+}
+
+test('a superblock that the drive cannot read costs its node only, and no data', async () => {
+  const disk = copyOf(await closed);
+  const rule = {
+    operation: 'read',
+    path: `${own}/superblock`,
+    error: 'EIO',
+    sticky: true,
+  } as const;
+  const failing = new FaultyFileSystem(disk.fileSystem, { rules: [rule] });
+  const without = await openOnDisk(disk, clusterOptions(), failing);
+  assert.match(without.health().findings.join(), /Node 2 takes no part.*fails every read/);
+  await without.put(bytes('b'), bytes('2'));
+  await without.close();
+  const store = await openOnDisk(disk, clusterOptions());
+  assert.equal(await whenWhole(store), [1, 1, 1]);
+  await store.close();
+});
+
+test('nodes that a recovery gave up do not outvote the one that went on', async () => {
+  const disk = copyOf(await closed);
+  const rules = [2, 3].map(
+    (node) => ({ path: `node-${node}/`, error: 'EIO', sticky: true }) as const,
+  );
+  const failing = new FaultyFileSystem(disk.fileSystem, { rules });
+  const refused = () => openOnDisk(disk, clusterOptions(), failing);
+  assert.is(await codeOfFailure(refused), 'THEMIS_UNAVAILABLE');
+  const alone = await openOnDisk(disk, clusterOptions({ recovery: 'unsafe-recover' }), failing);
+  await alone.put(bytes('b'), bytes('2'));
+  await alone.close();
+  const store = await openOnDisk(disk, clusterOptions());
+  assert.equal(await whenWhole(store), [1, 2, 2]);
+  assert.is(String(await store.get(bytes('b'))), '2');
+  await store.close();
+});
+
+test('five replicas each hold everything', async () => {
+  const disk = await closedCluster(5);
+  for (const node of [2, 3]) disk.fileSystem.removeTree(nodeFolder('/cluster', node));
+  const store = await openOnDisk(disk, clusterOptions({ replicas: 5 }));
+  assert.equal(await whenWhole(store), [1, 2, 2, 1, 1]);
+  await store.close();
+});
+
+test('nodes of which no file says whose they are make no new cluster', async () => {
+  const disk = copyOf(await closed);
+  for (const path of ['cluster', 'node-1/node', 'node-2/node', 'node-3/node']) {
+    disk.fileSystem.unlink(`/cluster/${path}`);
+  }
+  assert.is(await codeOfFailure(() => openOnDisk(disk, clusterOptions())), 'THEMIS_FOLDER_INVALID');
+});
+
+test('format 1 is migrated, wherever the power is cut', async () => {
+  const disk = copyOf(await closed);
+  toFormat1(disk);
+  for (const folder of ['', '/node-1', '/node-2', '/node-3']) {
+    disk.fileSystem.syncDirectory(`/cluster${folder}`);
+  }
+  const cuts: ClusterDisk[] = [];
+  const hasMember = (node: number) =>
+    disk.fileSystem.stat(`${nodeFolder('/cluster', node)}/member`) !== null;
+  const watched = new FaultyFileSystem(disk.fileSystem, {
+    onCall: ({ operation, path }, phase) => {
+      if (phase === 'after' || operation !== 'syncDirectory' || ![1, 2, 3].some(hasMember)) return;
+      if (!/^\/cluster(\/node-\d)?$/.test(path)) return;
+      cuts.push(copyOf(disk), { ...copyOf(disk), fileSystem: disk.fileSystem.crash('drop-unsynced') });
+    },
+  });
+  await (await openOnDisk(disk, clusterOptions(), watched)).close();
+  assert.equal([1, 2, 3].filter(hasMember), []);
+  assert.ok(cuts.length >= 12, `${cuts.length} cuts`);
+  for (const cut of cuts) {
+    const store = await openOnDisk(cut, clusterOptions());
+    assert.equal(await whenWhole(store), [1, 1, 1]);
+    await store.close();
+  }
+});
+
+test('format 1 with a lost majority is recovered', async () => {
+  const disk = copyOf(await closed);
+  toFormat1(disk);
+  for (const node of [1, 3]) disk.fileSystem.removeTree(nodeFolder('/cluster', node));
+  assert.is(await codeOfFailure(() => openOnDisk(disk, clusterOptions())), 'THEMIS_UNAVAILABLE');
+  assert.ok(disk.fileSystem.stat(`${own}/member`), 'a refusal migrates nothing');
+  const store = await openOnDisk(disk, clusterOptions({ recovery: 'unsafe-recover' }));
+  assert.equal(await whenWhole(store), [2, 1, 2]);
+  await store.close();
+});
+
+test.run();
