@@ -17,6 +17,7 @@ import {
 } from '../metadata/index.js';
 import type { ClusterChange, JoinRequest } from '../rpc/index.js';
 import { upkeepOf } from './directory-upkeep.js';
+import { sharesShard } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 
 export interface DirectoryLeaderDeps {
@@ -142,10 +143,7 @@ export class DirectoryLeader {
   #isTaken(node: number, { shards }: Topology, address: string): boolean {
     const { hears, introductions, record } = this.#deps;
     if (hears(node)) return true;
-    const { self } = record.membership;
-    const isNear = shards.some(({ members }) => {
-      return members.includes(node) && members.includes(self.node);
-    });
+    const isNear = sharesShard({ self: record.membership.self, shards }, node);
     // Heartbeats pass between nodes that have a shard in common; the others answer gossip.
     return (
       !isNear &&

@@ -1,11 +1,12 @@
 /** Options of a node, checked once. */
 import { hostPortOf, isLoopback, ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
+import { limits, validateOptions } from '../config/index.js';
 import { etcdAddressOf } from '../discovery/index.js';
-import type { NodeOptions } from './node.js';
+import type { NodeOptions, NodeStoreOptions } from './node.js';
 
 /** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
 export function validateNodeOptions(options: NodeOptions): NodeOptions {
+  checkShape(options);
   const { announce, directory, listen, peers = [], certificates, zone, shards } = options;
   if (typeof directory !== 'string' || directory === '') {
     throw invalid('directory is missing: give the folder of the node.');
@@ -36,6 +37,54 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
     throw invalid(`shards must be a number from 1 to ${limits.shardsOfClusterMax}.`);
   }
   return options;
+}
+
+const optionNames: readonly (keyof NodeOptions)[] = [
+  'directory',
+  'listen',
+  'peers',
+  'certificates',
+  'zone',
+  'announce',
+  'shards',
+  'engine',
+  'callFailed',
+];
+const engineNames: readonly (keyof NodeStoreOptions)[] = [
+  'syncMode',
+  'kernel',
+  'cacheBytes',
+  'computeThreads',
+  'segmentBytes',
+  'ringBytes',
+  'snapshotLogBytes',
+  'snapshotSecondsMax',
+];
+
+/** Checks what the types promise, for callers without them. */
+function checkShape(options: NodeOptions): void {
+  checkNames('options', options, optionNames);
+  const { certificates, engine = {}, callFailed, zone } = options;
+  checkNames('engine', engine, engineNames);
+  validateOptions('node', engine);
+  if (certificates !== null && (typeof certificates !== 'string' || certificates === '')) {
+    throw invalid('certificates is missing: give their folder, or null for plaintext on loopback.');
+  }
+  if (callFailed !== undefined && typeof callFailed !== 'function') {
+    throw invalid('callFailed must be a function.');
+  }
+  if (zone !== undefined && typeof zone !== 'string') throw invalid('zone must be a string.');
+}
+
+function checkNames(what: string, given: unknown, names: readonly string[]): void {
+  if (typeof given !== 'object' || given === null) throw invalid(`${what} must be an object.`);
+  const unknown = Object.entries(given).find(([name, value]) => {
+    return value !== undefined && !names.includes(name);
+  });
+  if (unknown === undefined) return;
+  throw invalid(
+    `${JSON.stringify(unknown[0])} in ${what} is no option of a node; it takes ${names.join(', ')}.`,
+  );
 }
 
 function checkAddress(option: string, address: unknown, certificates: string | null): void {

@@ -1,7 +1,6 @@
 /** A running node: its phases, from the first answer to the last. */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { MemberName } from '../consensus/index.js';
 import { memoryFramePorts, type Network, packageVersion, type TimerHandle } from '../io/index.js';
 import type {
   FoundingPlan,
@@ -17,21 +16,28 @@ import {
   type ReplicaSummary,
 } from '../node/index.js';
 import { noGuard, ServedNode } from '../session/index.js';
+import { Deferred } from './deferred.js';
 import { DirectoryLeader } from './directory-leader.js';
-import { membersOf } from './directory-upkeep.js';
 import { PlaceFinder } from './find-place.js';
 import { FragmentPeers } from './fragment-peers.js';
 import { Gossip } from './gossip.js';
 import { isReplaced, merged, replaced } from './handshake.js';
 import { KnownJournals } from './known-journals.js';
-import { handOverOf } from './leader-spread.js';
+import {
+  addressesOf,
+  addressOf,
+  otherNodes,
+  placedGroups,
+  sharesShard,
+  wantedMembers,
+} from './known-nodes.js';
+import { LeaderDuties } from './leader-duties.js';
 import { MembershipRecord } from './membership-record.js';
 import type { NodeCheck, NodeOptions, NodePhase, NodeStatus, RunningNode } from './node.js';
 import { nodeChecks } from './node-checks.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from './node-links.js';
 import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
-import { Deferred } from './outcome.js';
 import { replicaStatuses, reportOf } from './replica-statuses.js';
 import { TopologyWatch } from './topology-watch.js';
 
@@ -48,6 +54,7 @@ export class NodeProcess implements RunningNode {
   readonly #record: MembershipRecord;
   readonly #gossip: Gossip;
   readonly #directory: DirectoryLeader;
+  readonly #duties: LeaderDuties;
   readonly #slots: NodeSlots;
   readonly #watch: TopologyWatch;
   readonly #ready = new Deferred<void>();
@@ -69,8 +76,6 @@ export class NodeProcess implements RunningNode {
   #store: NodeStore | null = null;
   #network: Network | null = null;
   #looks: TimerHandle | null = null;
-  #isLooking = false;
-  #isSpreading = false;
   #ending: Promise<void> | null = null;
 
   constructor(deps: NodeProcessDeps) {
@@ -85,7 +90,7 @@ export class NodeProcess implements RunningNode {
       clock,
       timers,
       openSession: (address) => links.openSession(address),
-      records: () => this.#otherNodes(),
+      records: () => otherNodes(record.current),
       isHeard: (record) => this.#hears(record),
     });
     this.#calls = new ServedNode({
@@ -107,17 +112,21 @@ export class NodeProcess implements RunningNode {
       addresses: () => this.#others(),
       learn: (other) => this.#learn(other),
     });
+    const introductions = () => [this.#introduction(), ...this.#gossip.answers.values()];
     this.#directory = new DirectoryLeader({
       clock,
       record,
       directory: async () => (await this.#engine?.directory()) ?? null,
-      introductions: () => this.#introductions(),
+      introductions,
       hears: (node) => this.#engine?.hears(node) === true,
       nodeLostMs,
     });
     const engine = () => (this.#phase === 'ready' ? this.#engine : null);
     const store = () => this.#routed();
-    this.#slots = new NodeSlots({ record, engine, store, failed: (error) => this.#fail(error) });
+    const failed = (error: unknown) => this.#fail(error);
+    this.#slots = new NodeSlots({ record, engine, store, failed });
+    const [directory, gossip] = [this.#directory, this.#gossip];
+    this.#duties = new LeaderDuties({ directory, gossip, engine, introductions, failed });
   }
 
   get address(): string {
@@ -133,7 +142,7 @@ export class NodeProcess implements RunningNode {
     const { links } = this.#deps.environment;
     this.#address = await links.listen(listen, this.#services());
     this.#network = links.network({
-      addressOf: (node) => this.#addressOf(node),
+      addressOf: (node) => addressOf(this.#record.current, node),
       start: () => this.#record.membership.self,
       isReplaced: (start) => isReplaced(this.#record.membership, start),
     });
@@ -236,7 +245,7 @@ export class NodeProcess implements RunningNode {
       // A leader that was handing over when the members should have changed goes on here.
       this.#lookAtMembers();
       // Leaders of one process share its event loop, wherever they are.
-      if (environment.owner === undefined) void this.#spread();
+      if (environment.owner === undefined) this.#duties.spreadLeaders();
     });
     this.#look();
   }
@@ -253,7 +262,7 @@ export class NodeProcess implements RunningNode {
       membership,
       network,
       others: () => this.#peers.all(),
-      wanted: (group) => this.#wanted(group),
+      wanted: (group) => wantedMembers(this.#record.membership, group),
       peerOf: (shard) => this.#routed().peerOf(shard),
       changed: (group) => this.#changed(group),
       failed: (error) => this.#fail(error),
@@ -314,19 +323,10 @@ export class NodeProcess implements RunningNode {
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${this.#waitsFor}.`);
   }
 
-  #otherNodes(): readonly NodeRecord[] {
-    const { self, nodes = [] } = this.#record.current ?? {};
-    return nodes.filter(({ node }) => node !== self?.node);
-  }
-
   /** Heartbeats pass between nodes that have a shard in common; the others answer gossip. */
   #hears({ node, address }: NodeRecord): boolean {
     if (this.#engine?.hears(node) === true) return true;
-    const { self, shards = [] } = this.#record.current ?? {};
-    const isNear = shards.some(({ members }) => {
-      return self !== undefined && members.includes(node) && members.includes(self.node);
-    });
-    return !isNear && this.#gossip.answers.has(address);
+    return !sharesShard(this.#record.membership, node) && this.#gossip.answers.has(address);
   }
 
   #introduction(): Introduction {
@@ -346,11 +346,6 @@ export class NodeProcess implements RunningNode {
     };
   }
 
-  /** Of all nodes that answer, this one included. */
-  #introductions(): Introduction[] {
-    return [this.#introduction(), ...this.#gossip.answers.values()];
-  }
-
   #plan(): FoundingPlan | null {
     const { peers = [], shards = null } = this.#deps.options;
     if (peers.length === 0) return { peers: [this.#address], shards };
@@ -358,15 +353,10 @@ export class NodeProcess implements RunningNode {
   }
 
   #others(): string[] {
-    const nodes = this.#record.current?.nodes ?? [];
-    const known = nodes.filter(({ state }) => state !== 'LEFT').map(({ address }) => address);
     // After the first start the directory has the newest addresses; the given ones may lead there.
     const given = this.#phase === 'starting' ? (this.#deps.options.peers ?? []) : [];
-    return [...new Set([...known, ...given])].filter((address) => address !== this.#address);
-  }
-
-  #addressOf(node: number): string | null {
-    return this.#record.current?.nodes.find((one) => one.node === node)?.address ?? null;
+    const all = new Set([...addressesOf(this.#record.current), ...given]);
+    return [...all].filter((address) => address !== this.#address);
   }
 
   async #learn({ membership, led, journals = [] }: Introduction): Promise<void> {
@@ -407,12 +397,6 @@ export class NodeProcess implements RunningNode {
     for (const { group } of this.#groups()) this.#engine?.look(group);
   }
 
-  #wanted(group: number): readonly MemberName[] | null {
-    const { revision, shards, nodes } = this.#record.membership;
-    const record = shards.find(({ shard }) => shard === group);
-    return revision === 0 || record === undefined ? null : membersOf(record, nodes);
-  }
-
   #changed(group: number): void {
     if (group === 0) this.#look();
     this.#settle();
@@ -429,43 +413,10 @@ export class NodeProcess implements RunningNode {
     this.#ready.resolve();
   }
 
-  /** The leader of the metadata shard looks after the directory, and tells all nodes of changes. */
   #look(): void {
-    if (this.#isLooking || this.#ending !== null) return;
-    this.#isLooking = true;
+    if (this.#ending !== null) return;
     this.#slots.look();
-    this.#directory
-      .look()
-      .then((isChanged) => (isChanged ? this.#gossip.round() : undefined))
-      .catch((error: unknown) => {
-        // Whoever leads then does it.
-        if (!isThemisError(error)) this.#fail(error);
-      })
-      .finally(() => {
-        this.#isLooking = false;
-      });
-  }
-
-  /** One hand-over at a time: the next one counts with what came of it. */
-  async #spread(): Promise<void> {
-    const self = this.#record.current?.self.node;
-    if (this.#isSpreading || this.#phase !== 'ready' || self === undefined) return;
-    const nodes = this.#introductions().flatMap(({ membership, led }) => {
-      return membership === null ? [] : [{ node: membership.self.node, led }];
-    });
-    const wanted = handOverOf(self, nodes);
-    if (wanted === null) return;
-    this.#isSpreading = true;
-    try {
-      for (const node of wanted.to) {
-        if (await this.#engine?.handOver(wanted.group, node)) return;
-      }
-    } catch (error) {
-      // It leads no more, or the node is being stopped.
-      if (!isThemisError(error)) this.#fail(error);
-    } finally {
-      this.#isSpreading = false;
-    }
+    this.#duties.keepDirectory();
   }
 
   #setPhase(phase: NodePhase): void {
@@ -473,16 +424,8 @@ export class NodeProcess implements RunningNode {
     this.#deps.environment.links.setServing(phase === 'ready');
   }
 
-  /** A replica that was removed does not see that by itself: the directory says it. */
   #groups(): ReplicaSummary[] {
-    const { self, revision = 0, shards = [] } = this.#record.current ?? {};
-    const groups = this.#engine?.groups() ?? [];
-    if (self === undefined || revision === 0) return groups;
-    return groups.map((group) => {
-      const shard = shards.find((one) => one.shard === group.group);
-      const isWanted = shard?.members.includes(self.node) === true;
-      return isWanted || group.isServing ? group : { ...group, role: 'none' };
-    });
+    return placedGroups(this.#record.current, this.#engine?.groups() ?? []);
   }
 
   #fail(error: unknown): void {

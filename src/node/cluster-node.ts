@@ -2,7 +2,7 @@
  * The storage of a node: its one log, and a host for each group. It is opened first and started
  * later, because it may vote only after the other nodes have stored its start.
  */
-import { isThemisError, must, ThemisError, type Undo } from '../base/index.js';
+import { assert, isThemisError, must, ThemisError, type Undo } from '../base/index.js';
 import type { ShardRepair } from '../blob/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
 import {
@@ -88,6 +88,7 @@ export class ClusterNode {
   readonly #recovered: ReadonlyMap<number, RecoveredGroup>;
   readonly #ends: readonly LogEnd[] | null;
   #replicaNode: ReplicaNode | null = null;
+  #isStarted = false;
   #transport: Transport | null = null;
   #failure: ThemisError | null = null;
 
@@ -122,6 +123,7 @@ export class ClusterNode {
 
   /** Takes part in the next group, which begins with these members; resolves when it is durable. */
   async addGroup(membership: Membership): Promise<void> {
+    assert(this.#isStarted, 'a group is added after `start` has hosted the others');
     const group = this.#hosts.length;
     // An earlier process may have ended before it wrote down that there is such a group.
     const recovered = this.#recovered.get(group) ?? firstGroup(membership);
@@ -250,6 +252,7 @@ export class ClusterNode {
       const recovered = known ?? firstGroup(membershipOf(group));
       await host.start(this.#replicaNode, recovered, force?.records);
     }
+    this.#isStarted = true;
   }
 
   /** Resolves when every group has its journal here, whatever happens to the power. */

@@ -6,7 +6,6 @@ export { ClusterNode } from './cluster-node.js';
 export { canGoOn, forcedGroups, haveAll } from './group-verdict.js';
 export { readLogEnds } from './log-ends.js';
 export { isAway, lastBootOf, type MissingNode, setAside } from './lost-nodes.js';
-export { metadataStoreOn } from './metadata-port.js';
 export {
   NodeEngine,
   type NodeEngineDeps,

@@ -1,6 +1,6 @@
 /**
- * The folder of a node. Beside the files of every store (folder.ts) it holds `shards/group-<g>/` for
- * each state, and the file `node`: the node's name, and its copy of the cluster's directory.
+ * The folder of a node. Beside the files of every store (folder.ts) it holds `shards/group-<g>/`
+ * for each state, and the file `node`: the node's name, and its copy of the cluster's directory.
  *
  *   offset  size  field
  *        0    16  magic "THEMISND", format version 1, checksum algorithm

@@ -3,7 +3,6 @@
  * Invariants: it reaches nodes through ShardService only; a retried write takes effect once.
  */
 export { DirectorySlots } from './directory-slots.js';
-export { routedCommits } from './routed-commits.js';
 export { RoutedStore } from './routed-store.js';
 export { SessionWriter } from './session-writer.js';
 export { ShardLeader } from './shard-leader.js';

@@ -3,6 +3,7 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isThemisError, must } from '../../src/base/index.js';
 import type { NodeOptions, RunningNode } from '../../src/cluster/index.js';
+import type { NodeOwner } from '../../src/cluster/node-links.js';
 import { startNodeOn } from '../../src/cluster/start-node-on.js';
 import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../src/io/index.js';
 import { nodeMachine } from '../../src/node/index.js';
@@ -23,6 +24,8 @@ export class NodeWorld {
   readonly peers: readonly string[];
   readonly running = new Map<number, RunningNode>();
   nodeLostMs = 60_000;
+  /** Of the nodes that are started next. */
+  owner: NodeOwner | null = null;
   machine = nodeMachine(undefined);
 
   constructor(nodes: number) {
@@ -55,6 +58,7 @@ export class NodeWorld {
         timers: nodeTimers(),
         random: systemRandom(),
         nodeLostMs: this.nodeLostMs,
+        ...(this.owner && { owner: this.owner }),
       },
     );
     this.running.set(node, started);

@@ -4,8 +4,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
+import { Deferred } from '../../src/cluster/deferred.js';
 import { feedsOf } from '../../src/engine/open-watch.js';
 import { Watch } from '../../src/engine/watch.js';
+import { NodeEngine } from '../../src/node/index.js';
 import { versionsOf } from '../../src/shard/watch-position.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
@@ -129,6 +131,39 @@ test('a snapshot outlives a split; a watch ends, and its position leads nowhere'
     await again.close();
     await client.close();
   } finally {
+    await world.close();
+  }
+});
+
+test('a node takes part in a new shard only after it has started the others', async () => {
+  const world = new NodeWorld(3);
+  const resumed = new Deferred<void>();
+  try {
+    await world.startAll([1, 2, 3]);
+    await world.stop(3);
+    world.owner = {
+      rejoins: () => undefined,
+      started: () => undefined,
+      openEngine: async (deps) => {
+        const engine = await NodeEngine.open(deps);
+        const last = must(engine.node.hosts.at(-1), 'it has groups');
+        const start = last.start.bind(last);
+        last.start = (...given) => resumed.promise.then(() => start(...given));
+        return engine;
+      },
+    };
+    const late = await world.start(3);
+    await world.until(
+      () => late.status().groups.filter(({ leader }) => leader !== null).length === 2,
+    );
+    await world.change({ kind: 'split', shard: 1 });
+    await world.until(() => late.status().shards.length === 4);
+    assert.is(late.phase, 'starting');
+    resumed.resolve();
+    await world.until(() => late.phase === 'stopped' || late.status().groups[3]?.leader != null);
+    assert.is(late.phase, 'ready');
+  } finally {
+    resumed.resolve();
     await world.close();
   }
 });

@@ -22,6 +22,7 @@ const pages = {
   'docs/CLUSTERS.md': 1,
   'docs/EXPIRY.md': 2,
   'docs/LARGE-VALUES.md': 1,
+  'docs/NODES.md': 1,
   'docs/SAGAS.md': 1,
   'docs/TRANSACTIONS.md': 2,
   'docs/WATCH.md': 1,

@@ -1,7 +1,7 @@
 /**
  * The folder of an embedded cluster: the file `cluster`, and `node-<n>/` for each node
- * (node-folder.ts). In format 1 a node has the file `member` in place of the file `node`; it is only
- * read, and replaced at the next open.
+ * (node-folder.ts). In format 1 a node has the file `member` in place of the file `node`; it is
+ * only read, and replaced at the next open.
  *
  * Both files are one 4 KiB block, written aside, synced and renamed:
  *

@@ -1,9 +1,9 @@
 /** One node of an embedded cluster: the node of `themis node`, and how far its start has come. */
 import { type ConsensusTiming, consensusTiming } from '../../consensus/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../node/index.js';
+import { Deferred } from '../deferred.js';
 import type { RunningNode } from '../node.js';
 import type { NodeEnvironment, NodeOwner } from '../node-links.js';
-import { Outcome } from '../outcome.js';
 import { startNodeOn } from '../start-node-on.js';
 import { nodeFolder, nodeName } from './cluster-folder.js';
 
@@ -38,7 +38,7 @@ export class LocalNode implements NodeOwner {
   /** Why it gave up its data, or null. */
   lostBecause: string | null = null;
   readonly #deps: LocalNodeDeps;
-  readonly #stopping = new Outcome<void>();
+  readonly #stopping = new Deferred<void>();
   #running: RunningNode | null = null;
 
   constructor(number: number, deps: LocalNodeDeps) {

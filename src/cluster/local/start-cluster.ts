@@ -22,8 +22,8 @@ import {
   setAside,
 } from '../../node/index.js';
 import { type Backend, lostName, nodeFileName } from '../../store/index.js';
+import { Deferred } from '../deferred.js';
 import { MemoryLinks } from '../memory-links.js';
-import { Outcome } from '../outcome.js';
 import { majorityLost, recoverNodes } from '../recover-nodes.js';
 import type { Cluster } from './cluster.js';
 import { type ClusterManifest, memberName, nodeFolder, writeCluster } from './cluster-folder.js';
@@ -45,7 +45,7 @@ export interface ClusterStartDeps {
 /** The nodes that were started together. */
 interface Attempt {
   readonly links: MemoryLinks;
-  readonly admitted: Outcome<void>;
+  readonly admitted: Deferred<void>;
   readonly nodes: readonly LocalNode[];
 }
 
@@ -101,9 +101,9 @@ export class ClusterStart {
     const { backend, network } = this.#deps;
     this.#write({});
     // All nodes answer the first round of gossip, so that none waits for a second.
-    const listening = new Outcome<void>();
+    const listening = new Deferred<void>();
     const links = new MemoryLinks(network, backend.timers, listening.promise);
-    const admitted = new Outcome<void>();
+    const admitted = new Deferred<void>();
     const started = present.map(async (membership) => {
       const node = this.#add({ links, admitted }, membership.self.node);
       await node.start(() => this.#store(membership));

@@ -4,9 +4,10 @@ import * as assert from 'uvu/assert';
 import { viewOf, writeU64 } from '../../../src/base/index.js';
 import { nodeFolder } from '../../../src/cluster/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
-import { FaultyFileSystem, holdProcess } from '../../../src/io/index.js';
+import { holdProcess } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import { readBlock, readNodeFile, writeBlock } from '../../../src/node/index.js';
+import { FaultyFileSystem } from '../../doubles/index.js';
 import {
   bytes,
   type ClusterDisk,
@@ -167,7 +168,10 @@ test('format 1 is migrated, wherever the power is cut', async () => {
     onCall: ({ operation, path }, phase) => {
       if (phase === 'after' || operation !== 'syncDirectory' || ![1, 2, 3].some(hasMember)) return;
       if (!/^\/cluster(\/node-\d)?$/.test(path)) return;
-      cuts.push(copyOf(disk), { ...copyOf(disk), fileSystem: disk.fileSystem.crash('drop-unsynced') });
+      cuts.push(copyOf(disk), {
+        ...copyOf(disk),
+        fileSystem: disk.fileSystem.crash('drop-unsynced'),
+      });
     },
   });
   await (await openOnDisk(disk, clusterOptions(), watched)).close();

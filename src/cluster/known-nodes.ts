@@ -1,0 +1,48 @@
+/** Pure questions about the cluster, answered from a node's copy of the directory. */
+import type { MemberName } from '../consensus/index.js';
+import type { NodeMembership, NodeRecord } from '../metadata/index.js';
+import type { ReplicaSummary } from '../node/index.js';
+import { membersOf } from './directory-upkeep.js';
+
+export function otherNodes(known: NodeMembership | null): readonly NodeRecord[] {
+  return known?.nodes.filter(({ node }) => node !== known.self.node) ?? [];
+}
+
+/** Of all nodes that have not left. */
+export function addressesOf(known: NodeMembership | null): string[] {
+  return known?.nodes.filter(({ state }) => state !== 'LEFT').map(({ address }) => address) ?? [];
+}
+
+export function addressOf(known: NodeMembership | null, node: number): string | null {
+  return known?.nodes.find((record) => record.node === node)?.address ?? null;
+}
+
+/** Heartbeats pass only between nodes that have a shard in common. */
+export function sharesShard(
+  { self, shards }: Pick<NodeMembership, 'self' | 'shards'>,
+  node: number,
+): boolean {
+  return shards.some(({ members }) => members.includes(node) && members.includes(self.node));
+}
+
+/** Null until the node has read the directory. */
+export function wantedMembers(
+  { revision, shards, nodes }: NodeMembership,
+  group: number,
+): readonly MemberName[] | null {
+  const record = shards.find(({ shard }) => shard === group);
+  return revision === 0 || record === undefined ? null : membersOf(record, nodes);
+}
+
+/** A removed replica gets no message about its removal; the directory shows it. */
+export function placedGroups(
+  known: NodeMembership | null,
+  groups: ReplicaSummary[],
+): ReplicaSummary[] {
+  if (known === null || known.revision === 0) return groups;
+  return groups.map((group) => {
+    const shard = known.shards.find((one) => one.shard === group.group);
+    const isWanted = shard?.members.includes(known.self.node) === true;
+    return isWanted || group.isServing ? group : { ...group, role: 'none' };
+  });
+}

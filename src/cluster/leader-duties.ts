@@ -1,0 +1,66 @@
+/** Background work of a node that leads: it keeps the directory, and spreads the leaders. */
+import { isThemisError } from '../base/index.js';
+import type { Introduction } from '../metadata/index.js';
+import type { NodeEngine } from '../node/index.js';
+import type { DirectoryLeader } from './directory-leader.js';
+import type { Gossip } from './gossip.js';
+import { handOverOf } from './leader-spread.js';
+
+export interface LeaderDutiesDeps {
+  readonly directory: DirectoryLeader;
+  readonly gossip: Gossip;
+  /** Null while the node does not serve. */
+  readonly engine: () => NodeEngine | null;
+  /** Of all nodes that answer, this one included. */
+  readonly introductions: () => readonly Introduction[];
+  /** Called with errors that no change of leader explains. */
+  readonly failed: (error: unknown) => void;
+}
+
+type Duty = 'directory' | 'spread';
+
+export class LeaderDuties {
+  readonly #deps: LeaderDutiesDeps;
+  readonly #running = new Set<Duty>();
+
+  constructor(deps: LeaderDutiesDeps) {
+    this.#deps = deps;
+  }
+
+  /** Updates the directory if this node leads the metadata shard, and gossips each change. */
+  keepDirectory(): void {
+    const { directory, gossip } = this.#deps;
+    void this.#run('directory', async () => {
+      if (await directory.look()) await gossip.round();
+    });
+  }
+
+  /** Hands over one group; the next call sees the result. */
+  spreadLeaders(): void {
+    const engine = this.#deps.engine();
+    if (engine === null) return;
+    void this.#run('spread', async () => {
+      const nodes = this.#deps.introductions().flatMap(({ membership, led }) => {
+        return membership === null ? [] : [{ node: membership.self.node, led }];
+      });
+      const wanted = handOverOf(engine.node.self.node, nodes);
+      if (wanted === null) return;
+      for (const node of wanted.to) {
+        if (await engine.handOver(wanted.group, node)) return;
+      }
+    });
+  }
+
+  async #run(duty: Duty, work: () => Promise<void>): Promise<void> {
+    if (this.#running.has(duty)) return;
+    this.#running.add(duty);
+    try {
+      await work();
+    } catch (error) {
+      // The node lost its leadership or is stopping; the next leader does the work.
+      if (!isThemisError(error)) this.#deps.failed(error);
+    } finally {
+      this.#running.delete(duty);
+    }
+  }
+}
