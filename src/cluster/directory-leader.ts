@@ -1,6 +1,8 @@
 /** The directory of the cluster, while this node leads the metadata shard. */
+
 import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
+import type { ClusterChange, JoinRequest } from '../metadata/index.js';
 import {
   beginMove,
   type ClusterDirectory,
@@ -15,7 +17,6 @@ import {
   type TopologyUpdate,
   withMembers,
 } from '../metadata/index.js';
-import type { ClusterChange, JoinRequest } from '../rpc/index.js';
 import { upkeepOf } from './directory-upkeep.js';
 import { sharesShard } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';

@@ -2,10 +2,10 @@
  * Nodes say what they know to each other: while one starts, to find its place, and afterwards, so
  * that the newest directory and the newest start of each node reach all of them.
  */
+
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
-import type { Introduction } from '../metadata/index.js';
-import type { MetadataCalls } from '../rpc/index.js';
+import type { Introduction, MetadataCalls } from '../metadata/index.js';
 
 export interface GossipDeps {
   readonly timers: Timers;

@@ -1,23 +1,19 @@
-/** What a node stands on: how it is reached and reaches others, and time. */
+/** The surroundings of a node: its links to others, its machine and its clocks. */
 
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
+import type { MetadataCalls, MetadataHandlers, NodePlaces } from '../metadata/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
-import type {
-  MetadataCalls,
-  MetadataHandlers,
-  NodePlaces,
-  ShardingHandlers,
-} from '../rpc/index.js';
 import type { SessionGuard } from '../session/index.js';
+import type { VoterStatus } from './replica-statuses.js';
 
-export type NodeHandlers = MetadataHandlers &
-  Pick<ShardingHandlers, 'status'> & {
-    /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
-    store(): RoutedStore;
-    /** Sets the port's listener at once. */
-    session(port: FramePort, guard: SessionGuard): void;
-  };
+export type NodeHandlers = MetadataHandlers & {
+  status(): { version: string; node: number; replicas: VoterStatus[] };
+  /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
+  store(): RoutedStore;
+  /** Sets the port's listener at once. */
+  session(port: FramePort, guard: SessionGuard): void;
+};
 
 export interface NodeLinks {
   /** Serves at an address; returns it, with the port that the system chose for 0. */

@@ -1,17 +1,23 @@
 /** What a node answers about its replicas when anybody asks for its status. */
 import type { ShardHealthReport } from '../blob/index.js';
 import type { NodeEngine, ReplicaSummary } from '../node/index.js';
-import type { ShardingHandlers } from '../rpc/index.js';
 import type { NodeReport } from '../shard/index.js';
 import type { NodeStatus } from './node.js';
 
-type Replicas = ReturnType<ShardingHandlers['status']>['replicas'];
+/** A voting replica in the answer of `ShardingService.Status`. */
+export interface VoterStatus {
+  readonly shard: number;
+  /** 0 while it is unknown. */
+  readonly leader: number;
+  readonly appliedIndex: number;
+  readonly largeValues: Record<'degraded' | 'lost' | 'redundancyLeft', number> | undefined;
+}
 
 /** `reports`: the large values of the shards that are led here. */
 export function replicaStatuses(
   groups: readonly ReplicaSummary[],
   reports: readonly ShardHealthReport[],
-): Replicas {
+): VoterStatus[] {
   return groups
     .filter(({ role }) => role !== 'none' && role !== 'learner')
     .map(({ group, leader, applied }) => {

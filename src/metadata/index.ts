@@ -27,6 +27,13 @@ export {
   type NodeStart,
 } from './introduction.js';
 export type { EntryRange, MetadataStore, StorePut } from './metadata-store.js';
+export type {
+  ClusterChange,
+  JoinRequest,
+  MetadataCalls,
+  MetadataHandlers,
+  NodePlaces,
+} from './node-calls.js';
 export {
   foundingMembers,
   foundingTopology,

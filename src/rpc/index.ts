@@ -20,19 +20,13 @@ export { MetadataClient } from './client/metadata-client.js';
 export { type NodeCall, NodeCalls, type NodeCallsOptions } from './client/node-calls.js';
 export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
-export { GrpcNetwork, type NodePlaces } from './network/grpc-network.js';
+export { GrpcNetwork } from './network/grpc-network.js';
 export { callMetrics } from './server/call-metrics.js';
 export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
 export { peerText } from './server/server-stream.js';
 export { healthService, ServingStatus } from './services/health-service.js';
-export {
-  type ClusterChange,
-  type JoinRequest,
-  type MetadataCalls,
-  type MetadataHandlers,
-  metadataService,
-} from './services/metadata-service.js';
+export { metadataService } from './services/metadata-service.js';
 export { reflectionService } from './services/reflection-service.js';
 export {
   type ShardingHandlers,

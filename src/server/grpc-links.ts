@@ -1,4 +1,5 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
+
 import { hostPortOf, must } from '../base/index.js';
 import type { NodeHandlers, NodeLinks } from '../cluster/index.js';
 import type { CallFailure } from '../frames/index.js';
@@ -10,6 +11,7 @@ import type {
   ServeBytes,
   Timers,
 } from '../io/index.js';
+import type { NodePlaces } from '../metadata/index.js';
 import {
   auditing,
   callMetrics,
@@ -19,7 +21,6 @@ import {
   healthService,
   MetadataClient,
   metadataService,
-  type NodePlaces,
   RpcClient,
   RpcServer,
   reflectionService,

@@ -1,4 +1,5 @@
 /** Clusters of nodes in this process, each on a folder of its own. */
+
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { isThemisError, must } from '../../src/base/index.js';
@@ -6,8 +7,8 @@ import type { NodeOptions, RunningNode } from '../../src/cluster/index.js';
 import type { NodeOwner } from '../../src/cluster/node-links.js';
 import { startNodeOn } from '../../src/cluster/start-node-on.js';
 import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../src/io/index.js';
+import type { ClusterChange } from '../../src/metadata/index.js';
 import { nodeMachine } from '../../src/node/index.js';
-import type { ClusterChange } from '../../src/rpc/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { MemoryLand } from './memory-links.js';
 

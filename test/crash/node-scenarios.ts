@@ -1,10 +1,12 @@
 /** Bad luck for clusters of processes, by name; each leaves them whole with every acknowledged write. */
+
 import { cpSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { nodeTimers } from '../../src/io/index.js';
-import { type ClusterChange, MetadataClient, RpcClient } from '../../src/rpc/index.js';
+import type { ClusterChange } from '../../src/metadata/index.js';
+import { MetadataClient, RpcClient } from '../../src/rpc/index.js';
 import type { ProtocolName } from '../../src/transaction/index.js';
 import { BankClients } from './bank-clients.js';
 import { type Client, NodeProcesses, Writers, whole } from './node-processes.js';

@@ -68,6 +68,7 @@ export const rootFolder = 'index.ts';
 /** Narrower than the order: imports that the lines would allow and the design does not. */
 export const forbidden: readonly { readonly from: string; readonly to: string }[] = [
   { from: 'consensus', to: 'wal' }, // It declares the log that it consumes; others connect them.
+  { from: 'cluster', to: 'rpc' }, // Its nodes also run in embedded stores, without gRPC.
   { from: 'engine', to: 'security' }, // An embedded store has no peers.
 ];
 

@@ -43,7 +43,7 @@ export interface ClusterStartDeps {
 }
 
 /** The nodes that were started together. */
-interface Attempt {
+interface StartAttempt {
   readonly links: MemoryLinks;
   readonly admitted: Deferred<void>;
   readonly nodes: readonly LocalNode[];
@@ -97,7 +97,7 @@ export class ClusterStart {
   }
 
   /** Step 1. It ends early when no majority of so many `voters` is left. */
-  async #open({ present }: FoundNodes, voters: number): Promise<Attempt> {
+  async #open({ present }: FoundNodes, voters: number): Promise<StartAttempt> {
     const { backend, network } = this.#deps;
     this.#write({});
     // All nodes answer the first round of gossip, so that none waits for a second.
@@ -115,7 +115,7 @@ export class ClusterStart {
     return { links, admitted, nodes };
   }
 
-  #canElect({ nodes }: Attempt): boolean {
+  #canElect({ nodes }: StartAttempt): boolean {
     const { backend, cluster } = this.#deps;
     const opened = nodes.flatMap(
       ({ stage, storage }) => (stage.kind === 'opened' && storage) || [],
@@ -145,7 +145,7 @@ export class ClusterStart {
     return { attempt: await this.#open(after, voters), missing, voters };
   }
 
-  async #rejoin(attempt: Attempt, { node: number, why }: MissingNode): Promise<LocalNode> {
+  async #rejoin(attempt: StartAttempt, { node: number, why }: MissingNode): Promise<LocalNode> {
     const { backend, options } = this.#deps;
     const node = this.#add(attempt, number);
     node.lostBecause = why;
@@ -157,7 +157,7 @@ export class ClusterStart {
     return node;
   }
 
-  #add({ links, admitted }: Omit<Attempt, 'nodes'>, number: number): LocalNode {
+  #add({ links, admitted }: Omit<StartAttempt, 'nodes'>, number: number): LocalNode {
     const { options, backend, machine, telemetry, cluster } = this.#deps;
     const { clock, timers, random } = backend;
     // Its replicas have no other node to move to.

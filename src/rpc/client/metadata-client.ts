@@ -1,13 +1,19 @@
 /** MetadataService of another node. */
+
 import { limits } from '../../config/index.js';
-import type { Introduction, NodeMembership } from '../../metadata/index.js';
+import type {
+  ClusterChange,
+  Introduction,
+  JoinRequest,
+  MetadataCalls,
+  NodeMembership,
+} from '../../metadata/index.js';
 import { MetadataServiceDefinition } from '../generated/themis/v1/metadata.js';
 import {
   introductionMessage,
   introductionOf,
   membershipOf,
 } from '../services/membership-messages.js';
-import type { ClusterChange, JoinRequest, MetadataCalls } from '../services/metadata-service.js';
 import type { RpcChannel } from './rpc-channel.js';
 
 const service = MetadataServiceDefinition;

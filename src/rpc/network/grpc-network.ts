@@ -2,9 +2,10 @@
  * The network between nodes that are processes of their own. Each node calls every other one, with
  * two connections: heartbeats overtake everything else.
  */
+
 import { assert } from '../../base/index.js';
 import type { Network, Timers, Transport } from '../../io/index.js';
-import type { NodeStart } from '../../metadata/index.js';
+import type { NodePlaces, NodeStart } from '../../metadata/index.js';
 import type { RpcClient } from '../client/rpc-client.js';
 import type { Method } from '../server/method.js';
 import { consensusService } from '../services/consensus-service.js';
@@ -16,19 +17,6 @@ export interface GrpcNetworkOptions {
   readonly timers: Timers;
   /** Called once this node takes part. */
   readonly places: () => NodePlaces;
-}
-
-/** Addresses and starts of nodes, provided by the node that owns this network. */
-export interface NodePlaces {
-  /** Where a node is now, as host:port; null while that is unknown. */
-  addressOf(node: number): string | null;
-  /** The start of this node. */
-  start(): NodeStart;
-  /**
-   * True if another process has started that node since. Two processes of one acceptor could make
-   * contradictory promises and accepts, so packets of the earlier one are dropped.
-   */
-  isReplaced(start: NodeStart): boolean;
 }
 
 export class GrpcNetwork implements Network {

@@ -1,8 +1,7 @@
 /**
  * MetadataService: nodes gossip and join, and clients watch the nodes and shards of the cluster.
  */
-import type { MemberName } from '../../consensus/index.js';
-import type { Introduction, NodeMembership, VersionedTopology } from '../../metadata/index.js';
+import type { MetadataHandlers, VersionedTopology } from '../../metadata/index.js';
 import {
   MetadataServiceDefinition,
   type Shard,
@@ -15,40 +14,6 @@ import {
   membershipMessage,
   nodeMessage,
 } from './membership-messages.js';
-
-export interface JoinRequest {
-  readonly address: string;
-  readonly zone: string;
-  /** The node's previous name, if its folder still records it. */
-  readonly former: MemberName | null;
-}
-
-/** Changes that operators ask for. */
-export type ClusterChange =
-  /** The node's replicas move to others; then it may be stopped for good. */
-  | { readonly kind: 'remove'; readonly node: number }
-  /** Cancels `remove`. */
-  | { readonly kind: 'keep'; readonly node: number }
-  | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
-  /** Half of its slots move to a new shard. */
-  | { readonly kind: 'split'; readonly shard: number };
-
-/** Calls between nodes, other than consensus packets. */
-export interface MetadataCalls {
-  /** Exchanges the two nodes' views; resolves when the peer's is durable. */
-  introduce(own: Introduction): Promise<Introduction>;
-  /** A name for a node with an empty folder. Only the leader of the metadata shard gives one. */
-  join(request: JoinRequest): Promise<NodeMembership>;
-  /** Resolves when the directory has the change. Only the leader of the metadata shard does it. */
-  change(change: ClusterChange): Promise<void>;
-}
-
-export interface MetadataHandlers extends MetadataCalls {
-  /** Resolves when this node has transferred its leaderships and answered its open calls. */
-  drain(): Promise<void>;
-  /** Yields this node's view of the cluster at every change, until the signal is aborted. */
-  watch(signal: AbortSignal): AsyncIterable<VersionedTopology & { readonly clusterId: string }>;
-}
 
 const service = MetadataServiceDefinition;
 const { methods } = service;

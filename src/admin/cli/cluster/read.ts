@@ -1,4 +1,5 @@
 /** Queries the status of a cluster's nodes, as their client. */
+
 import { join } from 'node:path';
 import {
   type ErrorCode,
@@ -11,9 +12,9 @@ import {
 } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
 import { backgroundFilesOver, pause } from '../../../io/index.js';
+import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
-  type ClusterChange,
   clusterOf,
   type KnownCluster,
   MetadataClient,

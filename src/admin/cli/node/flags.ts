@@ -33,7 +33,8 @@ export const nodeFlags: readonly Flag[] = [
     key: 'peers',
     kind: 'list',
     placeholder: 'host:port,...',
-    description: 'all nodes that found the cluster, in the same order at each of them',
+    description:
+      'all nodes that found the cluster, in the same order at each; none: this one alone',
   },
   {
     key: 'certs',

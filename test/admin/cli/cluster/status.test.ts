@@ -1,15 +1,12 @@
 /** themis cluster status against gRPC servers on loopback that know a cluster. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/base/index.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../../../src/io/index.js';
+import type { ClusterChange } from '../../../../src/metadata/index.js';
 import { type NodeRecord, SlotMap } from '../../../../src/metadata/index.js';
-import {
-  type ClusterChange,
-  metadataService,
-  RpcServer,
-  shardingService,
-} from '../../../../src/rpc/index.js';
+import { metadataService, RpcServer, shardingService } from '../../../../src/rpc/index.js';
 import { mapHandlers } from '../../../rpc/rpc-fixture.js';
 import { Machine } from '../in-process.js';
 

@@ -1,0 +1,51 @@
+/** Calls about the cluster's nodes and directory, whatever carries them. */
+import type { MemberName } from '../consensus/index.js';
+import type { VersionedTopology } from './cluster-directory.js';
+import type { Introduction, NodeMembership, NodeStart } from './introduction.js';
+
+export interface JoinRequest {
+  readonly address: string;
+  readonly zone: string;
+  /** The node's previous name, if its folder still records it. */
+  readonly former: MemberName | null;
+}
+
+/** Changes that operators ask for. */
+export type ClusterChange =
+  /** The node's replicas move to others; then it may be stopped for good. */
+  | { readonly kind: 'remove'; readonly node: number }
+  /** Cancels `remove`. */
+  | { readonly kind: 'keep'; readonly node: number }
+  | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
+  /** Half of its slots move to a new shard. */
+  | { readonly kind: 'split'; readonly shard: number };
+
+/** Calls between nodes, other than consensus packets. */
+export interface MetadataCalls {
+  /** Exchanges the two nodes' views; resolves when the peer's is durable. */
+  introduce(own: Introduction): Promise<Introduction>;
+  /** A name for a node with an empty folder. Only the leader of the metadata shard gives one. */
+  join(request: JoinRequest): Promise<NodeMembership>;
+  /** Resolves when the directory has the change. Only the leader of the metadata shard does it. */
+  change(change: ClusterChange): Promise<void>;
+}
+
+export interface MetadataHandlers extends MetadataCalls {
+  /** Resolves when this node has transferred its leaderships and answered its open calls. */
+  drain(): Promise<void>;
+  /** Yields this node's view of the cluster at every change, until the signal is aborted. */
+  watch(signal: AbortSignal): AsyncIterable<VersionedTopology & { readonly clusterId: string }>;
+}
+
+/** Addresses and starts of nodes, provided by the node that owns this network. */
+export interface NodePlaces {
+  /** Where a node is now, as host:port; null while that is unknown. */
+  addressOf(node: number): string | null;
+  /** The start of this node. */
+  start(): NodeStart;
+  /**
+   * True if another process has started that node since. Two processes of one acceptor could make
+   * contradictory promises and accepts, so packets of the earlier one are dropped.
+   */
+  isReplaced(start: NodeStart): boolean;
+}
