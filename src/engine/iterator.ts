@@ -65,7 +65,8 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     this.#cache = [];
     this.#at = 0;
     this.#first = true;
-    this.#cursor.seek(target);
+    // A cursor may seek later, when the caller has reused its buffer.
+    this.#cursor.seek(Buffer.from(target));
   }
 
   async _close(): Promise<void> {

@@ -2,7 +2,7 @@
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { bufferOf, ThemisError } from '../base/index.js';
 import { type ChangeFeed, type Versions, versionsOf, type WatchedShard } from '../shard/index.js';
-import { type KeyRange, userRange } from '../state/index.js';
+import { type KeyRange, ownRange } from '../state/index.js';
 import { ThemisSnapshot } from './snapshot.js';
 import type { Sublevel } from './sublevel.js';
 import { bytesOf } from './transaction.js';
@@ -93,7 +93,7 @@ function encodedRange<K, V>(
     lte: bound(options.lte),
     lt: bound(options.lt),
   };
-  return userRange({
+  return ownRange({
     ...(gt !== undefined && options.gte === undefined ? { gt } : { gte }),
     ...(lte !== undefined ? { lte } : lt !== null && { lt }),
   });

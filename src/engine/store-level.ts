@@ -8,8 +8,8 @@ import { ThemisError } from '../base/index.js';
 import type { ThemisOptions } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import { outlastCallers } from '../session/index.js';
-import { type PublicStore, type WriteOptions, withExpiries } from '../shard/index.js';
-import { checkUserKey, ownKey, userRange } from '../state/index.js';
+import { checkKey, type PublicStore, type WriteOptions, withExpiries } from '../shard/index.js';
+import { checkUserKey, ownKey, ownRange } from '../state/index.js';
 import {
   type BatchOptions,
   type EncodedOperation,
@@ -85,7 +85,10 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   async _batch(operations: readonly EncodedOperation[], options: BatchOptions): Promise<void> {
     if (operations.length === 0) return;
-    for (const { key } of operations) checkUserKey(key);
+    for (const { key } of operations) {
+      checkUserKey(key);
+      checkKey(key);
+    }
     const store = this.#opened();
     const timed = withExpiries(operations, this.#deps.clock);
     if (options.transaction !== undefined) await options.transaction.commit(timed);
@@ -131,14 +134,14 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   async _clear(options: ClearOptions): Promise<void> {
-    const { snapshot, limit, ...range } = userRange(options);
+    const { snapshot, limit, ...range } = ownRange(options);
     const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
     const store = this.#opened();
     await store.clear(range, most, snapshot?.versionIn(store));
   }
 
   _iterator(options: IteratorOptions): ThemisIterator<this> {
-    const { snapshot, transaction, limit: _limit, ...range } = userRange(options);
+    const { snapshot, transaction, limit: _limit, ...range } = ownRange(options);
     const store = this.#opened();
     const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
     return new ThemisIterator(this, options, cursor, store);

@@ -17,7 +17,7 @@ import type {
 } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
-import { expiryOf, type Lifetime } from '../shard/index.js';
+import { checkKey, expiryOf, type Lifetime } from '../shard/index.js';
 import { checkUserKey, far } from '../state/index.js';
 import type { Attempt, TransactionOperation } from '../transaction/index.js';
 import type { ValueEntry } from './entry-methods.js';
@@ -192,6 +192,7 @@ export class Transaction<K = string, V = string> {
   ): TransactionOperation {
     const encodedKey = this.#encodedKey(level, key, options);
     checkUserKey(encodedKey);
+    checkKey(encodedKey);
     const valueEncoding = encodingOf(level, 'valueEncoding', options);
     const { expiresMs, ttlMs = expiresMs === undefined ? ttlOf(level) : undefined } = options;
     return {
@@ -205,6 +206,7 @@ export class Transaction<K = string, V = string> {
   #delOf(level: TransactionLevel<K, V>, key: K, options: WriteEncodings): TransactionOperation {
     const encodedKey = this.#encodedKey(level, key, options);
     checkUserKey(encodedKey);
+    checkKey(encodedKey);
     return { type: 'del', key: encodedKey };
   }
 

@@ -1,6 +1,7 @@
 /** Keys and writes of gRPC clients, as the store takes them. */
 import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
+import { checkKey } from '../shard/index.js';
 import { checkUserKey } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 
@@ -23,9 +24,9 @@ export function writesOf(
   return operations.map(({ operation }) => {
     if (operation === undefined) throw invalid('An operation of the batch is empty.');
     const { $case, value } = operation;
-    if ($case === 'delete') return { type: 'del', key: checkedKey(value) };
+    if ($case === 'delete') return { type: 'del', key: writtenKey(value) };
     const { key, value: bytes, ttlMs } = value;
-    return { type: 'put', key: checkedKey(key), value: bytes, ...expiryOf(ttlMs, clock) };
+    return { type: 'put', key: writtenKey(key), value: bytes, ...expiryOf(ttlMs, clock) };
   });
 }
 
@@ -38,6 +39,11 @@ export function checkedKey(key: Uint8Array): Uint8Array {
   checkUserKey(key);
   if (key.length > 0) return key;
   throw invalid('A key has one byte or more.');
+}
+
+function writtenKey(key: Uint8Array): Uint8Array {
+  checkKey(key);
+  return checkedKey(key);
 }
 
 export function invalid(message: string): ThemisError {

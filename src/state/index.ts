@@ -53,6 +53,7 @@ export { ReadCache, type ReadCacheMeter } from './read-cache.js';
 export {
   checkUserKey,
   ownKey,
+  ownRange,
   reservedKeysStart,
   sagaKeysStart,
   staysWithShard,

@@ -50,6 +50,16 @@ export function ownKey(key: Uint8Array): Uint8Array {
   return new Uint8Array(key);
 }
 
+/** `userRange` with copies of the bounds, since a read may begin after its call has returned. */
+export function ownRange<Range extends KeyRange>(range: Range): Range {
+  const own: { -readonly [Name in keyof KeyRange]: KeyRange[Name] } = { ...range };
+  if (range.gt !== undefined) own.gt = Buffer.from(range.gt);
+  if (range.gte !== undefined) own.gte = Buffer.from(range.gte);
+  if (range.lt !== undefined) own.lt = Buffer.from(range.lt);
+  if (range.lte !== undefined) own.lte = Buffer.from(range.lte);
+  return userRange(own as Range);
+}
+
 /** The same range without reserved keys. */
 export function userRange<Range extends KeyRange>(range: Range): Range {
   const high = range.lte ?? range.lt;
