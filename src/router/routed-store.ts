@@ -160,7 +160,9 @@ export class RoutedStore implements Routed {
 
   /** Must not delete later writes of others, so the router does not repeat it when slots move. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    return this.#followed.call(() => this.#clear(range, limit, snapshot), this.#slots);
+    return this.#writer.clear(range, limit, () => {
+      return this.#followed.call(() => this.#clear(range, limit, snapshot), this.#slots);
+    });
   }
 
   async #clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {

@@ -18,7 +18,8 @@ import { type ErrorCode, errorCodes, isThemisError, KeyOrder, must } from '../ba
 import type { BlobDraft, BlobWriteStream } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
-import type { WriteCheck } from '../transaction/index.js';
+import type { KeyRange } from '../state/index.js';
+import { isInRange, nameOf, type WriteCheck } from '../transaction/index.js';
 import type { StreamSource } from './stream-source.js';
 import { type StreamedValue, StreamedValues } from './streamed-values.js';
 import { WaitingWrites } from './waiting-writes.js';
@@ -102,11 +103,6 @@ export class ValueWriter {
     return this.#writeSmall(operations, check);
   }
 
-  /** Keys of writes that were called and are not proposed, streams included. */
-  waitingKeys(): Buffer[] {
-    return [...this.#order.keys(), ...this.#streamed.keys()];
-  }
-
   /** A value that comes in chunks; it goes to the devices when it turns out to be large. */
   async putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     const ownKey = Uint8Array.from(key);
@@ -144,11 +140,17 @@ export class ValueWriter {
     return written;
   }
 
-  /** Runs work that writes in several steps; `close` waits for it. */
-  async held(work: () => Promise<void>): Promise<void> {
+  /**
+   * Clears a range: `clearLogged` deletes the keys that the log has. Keys of earlier writes that
+   * are not proposed yet, streams included, are deleted after those writes. `close` waits for both.
+   */
+  async clear(range: KeyRange, limit: number, clearLogged: () => Promise<void>): Promise<void> {
     const leave = this.#waiting.enter(0);
     try {
-      await work();
+      const waiting =
+        limit === Number.POSITIVE_INFINITY ? [...this.#order.keys(), ...this.#streamed.keys()] : [];
+      const late = waiting.filter((key) => isInRange(nameOf(key), range));
+      await Promise.all([...late.map((key) => this.delete(key)), clearLogged()]);
     } finally {
       leave();
     }

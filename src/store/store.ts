@@ -26,12 +26,7 @@ import {
   type StoreCursor,
   type StoredValue,
 } from '../state/index.js';
-import {
-  isInRange,
-  nameOf,
-  TransactionRunner,
-  type TransactionShards,
-} from '../transaction/index.js';
+import { TransactionRunner, type TransactionShards } from '../transaction/index.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
 import type { Committer } from './committer.js';
@@ -169,7 +164,7 @@ export class Store {
    */
   clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     this.#count.clear.inc();
-    return this.#deps.writer.held(() => this.#clear(range, limit, version));
+    return this.#deps.writer.clear(range, limit, () => this.#clear(range, limit, version));
   }
 
   /** Writes an empty command; its index separates earlier writes from later ones. */
@@ -347,18 +342,9 @@ export class Store {
   }
 
   async #clear(range: KeyRange, limit: number, version?: number): Promise<void> {
-    const { writer } = this.#deps;
-    // Large values that are not yet proposed are deleted after their writes.
-    const late =
-      limit === Number.POSITIVE_INFINITY
-        ? writer.waitingKeys().filter((key) => isInRange(nameOf(key), range))
-        : [];
-    const deleted = Promise.all(late.map((key) => writer.delete(key)));
-    deleted.catch(() => undefined); // Awaited below.
     const markedAt = await this.mark();
     const cursor = this.#versions.cursor(range, version ?? this.committedIndex);
     await clearEntries(this.#deps, cursor, markedAt, limit);
-    await deleted;
   }
 
   /** Counts an error in the metrics and returns it. */
