@@ -42,7 +42,11 @@ export function holdMoment(leaders: readonly ShardLeader[]): HeldShard[] {
     for (const leader of leaders) {
       held.push(
         leader.callNow((service) => {
-          return isOneTurn ? new HeldVersion(service) : moment.add(service);
+          const shard = isOneTurn ? new HeldVersion(service) : moment.add(service);
+          const taken = shard instanceof MomentShard ? shard.paused : shard.held;
+          // Readers get the error. Without this, the next moment would ask the same node again.
+          if (typeof taken !== 'number') taken.catch((error) => leader.isLost(service, error));
+          return shard;
         }),
       );
     }
