@@ -1,0 +1,34 @@
+/** A program that uses a store until it is killed: `child.js <job as JSON>`. */
+import { type Access, openBy } from './forms.js';
+import { fill, gate } from './trial.js';
+
+export interface Job {
+  readonly access: Access;
+  readonly work: 'batches' | 'saga' | 'one put';
+  readonly name: string;
+  readonly keys: readonly string[];
+}
+
+const { access, work, name, keys } = JSON.parse(process.argv[2] ?? '') as Job;
+const db = await openBy(access);
+if (work === 'one put') await fill(db, keys.slice(0, 1));
+for (let round = 1; work === 'batches'; round++) {
+  await fill(db, keys, `${round}`);
+  console.log(round);
+}
+if (work === 'saga') {
+  db.registerSaga(name, {
+    steps: [
+      { name: 'first', run: () => 'by the child' },
+      {
+        name: 'second',
+        run: async ({ key, transaction }) => {
+          await transaction((tx) => tx.update(keys[0] ?? '', (calls = '') => `${calls}|`));
+          console.log(key);
+          await gate().opened;
+        },
+      },
+    ],
+  });
+  await db.saga(name, null, { id: name });
+}

@@ -1,0 +1,208 @@
+/** docs/CLIENT.md, and the promise of docs/CLUSTERS.md that a change of leader fails no write. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as assert from 'uvu/assert';
+import { type ConnectOptions, connect, type Themis } from '../../src/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { changing, connected, type Form } from './forms.js';
+import { Nodes } from './nodes.js';
+import {
+  all,
+  beside,
+  type Check,
+  codeOf,
+  fill,
+  marked,
+  outcome,
+  refused,
+  type Topic,
+  type Trial,
+  times,
+  until,
+  wrong,
+} from './trial.js';
+
+/** A check of `connect` itself, which no embedded form has. */
+function onNodes(
+  check: (trial: Trial, nodes: Nodes) => Promise<void>,
+  forms: readonly Form[] = connected,
+): Check {
+  return marked({ forms }, (trial) => {
+    assert.ok(trial.site.nodes);
+    return check(trial, trial.site.nodes);
+  });
+}
+
+async function clientOf(
+  { own }: Trial,
+  endpoints: string | readonly string[],
+  options: ConnectOptions = {},
+): Promise<Themis> {
+  return own(await connect<string, string>(endpoints, { insecure: true, ...options }));
+}
+
+/** Counts up every key during the work: no put fails, and a watch gets each of them once. */
+async function countDuring({ db, keys, range }: Trial, work: () => Promise<void>): Promise<void> {
+  const feed = db.watch(range);
+  const [written, seen] = [new Map<string, number>(), new Map<string, number>()];
+  const writers = keys.map((key) => async () => {
+    const count = (written.get(key) ?? 0) + 1;
+    assert.is(await db.put(key, `${count}`).catch(codeOf), undefined);
+    assert.is(await db.get(key).catch(codeOf), `${count}`);
+    written.set(key, count);
+  });
+  await beside(writers, work);
+  for await (const { changes } of feed) {
+    for (const { key, value } of changes) {
+      assert.is(Number(value), (seen.get(key) ?? 0) + 1);
+      seen.set(key, Number(value));
+    }
+    if (keys.every((key) => seen.get(key) === written.get(key))) break;
+  }
+}
+
+export const client: Topic = {
+  'a change of leader fails no write and repeats none': marked({ forms: changing }, (trial) => {
+    const leaders = times(4, () => new Set<number>());
+    return countDuring(trial, () =>
+      until('every shard has had two leaders', async () => {
+        for (const { group, leader } of (await trial.db.info()).groups ?? []) {
+          if (leader !== null) leaders[group - 1]?.add(leader);
+        }
+        return leaders.every(({ size }) => size > 1);
+      }),
+    );
+  }),
+
+  'the loss of a node fails no write and repeats none': onNodes((trial, nodes) =>
+    countDuring(trial, async () => {
+      await fill(trial.db, [`${trial.range.lt}begun`]);
+      const at = nodes.leaderOf(trial.keys[0]);
+      await nodes.stop(at, 'abrupt');
+      await trial.db.getMany([...trial.keys]).finally(() => nodes.start(at));
+    }),
+  ),
+
+  'a new snapshot works after a leader was restarted': onNodes(
+    async (trial, nodes) => {
+      const [db, [a]] = [await trial.another(), trial.keys];
+      await db.put(a, 'v');
+      const at = nodes.leaderOf(a);
+      await nodes.stop(at, 'drained');
+      await nodes.start(at);
+      const results: string[] = [];
+      while (results.length < 20 && results.at(-1) !== 'v') {
+        await trial.db.getMany([...trial.keys]);
+        const snapshot = db.snapshot();
+        results.push(`${await db.get(a, { snapshot }).catch(codeOf)}`);
+        await snapshot.close();
+      }
+      assert.is(results.at(-1), 'v');
+    },
+    ['connect'],
+  ),
+
+  'one address is enough, as a list, as text or in a file': onNodes(
+    async (trial, { addresses }) => {
+      await fill(trial.db, trial.keys);
+      const file = join(temporaryFolder(), 'nodes');
+      writeFileSync(file, `# one node\n${addresses[2]} zone-a\n`);
+      for (const endpoints of [addresses.slice(0, 1), addresses.join(','), `file:${file}`]) {
+        const db = await clientOf(trial, endpoints, { valueEncoding: 'hex' });
+        assert.equal(
+          await db.getMany([...trial.keys]),
+          times(4, () => '76'),
+        );
+      }
+    },
+  ),
+
+  'the nearest replica has what was acknowledged maxStalenessMs ago': onNodes(
+    async (trial, { addresses }) => {
+      const maxStalenessMs = 50;
+      const db = await clientOf(trial, addresses, {
+        readPreference: 'nearest',
+        maxStalenessMs,
+        zone: 'default',
+      });
+      for (const value of ['first', 'second']) {
+        await fill(trial.db, trial.keys, value);
+        const dueMs = performance.now() + maxStalenessMs;
+        await until('the bound has passed', () => performance.now() > dueMs);
+        assert.equal(
+          await db.getMany([...trial.keys]),
+          times(4, () => value),
+        );
+        assert.equal([await db.get(trial.keys[0]), await db.has(trial.keys[1])], [value, true]);
+      }
+    },
+  ),
+
+  'bad endpoints and options are refused': onNodes(
+    async (trial, { addresses }) => {
+      for (const options of [
+        { insecure: false },
+        { insecure: 'yes' },
+        { certificates: './certs' },
+        { zone: '' },
+        { readPreference: 'random' },
+        { maxStalenessMs: 5 },
+        { readPreference: 'nearest', maxStalenessMs: 0 },
+        { replicas: 3 },
+      ]) {
+        await refused('THEMIS_CONFIG_INVALID', clientOf(trial, addresses, wrong(options)));
+      }
+      for (const endpoints of ['', [], [5], 'no-port']) {
+        await refused('THEMIS_CONFIG_INVALID', clientOf(trial, wrong(endpoints)));
+      }
+      const certificates = temporaryFolder();
+      await refused(
+        'THEMIS_CERTIFICATE_INVALID',
+        clientOf(trial, addresses, { insecure: false, certificates }),
+      );
+    },
+    ['connect'],
+  ),
+
+  'each documented balancer can be chosen': onNodes(
+    async (trial, { addresses }) => {
+      for (const balancer of ['power-of-two', 'round-robin', 'least-loaded', 'sticky']) {
+        await refused('ok', clientOf(trial, addresses, wrong({ balancer })));
+      }
+    },
+    ['connect'],
+  ),
+
+  'a put is refused or stored after the cluster was founded anew': onNodes(
+    async (trial) => {
+      const nodes = trial.own(await Nodes.found(1));
+      const [old, [a]] = [await clientOf(trial, nodes.addresses), trial.keys];
+      await old.put(a, 'in the first cluster');
+      await nodes.stop(0, 'wiped');
+      await nodes.start(0);
+      const fresh = await clientOf(trial, nodes.addresses);
+      for (const value of times(5, String)) await fresh.put(a, value);
+      const isAcknowledged = (await outcome(old.put(a, 'late')).catch(codeOf)) === 'ok';
+      assert.is(await fresh.get(a), isAcknowledged ? 'late' : '4');
+    },
+    ['connect'],
+  ),
+
+  'without a majority calls fail with the documented codes, and work again with one': marked(
+    { forms: ['connect'], isSlow: true },
+    async (trial) => {
+      const nodes = trial.own(await Nodes.found(1));
+      const [db, [a, b]] = [await clientOf(trial, nodes.addresses), trial.keys];
+      await db.put(a, 'v');
+      await nodes.stop(0, 'abrupt');
+      const [read, write] = await all([
+        db.get(a).catch(codeOf),
+        db.put(b, 'v').then(String, codeOf),
+      ]);
+      await nodes.start(0);
+      assert.equal([read, await db.get(a)], ['THEMIS_UNAVAILABLE', 'v']);
+      assert.match(`${write}`, /^THEMIS_(UNAVAILABLE|OUTCOME_UNKNOWN)$/);
+      if (write === 'THEMIS_UNAVAILABLE') assert.is(await db.get(b), undefined);
+    },
+  ),
+};

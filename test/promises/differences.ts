@@ -1,0 +1,107 @@
+/**
+ * The table of differences in docs/REFERENCE.md is the suite's only source of them. Each row is
+ * measured here, or names a value that other promises read with `meant`.
+ */
+import { readFileSync } from 'node:fs';
+import * as assert from 'uvu/assert';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { type Kind, kinds, openBy } from './forms.js';
+import { codeOf, fill, KiB, MiB, outcome, type Topic, type Trial, take, until } from './trial.js';
+
+export function readDoc(name: string): string {
+  return readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
+}
+
+/** The cells of `kinds` by the first cell of their row, as plain text. */
+export const table: ReadonlyMap<string, readonly string[]> = new Map(
+  (readDoc('REFERENCE').split('## Differences between the forms')[1]?.split('\n## ')[0] ?? '')
+    .replace(/\[([^\]]*)\]\([^)]*\)/g, '$1')
+    .replaceAll('`', '')
+    .split('\n')
+    .filter((line) => line.startsWith('|'))
+    .slice(2)
+    .map((line) => line.split('|').map((cell) => cell.trim()))
+    .map(([, row = '', ...cells]) => [row, cells.slice(0, kinds.length)]),
+);
+
+export function meantIn(kind: Kind): (row: string) => string {
+  return (row) => {
+    assert.ok(row in probes || readRows.includes(row), `"${row}" is no known difference`);
+    return table.get(row)?.[kinds.indexOf(kind)] ?? '';
+  };
+}
+
+/** Rows that the runner and the promises of sagas read. */
+export const readRows = [
+  'Snapshot or iterator whose leader changes',
+  'Commit whose leader changes',
+  'Saga of a process that died goes on',
+];
+
+async function worksOr(work: () => unknown): Promise<string> {
+  const code = await outcome(work);
+  return code === 'ok' ? 'works' : code;
+}
+
+export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>> = {
+  getSync: async ({ db, keys: [a] }) => {
+    await db.put(a, 'v');
+    return worksOr(() => assert.is(db.getSync(a), 'v'));
+  },
+  "durability: 'buffered'": ({ site: { access }, own }) => {
+    const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
+    return worksOr(async () => own(await openBy(fresh, { durability: 'buffered' })));
+  },
+  'Devices of large values (addDevice)': ({ db }) => {
+    return worksOr(async () => {
+      await db.removeDevice((await db.addDevice(temporaryFolder(), { spare: true })).number);
+    });
+  },
+  'Longest value in the log, and in a change of a watch': async ({ db, keys: [a] }) => {
+    const watch = db.watch({ gte: a, lte: a });
+    const isInLog = async (bytes: number): Promise<boolean> => {
+      await db.put(a, 'x'.repeat(bytes));
+      const isInChange = (await take(watch, 1))[0]?.changes[0]?.value !== undefined;
+      assert.is((await db.stat(a))?.large === null, isInChange);
+      return isInChange;
+    };
+    for (const [text, bytes] of Object.entries({ '64 KiB': 64 * KiB, '1 MiB': MiB })) {
+      if ((await isInLog(bytes)) && !(await isInLog(bytes + 1))) return text;
+    }
+    return 'another length';
+  },
+  // Also shows that the keys of a trial lie in four shards.
+  'Commits of a watch for one batch or transaction': async ({ db, keys, range }) => {
+    const watch = db.watch(range);
+    await fill(db, keys);
+    const { length } = await take(watch, keys.length);
+    return { 1: 'one', [keys.length]: 'one a shard' }[length] ?? `${length}`;
+  },
+  'Runs of a callback over several shards without a conflict': async (trial) => {
+    const db = await trial.another();
+    let runs = 0;
+    await db.transaction(async (tx) => {
+      runs++;
+      for (const key of trial.keys) await tx.put(key, `${await tx.get(key)}`);
+    });
+    return { 1: 'one', 2: 'one or two' }[runs] ?? `${runs}`;
+  },
+  'metrics()': async ({ db }) => {
+    return /^themis_log_/m.test(await db.metrics()) ? 'of the store' : 'of this client';
+  },
+};
+
+export const differences: Topic = Object.fromEntries(
+  Object.entries(probes).map(([row, probe]) => [
+    row,
+    async (trial: Trial) => {
+      // A change of leader may add a run of a callback, or fail `getSync`.
+      const found: string[] = [];
+      await until('the row is measured', async () => {
+        found.push(await probe(trial).catch(codeOf));
+        return found.at(-1) === trial.meant(row) || found.length === 10;
+      });
+      assert.is(found.at(-1), trial.meant(row));
+    },
+  ]),
+);

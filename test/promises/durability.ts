@@ -1,0 +1,192 @@
+/** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
+import * as assert from 'uvu/assert';
+import { runChild } from './run-child.js';
+import {
+  all,
+  chunks,
+  del,
+  fill,
+  large,
+  numbered,
+  outcome,
+  put,
+  refused,
+  type Topic,
+  times,
+} from './trial.js';
+
+export const durability: Topic = {
+  'a kill keeps every acknowledged batch, and the last one whole or not at all': async (trial) => {
+    const { db, lines } = await runChild(trial, 'batches', 10);
+    const [round, ...others] = await db.transaction((tx) => tx.getMany([...trial.keys]));
+    assert.equal(
+      others,
+      times(3, () => round),
+    );
+    assert.ok([0, 1].includes(Number(round) - lines.length), `${round} after ${lines.length}`);
+  },
+
+  'a program that never closes its store exits, and its write is kept': async (trial) => {
+    const { db } = await runChild(trial, 'one put');
+    assert.is(await db.get(trial.keys[0]), 'v');
+  },
+
+  'writes of one key take effect in the order of the calls, whatever their size': async ({
+    db,
+    prefix,
+    keys,
+  }) => {
+    const writes: Record<string, (key: string) => [Promise<void>, string | undefined]> = {
+      small: (key) => [db.put(key, 'small'), 'small'],
+      large: (key) => [db.put(key, large), large],
+      timed: (key) => [db.put(key, 'timed', { ttlMs: 1e9 }), 'timed'],
+      del: (key) => [db.del(key), undefined],
+      batch: (key) => [fill(db, [key, ...keys], 'batch'), 'batch'],
+    };
+    for (const [first, before] of Object.entries(writes)) {
+      for (const [second, after] of Object.entries(writes)) {
+        if (first === second) continue;
+        const key = `${prefix}${first}-${second}`;
+        const [[earlier], [later, value]] = [before(key), after(key)];
+        await all([earlier, later]);
+        assert.ok((await db.get(key)) === value, `${first}, then ${second}`);
+      }
+    }
+  },
+
+  'conditional writes keep the order of the calls, too': async ({ db, keys: [a, b] }) => {
+    const absent = { ifAbsent: true };
+    const codes = await all(
+      [db.put(a, 'v', absent), db.del(a), db.put(b, 'first', absent), db.put(b, 'second')].map(
+        outcome,
+      ),
+    );
+    assert.equal([codes, await db.getMany([a, b])], [times(4, () => 'ok'), [undefined, 'second']]);
+  },
+
+  'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
+    await all([db.put(a, 'v'), db.put(b, large), db.clear(range), db.put(c, 'v')]);
+    assert.equal(await db.keys(range).all(), [c]);
+  },
+
+  'the last operation of a batch on a key decides': async ({ db, keys: [a, b] }) => {
+    await db.batch([put(a, large), put(b, '1'), put(a, '2'), del(b)]);
+    assert.equal(await db.getMany([a, b]), ['2', undefined]);
+  },
+
+  'the caller may reuse its buffers once the call has returned': async ({ db, keys }) => {
+    const raw = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
+    const writes: ((key: Buffer, value: Buffer) => Promise<void>)[] = [
+      (key, value) => db.put(key, value, raw),
+      (key, value) => db.put(key, value, { ...raw, ifAbsent: true }),
+      (key, value) => db.batch([{ type: 'put', key, value }], raw),
+    ];
+    for (const [at, write] of writes.entries()) {
+      for (const text of ['small', large]) {
+        const name = `${keys[at]}-${text.length}`;
+        const [key, value] = [Buffer.from(name), Buffer.from(text)];
+        const written = write(key, value);
+        for (const bytes of [key, value]) bytes.fill('?');
+        await written;
+        assert.ok((await db.get(name)) === text, `${write} of ${text.length} bytes`);
+      }
+    }
+  },
+
+  'clear and seek keep the bounds of their call, though the buffer changes': async ({
+    db,
+    keys: [a, b],
+    range,
+    own,
+  }) => {
+    const [bound, raw] = [Buffer.from(a), { keyEncoding: 'buffer' }];
+    const written = fill(db, [a, b]);
+    const iterator = own(db.keys(range));
+    const target = Buffer.from(b);
+    iterator.seek(target, raw);
+    const cleared = db.clear({ ...raw, gte: bound, lte: bound });
+    bound.fill('?');
+    target.fill('?');
+    await all([written, cleared]);
+    assert.equal([await db.keys(range).all(), (await iterator.all()).includes(a)], [[b], false]);
+  },
+
+  'close waits for the writes that were called before it': async ({
+    db,
+    site,
+    prefix,
+    keys: [a, b, c, d],
+  }) => {
+    const keys = numbered(`${prefix}n`, 1_000);
+    const writes = all([
+      ...keys.map((key) => db.put(key, 'v')),
+      db.put(a, large),
+      fill(db, [b, c]),
+      db.putStream(d, chunks('v')),
+    ]);
+    await all<unknown>([writes, site.reopen()]);
+    const again = site.db;
+    assert.equal(
+      await again.hasMany([...keys, a, b, c, d]),
+      times(1_004, () => true),
+    );
+  },
+
+  'close waits for a conditional write': async ({ db, site, keys: [a] }) => {
+    const written = outcome(db.put(a, 'v', { ifAbsent: true }));
+    await all<unknown>([written, site.reopen()]);
+    assert.equal([await written, await site.db.get(a)], ['ok', 'v']);
+  },
+
+  'close waits for a put while a transaction is under way': async ({ site, keys: [a, b] }) => {
+    const db = await site.reopen();
+    const [written] = await Promise.allSettled([
+      db.put(a, 'v'),
+      db.update(b, () => 'v'),
+      site.reopen(),
+    ]);
+    assert.equal([written.status, await site.db.get(a)], ['fulfilled', 'v']);
+  },
+
+  'a closed database refuses every call, ends what was open, and opens again': async ({
+    db,
+    keys: [a],
+    range,
+  }) => {
+    await db.put(a, 'v');
+    const [iterator, snapshot] = [db.iterator(range), db.snapshot()];
+    await all([db.close(), db.close()]);
+    const codes = new Set<string>();
+    for (const call of [
+      () => db.put(a, 'w'),
+      () => db.del(a),
+      () => db.batch([put(a)]),
+      () => db.batch(),
+      () => db.clear(range),
+      () => db.get(a),
+      () => db.getMany([a]),
+      () => db.has(a),
+      () => db.getEntry(a),
+      () => db.stat(a),
+      () => db.iterator(),
+      () => db.snapshot(),
+      () => db.transaction(() => 1),
+      () => db.update(a, () => 'w'),
+      () => db.putStream(a, chunks('w')),
+      () => db.getStream(a).toArray(),
+      () => db.sagas.list(),
+      () => db.health(),
+      () => db.info(),
+      () => db.metrics(),
+      () => db.takeSnapshot(),
+      () => db.backup('never'),
+    ]) {
+      codes.add(await outcome(call));
+    }
+    // A call during `open` waits for it.
+    const [, value] = await Promise.all([db.open(), db.get(a)]);
+    assert.equal([value, [...codes]], ['v', ['LEVEL_DATABASE_NOT_OPEN', 'THEMIS_CLOSED']]);
+    await refused('LEVEL_ITERATOR_NOT_OPEN', iterator.next());
+    await refused('LEVEL_SNAPSHOT_NOT_OPEN', db.get(a, { snapshot }));
+  },
+};

@@ -1,0 +1,200 @@
+/** docs/EXPIRY.md. The table of options covers which methods take a time. */
+import { text } from 'node:stream/consumers';
+import * as assert from 'uvu/assert';
+import type { Themis } from '../../src/index.js';
+import {
+  all,
+  chunks,
+  del,
+  hourMs,
+  large,
+  once,
+  put,
+  refused,
+  type Topic,
+  take,
+  until,
+  wrong,
+} from './trial.js';
+
+/** Writes a value that expires in a moment, and returns a wait for that. */
+async function putBrief(db: Themis, key: string, value = 'brief'): Promise<() => Promise<void>> {
+  const expiresMs = Date.now() + 100;
+  await db.put(key, value, { expiresMs });
+  return () => until('its time is over', () => Date.now() > expiresMs);
+}
+
+/** Replaces `Date.now`, as the fake timers of test runners do. */
+async function withClockOff<T>(offsetMs: number, work: () => Promise<T>): Promise<T> {
+  const { now } = Date;
+  Date.now = () => now() + offsetMs;
+  return work().finally(() => {
+    Date.now = now;
+  });
+}
+
+function hoursLeft(entry: { readonly expiresMs: number | undefined } | undefined) {
+  return entry?.expiresMs && Math.round((entry.expiresMs - Date.now()) / hourMs);
+}
+
+export const expiry: Topic = {
+  'an expired value is none for every read, also at an earlier snapshot': async ({
+    db,
+    keys: [a, b, c],
+    range,
+    takeSnapshot,
+  }) => {
+    await db.put(b, 'stays', { ttlMs: hourMs });
+    const waits = await all([putBrief(db, a), putBrief(db, c, large)]);
+    const snapshot = await takeSnapshot();
+    for (const expired of waits) await expired();
+    for (const at of [{}, { snapshot }]) {
+      assert.equal([await db.get(a, at), await db.has(a, at)], [undefined, false]);
+      assert.equal(await db.getMany([a, b, c], at), [undefined, 'stays', undefined]);
+      assert.equal(await db.hasMany([a, b, c], at), [false, true, false]);
+      assert.equal(await db.iterator({ ...range, ...at, limit: 1 }).all(), [[b, 'stays']]);
+      assert.equal(await db.keys({ ...range, ...at, reverse: true }).all(), [b]);
+      await refused('THEMIS_KEY_NOT_FOUND', text(db.getStream(c, at)));
+    }
+    assert.equal([await db.getEntry(a), await db.stat(c)], [undefined, undefined]);
+    const found = await db.transaction(async (tx) => [
+      await tx.get(a),
+      await tx.has(c),
+      await tx.keys(range).all(),
+    ]);
+    assert.equal(found, [undefined, false, [b]]);
+  },
+
+  'an expired value is none for conditions': async ({ db, keys: [a] }) => {
+    const feed = db.watch({ gte: a, lte: a });
+    const expired = await putBrief(db, a);
+    const ifVersion = (await take(feed, 1))[0]?.version;
+    await expired();
+    await refused('THEMIS_VERSION_CONFLICT', db.put(a, 'v', { ifVersion }));
+    await db.put(a, 'next owner', { ifAbsent: true, ttlMs: hourMs });
+    await refused('THEMIS_VERSION_CONFLICT', db.put(a, 'v', { ifAbsent: true }));
+  },
+
+  'the last write of a key decides, and a watch gets the deletion': async ({ db, keys, range }) => {
+    const [a, b, c, d] = keys;
+    await db.put(c, 'v', { ttlMs: hourMs });
+    const feed = db.watch(range);
+    const brief = { ttlMs: 300 };
+    await all([
+      db.put(a, 'v', brief),
+      db.put(a, 'stays'),
+      db.put(b, 'v', brief),
+      db.put(b, 'longer', { ttlMs: hourMs }),
+      db.put(c, 'v', brief),
+      db.put(d, large, brief),
+    ]);
+    const deleted: string[] = [];
+    for await (const { changes } of feed) {
+      deleted.push(...changes.filter(({ type }) => type === 'del').map(({ key }) => key));
+      if (deleted.includes(c) && deleted.includes(d)) break;
+    }
+    assert.equal(await db.getMany([...keys]), ['stays', 'longer', undefined, undefined]);
+    assert.equal(deleted.sort(), [c, d]);
+  },
+
+  'a watch that catches up gets an expiry where it happened': async ({ db, keys: [a], range }) => {
+    const [live, behind] = [db.watch(range), db.watch(range)];
+    await putBrief(db, a);
+    await take(live, 2);
+    await db.put(a, 'again');
+    const changes = (await take(behind, 2)).flatMap((commit) => commit.changes);
+    assert.equal(changes, [put(a, 'brief'), del(a)]);
+  },
+
+  'update keeps the time, unless it is given another': async ({ db, prefix, keys: [a] }) => {
+    const sublevel = db.sublevel(prefix);
+    for (const level of [db, sublevel]) {
+      const expiresMs = Date.now() + hourMs;
+      await (level === db ? db.put(a, 'v', { expiresMs }) : sublevel.put(a, 'v', { expiresMs }));
+      await level.update(a, () => 'kept');
+      assert.is((await level.getEntry(a))?.expiresMs, expiresMs);
+      await level.update(a, () => 'renewed', { ttlMs: 5 * hourMs });
+      assert.is(hoursLeft(await level.getEntry(a)), 5);
+    }
+  },
+
+  'a window that has begun keeps its end': async ({ db, keys: [a] }) => {
+    const hit = (at: number) =>
+      db.transaction(async (tx) => {
+        const { value = '', expiresMs = Date.now() + hourMs + at } = (await tx.getEntry(a)) ?? {};
+        await tx.put(a, `${value}|`, { expiresMs });
+        return expiresMs;
+      });
+    assert.is(new Set(await all([1, 2, 3].map(hit))).size, 1);
+    assert.is(await db.get(a), '|||');
+  },
+
+  'a value that expires during a callback stays, or the callback runs again': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    const expired = once(await putBrief(db, a));
+    const [before, after] = await db.transaction(async (tx) => {
+      await tx.put(b, 'v');
+      const first = await tx.get(a);
+      await expired();
+      return [first, await tx.get(a)];
+    });
+    assert.is(after, before);
+  },
+
+  'a sublevel gives its time to every write without one, also below it': async ({ db, prefix }) => {
+    const timed = db.sublevel(prefix, { ttlMs: 2 * hourMs });
+    const below = wrong<typeof timed>(timed.sublevel('below'));
+    for (const sublevel of [timed, below]) {
+      const writes: Record<string, (key: string, options: { ttlMs?: number }) => Promise<unknown>> =
+        {
+          put: (key, options) => sublevel.put(key, 'v', options),
+          batch: (key, options) => sublevel.batch([put(key)], options),
+          chained: (key, options) => sublevel.batch().put(key, 'v', options).write(),
+          root: (key, options) => db.batch([{ ...put(key), sublevel, ...options }]),
+          stream: (key, options) => sublevel.putStream(key, chunks('v'), options),
+          update: (key, options) => sublevel.update(key, () => 'v', options),
+          tx: (key, options) => db.transaction((tx) => tx.in(sublevel).put(key, 'v', options)),
+        };
+      for (const [name, write] of Object.entries(writes)) {
+        await all([write(name, {}), write(`${name} own`, { ttlMs: 5 * hourMs })]);
+        const entries = await all([sublevel.getEntry(name), sublevel.getEntry(`${name} own`)]);
+        assert.equal(entries.map(hoursLeft), [2, 5], name);
+      }
+    }
+  },
+
+  'a time that is none is refused': async ({ db, keys: [a], prefix }) => {
+    const years100 = 100 * 366 * 24 * hourMs;
+    for (const ttlMs of [0, -1, Number.NaN, Infinity, years100, '5', null, 5n]) {
+      await refused('THEMIS_CONFIG_INVALID', db.put(a, 'v', wrong<object>({ ttlMs })));
+      await refused('THEMIS_CONFIG_INVALID', () => db.sublevel(prefix, wrong<object>({ ttlMs })));
+    }
+    const inSeconds = Math.floor(Date.now() / 1000);
+    for (const expiresMs of [inSeconds, Date.now() + 0.5, new Date(), Number.MAX_SAFE_INTEGER]) {
+      await refused('THEMIS_CONFIG_INVALID', db.put(a, 'v', wrong<object>({ expiresMs })));
+    }
+    await refused('THEMIS_CONFIG_INVALID', db.put(a, 'v', { ttlMs: 1, expiresMs: Date.now() }));
+    assert.is(await db.get(a), undefined);
+  },
+
+  'times survive a restart': async ({ db, site, keys: [a, b] }) => {
+    const expiresMs = Date.now() + hourMs;
+    await db.put(a, 'v', { expiresMs });
+    const again = await site.reopen(await putBrief(db, b));
+    assert.equal(
+      [(await again.getEntry(a))?.expiresMs, await again.get(b)],
+      [expiresMs, undefined],
+    );
+  },
+
+  'a clock that is set forward for a moment hides values and deletes none': async ({
+    db,
+    keys: [a],
+  }) => {
+    await db.put(a, 'v', { ttlMs: hourMs });
+    assert.is(await withClockOff(2 * hourMs, () => db.get(a)), undefined);
+    assert.is(await db.get(a), 'v');
+  },
+};

@@ -1,0 +1,231 @@
+/** Iterators, snapshots, sublevels and `clear`: abstract-level's promises, over all shards. */
+import { text } from 'node:stream/consumers';
+import * as assert from 'uvu/assert';
+import {
+  all,
+  chunks,
+  del,
+  fill,
+  large,
+  numbered,
+  put,
+  refused,
+  type Topic,
+  times,
+  until,
+} from './trial.js';
+
+export const reads: Topic = {
+  'get, getMany, has and hasMany agree, in the order of their keys': async ({
+    db,
+    keys: [a, b, c, d],
+  }) => {
+    await db.batch([put(a, 'a'), put(b, ''), put(d, 'd')]);
+    const asked = [d, c, a, b, a];
+    const values = ['d', undefined, 'a', '', 'a'];
+    assert.equal(
+      [await db.getMany(asked), await all(asked.map((key) => db.get(key)))],
+      [values, values],
+    );
+    const present = values.map((value) => value !== undefined);
+    assert.equal(
+      [await db.hasMany(asked), await all(asked.map((key) => db.has(key)))],
+      [present, present],
+    );
+    assert.equal([await db.getMany([]), await db.hasMany([])], [[], []]);
+  },
+
+  'scans give the keys between their bounds, in order, both ways, up to a limit': async ({
+    db,
+    prefix,
+  }) => {
+    const keys = numbered(prefix, 12);
+    await db.batch(keys.map((key) => put(key, `of ${key}`)));
+    const [low = '', high = ''] = [keys[2], keys[9]];
+    for (const [bounds, inside] of [
+      [{ gt: low, lt: high }, keys.slice(3, 9)],
+      [{ gte: low, lte: high }, keys.slice(2, 10)],
+      [{ gte: `${low}+`, lte: `${high}+` }, keys.slice(3, 10)],
+      [{ gte: low, lte: low }, [low]],
+      [{ gt: high, lt: low }, []],
+    ] as const) {
+      for (const [reverse, limit] of [
+        [false, Infinity],
+        [true, Infinity],
+        [false, 2],
+        [true, 2],
+        [false, 0],
+      ] as const) {
+        const expected = (reverse ? inside.toReversed() : inside).slice(0, limit);
+        const options = { ...bounds, reverse, limit };
+        const found = await all<unknown>([
+          db.keys(options).all(),
+          db.values(options).all(),
+          db.iterator(options).all(),
+        ]);
+        assert.equal(found, [
+          expected,
+          expected.map((key) => `of ${key}`),
+          expected.map((key) => [key, `of ${key}`]),
+        ]);
+      }
+    }
+  },
+
+  'keys are ordered by their bytes': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix, { keyEncoding: 'hex' });
+    const keys = ['00', '0000', '01', '7b7d', '7f', '80', 'c3a9', 'ff', 'ff00', 'ffff'];
+    await level.batch(keys.toReversed().map((key) => put(key)));
+    assert.equal(await level.keys().all(), keys);
+  },
+
+  'next, nextv and seek lose nothing over many pages': async ({ db, prefix, range, own }) => {
+    const keys = numbered(prefix, 3_000);
+    await fill(db, keys, 'x'.repeat(100));
+    const iterator = own(db.keys(range));
+    const found = [await iterator.next(), ...(await iterator.nextv(7)), await iterator.next()];
+    for (let page = await iterator.nextv(700); page.length > 0; page = await iterator.nextv(700))
+      found.push(...page);
+    assert.ok(`${found}` === `${keys}`);
+    for (const reverse of [false, true]) {
+      const seeking = own(db.keys({ ...range, reverse }));
+      for (const at of [2_000, 5, 2_998]) {
+        seeking.seek(`${keys[at]}+`);
+        assert.is(await seeking.next(), keys[reverse ? at : at + 1]);
+      }
+    }
+  },
+
+  'an iterator does not show writes after its first entry': async ({ db, prefix, range, own }) => {
+    const keys = numbered(prefix, 1_500);
+    await fill(db, keys, 'old');
+    const iterator = own(db.values(range));
+    await iterator.next();
+    await db.batch([
+      ...keys.slice(-20).map(del),
+      ...keys.slice(-40, -20).map((key) => put(key, 'new')),
+      put(`${prefix}z`),
+    ]);
+    assert.ok(`${await iterator.all()}` === `${times(1_499, () => 'old')}`);
+  },
+
+  'an iterator does not show writes after its call': async ({ db, keys, range, own }) => {
+    await fill(db, keys, 'old');
+    const iterator = own(db.values(range));
+    await all(keys.map((key) => db.put(key, 'new')));
+    assert.equal(
+      await iterator.all(),
+      times(4, () => 'old'),
+    );
+  },
+
+  'a signal ends an iterator': async ({ db, keys, range, own }) => {
+    await fill(db, keys);
+    const abort = new AbortController();
+    const iterator = own(db.iterator({ ...range, signal: abort.signal }));
+    await iterator.next();
+    abort.abort();
+    await refused('LEVEL_ABORTED', iterator.next());
+  },
+
+  'a snapshot serves every kind of read, large values included': async ({
+    db,
+    keys,
+    range,
+    takeSnapshot,
+  }) => {
+    const [a, b, c, d] = keys;
+    await db.batch([put(a, 'old'), put(b, 'old'), put(d, large)]);
+    const snapshot = await takeSnapshot();
+    await db.batch([put(a, 'new'), del(b), put(c, 'new'), del(d)]);
+    assert.equal([await db.get(a, { snapshot }), await db.has(c, { snapshot })], ['old', false]);
+    assert.equal(await db.getMany([a, b, c], { snapshot }), ['old', 'old', undefined]);
+    assert.equal(await db.hasMany([...keys], { snapshot }), [true, true, false, true]);
+    assert.ok(`${await db.values({ ...range, snapshot }).all()}` === `old,old,${large}`);
+    assert.ok((await text(db.getStream(d, { snapshot }))) === large);
+    await db.clear({ ...range, snapshot });
+    assert.equal(await db.keys(range).all(), [c], 'clear deletes the keys that the snapshot has');
+  },
+
+  'a closed snapshot is refused': async ({ db, keys: [a], own }) => {
+    const snapshot = db.snapshot();
+    await db.get(a, { snapshot }).finally(() => snapshot.close());
+    for (const read of [
+      () => db.get(a, { snapshot }),
+      () => db.getMany([a], { snapshot }),
+      () => db.has(a, { snapshot }),
+      () => own(db.keys({ snapshot })).all(),
+    ]) {
+      await refused('LEVEL_SNAPSHOT_NOT_OPEN', read);
+    }
+  },
+
+  'clear deletes a range, from either end up to a limit': async ({ db, prefix, range }) => {
+    const keys = numbered(prefix, 12);
+    await fill(db, [...keys, range.lt]);
+    for (const [options, left] of [
+      [{ ...range, limit: 0 }, keys],
+      [{ ...range, limit: 2 }, keys.slice(2)],
+      [{ ...range, limit: 3, reverse: true }, keys.slice(2, 9)],
+      [{ gt: keys[4] ?? '', lte: keys[8] ?? '' }, keys.slice(2, 5)],
+      [range, []],
+    ] as const) {
+      await db.clear(options);
+      assert.equal(await db.keys(range).all(), left);
+    }
+    assert.ok(await db.has(range.lt));
+  },
+
+  'sublevels keep their keys and encodings apart': async ({ db, prefix, takeSnapshot }) => {
+    const outer = db.sublevel(prefix);
+    const inner = db.sublevel<number, object>([prefix, 'inner'], {
+      keyEncoding: 'json',
+      valueEncoding: 'json',
+    });
+    const neighbour = db.sublevel(`${prefix}x`);
+    await all([
+      outer.put('7', 'outer'),
+      inner.put(7, { n: 7 }),
+      neighbour.put('7', 'neighbour'),
+      inner.putStream(8, chunks('[8]')),
+    ]);
+    const snapshot = await takeSnapshot();
+    assert.equal(await inner.iterator().all(), [
+      [7, { n: 7 }],
+      [8, [8]],
+    ]);
+    assert.equal(await outer.keys().all(), ['!inner!7', '!inner!8', '7']);
+    assert.equal([(await inner.getEntry(7))?.value, (await inner.stat(8))?.bytes], [{ n: 7 }, 3]);
+    await outer.clear();
+    assert.equal([await inner.has(7), await neighbour.get('7')], [false, 'neighbour']);
+    assert.equal(
+      [await inner.get(7, { snapshot }), await text(inner.getStream(8, { snapshot }))],
+      [{ n: 7 }, '[8]'],
+    );
+  },
+
+  'a read has the key of its call, though the buffer changes': async ({ db, keys: [a] }) => {
+    await db.put(a, 'v');
+    const [key, raw] = [Buffer.from(a), { keyEncoding: 'buffer' }];
+    const found = all<unknown>([
+      db.get(key, raw),
+      db.getMany([key], raw),
+      db.has(key, raw),
+      db.hasMany([key], raw),
+      db.values({ ...raw, gte: key, lte: key }).all(),
+      text(db.getStream(key)),
+      db.stat(key).then((stat) => stat?.bytes),
+    ]);
+    key.fill('?');
+    assert.equal(await found, ['v', ['v'], true, [true], ['v'], 'v', 1]);
+  },
+
+  'the store reports its contents, sizes and health': async ({ db, keys: [a], range }) => {
+    await db.put(a, large);
+    await db.compactRange(range.gte, range.lt);
+    assert.type(await db.approximateSize(range.gte, range.lt), 'number');
+    assert.ok((await db.contents()).diskBytes > 0);
+    assert.is((await db.repair({ key: a })).success, true);
+    await until('it is healthy', async () => (await db.health()).verdict === 'healthy');
+  },
+};

@@ -1,0 +1,4 @@
+/** The promises of the docs, on replicas in this process whose leaders change all the time. */
+import { runPromises } from './suite.js';
+
+runPromises('replicas, changing leaders');

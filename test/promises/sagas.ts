@@ -1,0 +1,297 @@
+/** docs/SAGAS.md. */
+import * as assert from 'uvu/assert';
+import type { SagaStep, Themis, Transaction } from '../../src/index.js';
+import { runChild } from './run-child.js';
+import {
+  all,
+  type Check,
+  codeOf,
+  failure,
+  gate,
+  MiB,
+  marked,
+  outcome,
+  refused,
+  type Topic,
+  type Trial,
+  times,
+  until,
+  wrong,
+} from './trial.js';
+
+type Step = SagaStep<unknown, Record<string, unknown>, Transaction>;
+
+const compensated = 'THEMIS_SAGA_COMPENSATED';
+const fail = () => Promise.reject(failure('DECLINED'));
+
+/** Registers steps under the prefix of the trial; the result runs them, with that as the id. */
+function saga(db: Themis, prefix: string, ...steps: readonly Partial<Step>[]) {
+  const named = steps.map((step, at) => ({ name: `s${at}`, run: () => at, ...step }));
+  db.registerSaga<unknown, Record<string, unknown>>(prefix, { steps: named });
+  return (input: unknown = null, id = prefix) => db.saga(prefix, input, { id });
+}
+
+/** A step that waits until the database closes. */
+function waiting(): Partial<Step> & { readonly called: Promise<AbortSignal> } {
+  let run: Step['run'] = () => undefined;
+  const called = new Promise<AbortSignal>((resolve) => {
+    run = ({ signal }) => {
+      resolve(signal);
+      return gate().opened;
+    };
+  });
+  return { run, called, timeoutMs: 600_000 };
+}
+
+/** Begins a saga and restarts the program during its step. */
+async function interrupt({ db, site, prefix }: Trial): Promise<Themis> {
+  const step = waiting();
+  const ended = outcome(saga(db, prefix, step)());
+  const signal = await step.called;
+  const again = await site.reopen();
+  assert.equal([await ended, signal.aborted], ['THEMIS_CLOSED', true]);
+  return again;
+}
+
+const afterKill: Check = async (trial) => {
+  const {
+    prefix,
+    keys: [a],
+  } = trial;
+  const { db, lines } = await runChild(trial, 'saga', 1);
+  const startMs = performance.now();
+  const second: Step['run'] = async ({ key, transaction }) => {
+    await transaction((tx) => tx.update(a, (calls = '') => `${calls}|`));
+    return key;
+  };
+  const run = saga(db, prefix, { name: 'first', run: fail }, { name: 'second', run: second });
+  await until('it ends unasked', async () => (await db.sagas.get(prefix))?.state === 'completed');
+  const waited = performance.now() - startMs < 15_000 ? 'at once' : 'after 20 s';
+  assert.is(waited, trial.meant('Saga of a process that died goes on'));
+  assert.equal([await run(), await db.get(a)], [{ first: 'by the child', second: lines[0] }, '|']);
+};
+
+export const sagas: Topic = {
+  'a new process goes on after a kill, and repeats no transaction': marked(
+    { forms: ['plain', 'replicas', 'replicas, changing leaders'] },
+    afterKill,
+  ),
+  'another client goes on after a kill, and repeats no transaction': marked(
+    { forms: ['connect'], isSlow: true },
+    afterKill,
+  ),
+
+  'steps get the id, the input and earlier results, and results come by name': async ({
+    db,
+    prefix,
+  }) => {
+    const run: Step['run'] = ({ id, input, results }) => ({
+      id,
+      input,
+      before: Object.keys(results),
+    });
+    const results = await saga(db, prefix, { run }, { run })([7]);
+    assert.equal(results, {
+      s0: { id: prefix, input: [7], before: [] },
+      s1: { id: prefix, input: [7], before: ['s0'] },
+    });
+    const status = await db.sagas.get(prefix);
+    assert.equal([status?.state, status?.input, status?.results], ['completed', [7], results]);
+    assert.is(await db.sagas.get(`${prefix}other`), undefined);
+  },
+
+  'the same id gives the first outcome, at once or later': async ({ db, prefix }) => {
+    const calls: string[] = [];
+    const run = saga(db, prefix, {
+      run: ({ input, key }) => calls.push(key) && (input === 'bad' ? fail() : input),
+    });
+    assert.equal(
+      [...(await all([run(1), run(1)])), await run(2)],
+      times(3, () => ({ s0: 1 })),
+    );
+    for (const input of ['bad', 'good']) await refused(compensated, run(input, `${prefix}2`));
+    assert.is(new Set(calls).size, 2);
+    assert.is(calls.length, 2);
+  },
+
+  'a failed step is compensated, and then the earlier ones': async ({
+    db,
+    prefix,
+    keys: [a, b],
+  }) => {
+    const [ran, undone] = [[] as string[], [] as string[]];
+    const step = (key: string, work?: Step['run']): Partial<Step> => ({
+      run: (context) =>
+        ran.push(context.key) &&
+        (work?.(context) ?? context.transaction((tx) => tx.put(key, 'done'))),
+      compensate: (context) => {
+        assert.is.not(context.key, context.runKey);
+        undone.push(context.runKey);
+        return context.transaction((tx) => tx.put(key, 'undone'));
+      },
+    });
+    await refused(compensated, saga(db, prefix, step(a), step(b, fail), step(b))());
+    assert.equal([ran.length, [...new Set(undone)]], [2, ran.toReversed()]);
+    assert.equal(
+      await db.getMany([a, b]),
+      ['undone', undefined],
+      'only what took effect is undone',
+    );
+  },
+
+  'a step is called attemptsMax times with one key, and its transaction runs once': async ({
+    db,
+    prefix,
+    keys: [a],
+  }) => {
+    const calls: string[] = [];
+    const run: Step['run'] = async ({ key, transaction }) => {
+      calls.push(`${key} ${await transaction((tx) => tx.update(a, (count = '') => `${count}|`))}`);
+      return fail();
+    };
+    await refused(compensated, saga(db, prefix, { run, attemptsMax: 3 })());
+    assert.equal([calls.length, new Set(calls).size, await db.get(a)], [3, 1, '|']);
+  },
+
+  'a function has one transaction': async ({ db, prefix, keys: [a, b] }) => {
+    const run: Step['run'] = async ({ transaction }) => {
+      for (const key of [a, b]) await transaction((tx) => tx.put(key, 'v'));
+    };
+    await refused(compensated, saga(db, prefix, { run })());
+    assert.is(await db.get(b), undefined);
+  },
+
+  'a step that exceeds timeoutMs fails, gets its signal and writes nothing later': async ({
+    db,
+    prefix,
+    keys: [a],
+  }) => {
+    const over = gate();
+    let late = Promise.resolve('');
+    const run: Step['run'] = ({ signal, transaction }) => {
+      late = over.opened.then(
+        async () => `${signal.aborted} ${await outcome(() => transaction((tx) => tx.put(a, 'v')))}`,
+      );
+      return late;
+    };
+    await refused(compensated, saga(db, prefix, { run, timeoutMs: 20 })());
+    over.open();
+    assert.equal([await late, await db.get(a)], ['true THEMIS_TRANSACTION_ENDED', undefined]);
+  },
+
+  'after the pivot a step is repeated, and a compensation always is': async ({ db, prefix }) => {
+    const calls: string[] = [];
+    const flaky = (name: string) => () => (calls.push(name) % 3 === 0 ? name : fail());
+    const compensate = flaky('compensate');
+    const forward = saga(db, prefix, { isPivot: true, compensate }, { run: flaky('run') });
+    assert.equal(await forward(), { s0: 0, s1: 'run' });
+    await refused(compensated, saga(db, `${prefix}2`, { run: fail, compensate })());
+    assert.equal(calls, [...times(3, () => 'run'), ...times(3, () => 'compensate')]);
+  },
+
+  'a pivot whose result is no JSON has succeeded all the same': async ({ db, prefix }) => {
+    const [undone, settled] = [gate(), gate()];
+    const run = saga(db, prefix, { compensate: undone.open }, { isPivot: true, run: () => 1n });
+    void Promise.allSettled([run()]).then(settled.open);
+    const first = await Promise.race([undone.opened.then(() => 'turned back'), settled.opened]);
+    await settled.opened;
+    assert.is(first, undefined);
+  },
+
+  'the rejection has the error of the step as its cause': async ({ db, prefix }) => {
+    const error = await saga(db, prefix, { run: fail })().catch((thrown) => thrown);
+    assert.equal([error.code, codeOf(error.cause ?? {})], [compensated, 'DECLINED']);
+  },
+
+  'a saga whose steps changed is parked until it is resumed with the old ones': async (trial) => {
+    const { site, prefix } = trial;
+    const changed = await interrupt(trial);
+    await refused('THEMIS_SAGA_PARKED', saga(changed, prefix, { name: 'renamed' })());
+    const parked = (await changed.sagas.list()).find(({ id }) => id === prefix);
+    assert.equal([parked?.state, parked?.name, typeof parked?.error], ['parked', prefix, 'string']);
+    const db = await site.reopen();
+    const run = saga(db, prefix, {});
+    await refused('THEMIS_SAGA_PARKED', run());
+    await db.sagas.resume(prefix);
+    assert.equal(await run(), { s0: 0 });
+    assert.not((await db.sagas.list()).some(({ id }) => id === prefix));
+  },
+
+  'orderly restarts do not count as failures of a step': marked(
+    { forms: ['plain'] },
+    async (trial) => {
+      const { site, prefix } = trial;
+      let db = await interrupt(trial);
+      for (let restart = 0; restart < 6; restart++) {
+        const step = waiting();
+        const ended = outcome(saga(db, prefix, step)());
+        assert.instance(
+          await Promise.race([step.called, ended]),
+          AbortSignal,
+          'the step is called',
+        );
+        db = await site.reopen();
+      }
+      assert.equal(await saga(db, prefix, {})(), { s0: 0 });
+    },
+  ),
+
+  'records of sagas are no entries': async ({ db, prefix }) => {
+    const last = () => db.keys({ reverse: true, limit: 1, keyEncoding: 'hex' }).all();
+    await saga(db, prefix, {})();
+    assert.not.match((await last())[0] ?? '', /^ff/);
+  },
+
+  'outcomes are counted': async ({ db, prefix }) => {
+    const counts = async () => {
+      const page = await db.metrics();
+      return ['success', 'failure'].map((result) =>
+        Number(
+          new RegExp(`^themis_saga_transactions_total{result="${result}"} (\\d+)`, 'm').exec(
+            page,
+          )?.[1] ?? 0,
+        ),
+      );
+    };
+    const before = await counts();
+    await saga(db, prefix, {})();
+    await refused(compensated, saga(db, `${prefix}2`, { run: fail })());
+    assert.equal(
+      await counts(),
+      before.map((count) => count + 1),
+    );
+  },
+
+  'bad definitions, ids and inputs are refused': async ({ db, prefix }) => {
+    const [run, other] = [
+      saga(db, prefix, {}),
+      saga(db, `${prefix}2`, { run: () => 'x'.repeat(MiB) }),
+    ];
+    await run();
+    const register =
+      (...steps: Partial<Step>[]) =>
+      () =>
+        saga(db, `${prefix}bad`, ...steps);
+    for (const mistake of [
+      register(),
+      register(...times(101, () => ({}))),
+      register({ name: 'twice' }, { name: 'twice' }),
+      register({ name: '' }),
+      register({ run: wrong('text') }),
+      register({ attemptsMax: 0 }),
+      register({ timeoutMs: 0.5 }),
+      () => db.registerSaga(`${prefix}bad`, wrong<never>(undefined)),
+      () => saga(db, '', {}),
+      () => saga(db, prefix, {}),
+      () => db.saga(`${prefix}unknown`, null, { id: 'id' }),
+      () => run(null, ''),
+      () => run(1n, `${prefix}new`),
+      () => run('x'.repeat(MiB), `${prefix}new`),
+      () => other(null, prefix),
+      () => db.sagas.resume(prefix),
+    ]) {
+      assert.is(await outcome(mistake), 'THEMIS_CONFIG_INVALID', `${mistake}`);
+    }
+    await refused(compensated, other());
+  },
+};

@@ -1,0 +1,129 @@
+/** "Streams" of docs/LARGE-VALUES.md. */
+import { PassThrough, Readable } from 'node:stream';
+import { buffer, text } from 'node:stream/consumers';
+import * as assert from 'uvu/assert';
+import {
+  all,
+  chunks,
+  failure,
+  gate,
+  large,
+  MiB,
+  numbered,
+  outcome,
+  refused,
+  type Topic,
+  until,
+  wrong,
+} from './trial.js';
+
+const invalid = 'THEMIS_CONFIG_INVALID';
+
+/** Gives one chunk and never ends. */
+function stalled(): PassThrough {
+  const stream = new PassThrough();
+  stream.write('begun');
+  return stream;
+}
+
+export const streams: Topic = {
+  'a source is a Readable, a web stream or an async iterable, of bytes or text': async ({
+    db,
+    keys: [a],
+  }) => {
+    for (const [source, value] of [
+      [Readable.from(['é', Buffer.from('b')]), 'éb'],
+      [new Blob(['web']).stream(), 'web'],
+      [chunks<string | Uint8Array>('a', '', Uint8Array.of(98)), 'ab'],
+      [Readable.from([]), ''],
+    ] as const) {
+      await db.putStream(a, source, { bytesMax: 3 });
+      assert.equal([await db.get(a), await text(db.getStream(a))], [value, value]);
+      assert.equal(await db.stat(a), { bytes: Buffer.byteLength(value), large: null });
+    }
+  },
+
+  'a value longer than a batch is stored, and read whole or in parts': async ({
+    db,
+    keys: [a],
+  }) => {
+    const value = Buffer.alloc(17 * MiB + 5, numbered('', 999).join());
+    await db.putStream(a, chunks(value.subarray(0, 70_000), value.subarray(70_000)));
+    assert.ok((await buffer(db.getStream(a))).equals(value));
+    const stat = await db.stat(a);
+    assert.equal([stat?.bytes, stat?.large === null], [value.length, false]);
+    const { length } = value;
+    for (const [start, end] of [
+      [0, 6],
+      [16 * MiB - 3, 16 * MiB + 3],
+      [length - 2, length + 9],
+      [5, 5],
+    ] as const) {
+      assert.equal(await buffer(db.getStream(a, { start, end })), value.subarray(start, end));
+    }
+    await db.del(a);
+    await refused('THEMIS_KEY_NOT_FOUND', text(db.getStream(a)));
+  },
+
+  'a source that fails or is none is refused, and the old value stays': async ({
+    db,
+    keys: [a],
+  }) => {
+    await db.put(a, 'old');
+    const used = Readable.from(['used']);
+    await text(used);
+    const mine = failure('MINE');
+    const failing = chunks(large, mine);
+    const sources: (readonly [code: string, source: unknown, options?: object])[] = [
+      ['MINE', chunks(mine)],
+      ['MINE', failing],
+      [invalid, failing],
+      ['MINE', Readable.from(chunks(large, mine))],
+      ['ERR_STREAM_PREMATURE_CLOSE', new PassThrough().destroy()],
+      ['THEMIS_VALUE_TOO_LARGE', chunks('12345'), { bytesMax: 4 }],
+      ['THEMIS_VALUE_TOO_LARGE', chunks(large, large), { bytesMax: large.length }],
+      [invalid, chunks('v'), { bytesMax: -1 }],
+      [invalid, chunks('v'), { signal: {} }],
+      ...[used, chunks(1), chunks({}), undefined, null, 5, 'text', {}].map(
+        (one) => [invalid, one] as const,
+      ),
+    ];
+    for (const [at, [code, source, options]] of sources.entries()) {
+      assert.equal(
+        [at, await outcome(db.putStream(a, wrong(source), options)), await db.get(a)],
+        [at, code, 'old'],
+      );
+    }
+  },
+
+  'a signal gives up a stalled stream and destroys its source': async ({ db, keys: [a] }) => {
+    const [abort, source] = [new AbortController(), stalled()];
+    const written = outcome(db.putStream(a, source, { signal: abort.signal }));
+    await until('it is being read', () => source.readableLength === 0);
+    abort.abort();
+    assert.equal(
+      [await written, source.destroyed, await db.has(a)],
+      ['THEMIS_ABORTED', true, false],
+    );
+  },
+
+  'a write of the same key wins over a stream that is still running': async ({ db, keys: [a] }) => {
+    const [begun, overwritten] = [gate(), gate()];
+    async function* source() {
+      yield 'streamed';
+      begun.open();
+      await overwritten.opened;
+    }
+    await all([
+      db.putStream(a, source()),
+      begun.opened.then(() => db.put(a, 'later')).finally(overwritten.open),
+    ]);
+    assert.is(await db.get(a), 'later');
+  },
+
+  'more streams than run at once wait, and all are stored': async ({ db, prefix, range }) => {
+    const keys = numbered(prefix, 40);
+    await all(keys.map((key) => db.putStream(key, chunks(key))));
+    assert.equal(await db.values(range).all(), keys);
+  },
+};

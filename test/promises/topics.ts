@@ -1,0 +1,38 @@
+/** All promises by their full names, in the order in which they run. */
+import { backup } from './backup.js';
+import { badInput } from './bad-input.js';
+import { client } from './client.js';
+import { differences } from './differences.js';
+import { durability } from './durability.js';
+import { expiry } from './expiry.js';
+import { isolation } from './isolation.js';
+import { options } from './options.js';
+import { reads } from './reads.js';
+import { sagas } from './sagas.js';
+import { streams } from './streams.js';
+import { transactions } from './transactions.js';
+import type { Check } from './trial.js';
+import { watch } from './watch.js';
+
+/** Backups come first, while the store is small; expiry last, because it moves the wall clock. */
+const topics = {
+  backup,
+  sagas,
+  watch,
+  differences,
+  transactions,
+  isolation,
+  reads,
+  options,
+  streams,
+  'bad input': badInput,
+  durability,
+  client,
+  expiry,
+};
+
+export const promises: ReadonlyMap<string, Check> = new Map(
+  Object.entries(topics).flatMap(([topic, checks]) => {
+    return Object.entries(checks).map(([name, check]) => [`${topic}: ${name}`, check] as const);
+  }),
+);

@@ -1,0 +1,365 @@
+/** docs/TRANSACTIONS.md: the callback, single keys and errors. Isolation has a file of its own. */
+import * as assert from 'uvu/assert';
+import type { Themis, Transaction } from '../../src/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { clustered, openBy } from './forms.js';
+import {
+  all,
+  type Check,
+  del,
+  failure,
+  fill,
+  gate,
+  large,
+  marked,
+  once,
+  outcome,
+  protocols,
+  put,
+  refused,
+  type Topic,
+  times,
+  until,
+  wrong,
+} from './trial.js';
+
+const conflict = 'THEMIS_VERSION_CONFLICT';
+
+function underEachProtocol(
+  name: string,
+  check: (options: { protocol: (typeof protocols)[number] }) => Check,
+): Topic {
+  return Object.fromEntries(
+    protocols.map((protocol) => [`${name} (${protocol})`, check({ protocol })]),
+  );
+}
+
+/** The transaction writes to all shards, misbehaves, and leaves nothing behind. */
+function writesNothing(
+  code: string,
+  misuse: (tx: Transaction, db: Themis) => unknown,
+  options = {},
+): Check {
+  return async ({ db, keys, range }) => {
+    const work = db.transaction(async (tx) => {
+      await tx.batch(keys.map((key) => put(key)));
+      await misuse(tx, db);
+    }, options);
+    assert.equal([await outcome(work), await db.keys(range).all()], [code, []]);
+    await db.transaction((tx) => tx.batch(keys.map((key) => put(key))));
+  };
+}
+
+export const transactions: Topic = {
+  ...underEachProtocol(
+    'all writes take effect, and the result is returned',
+    (options) =>
+      async ({ db, keys, range }) => {
+        const [a, b, c, d] = keys;
+        await fill(db, [a, b], 'old');
+        const result = await db.transaction(async (tx) => {
+          await tx.put(c, `${await tx.get(a)} moved`);
+          await tx.del(a);
+          await tx.batch([put(d, 'new'), del(b)]);
+          return 'result';
+        }, options);
+        assert.is(result, 'result');
+        assert.equal(await db.getMany([...keys]), [undefined, undefined, 'old moved', 'new']);
+        await until('a scan shows it', async () => `${await db.keys(range).all()}` === `${[c, d]}`);
+      },
+  ),
+
+  ...underEachProtocol(
+    'a write in between makes the callback run again',
+    (options) =>
+      async ({ db, keys: [a, b, c] }) => {
+        await db.put(a, 'first');
+        const interfere = once(() => db.put(a, 'second'));
+        const result = await db.transaction(async (tx) => {
+          const value = await tx.get(a);
+          await tx.batch([a, b, c].map((key) => put(key, `${value}, seen`)));
+          await interfere();
+          return value;
+        }, options);
+        assert.is(result, 'second');
+        assert.equal(
+          await db.getMany([a, b, c]),
+          times(3, () => 'second, seen'),
+        );
+      },
+  ),
+
+  'reads include its own writes, which nobody else sees': async ({ db, keys, range }) => {
+    const [a, b, c, d] = keys;
+    await fill(db, [a, c, d], 'old');
+    await db.transaction(async (tx) => {
+      await tx.batch([put(b, 'new'), del(c), put(d, 'new')]);
+      assert.equal(await tx.getMany([...keys]), ['old', 'new', undefined, 'new']);
+      assert.equal([await tx.has(b), await tx.has(c)], [true, false]);
+      assert.equal([(await tx.getEntry(b))?.value, await tx.getEntry(c)], ['new', undefined]);
+      assert.equal(await tx.keys(range).all(), [a, b, d]);
+      assert.equal(await tx.values({ ...range, reverse: true }).all(), ['new', 'new', 'old']);
+      assert.equal(await tx.iterator({ gt: a, lt: range.lt, limit: 1 }).all(), [[b, 'new']]);
+      const iterator = tx.iterator(range);
+      iterator.seek(c);
+      await tx.put(`${d}+`, 'after the call');
+      assert.equal(await iterator.all(), [[d, 'new']]);
+      assert.equal(await db.getMany([b, c]), [undefined, 'old']);
+    });
+    assert.equal(await db.keys(range).all(), [a, b, d, `${d}+`]);
+  },
+
+  'reads take the encodings of their call': async ({ db, keys: [a] }) => {
+    await db.put(a, '{"n":1}');
+    const [key, options] = [
+      Buffer.from(a).toString('hex'),
+      { keyEncoding: 'hex', valueEncoding: 'json' },
+    ];
+    const found = await db.transaction(async (tx) => [
+      await tx.get(key, options),
+      ...(await tx.getMany([key], options)),
+      ...(await tx.values({ ...options, gte: key, lte: key }).all()),
+      await tx.has(key, options),
+    ]);
+    assert.equal(found, [{ n: 1 }, { n: 1 }, { n: 1 }, true]);
+  },
+
+  'tx.in uses the prefix and the encodings of a sublevel': async ({ db, prefix, keys: [a] }) => {
+    const users = db.sublevel<number, { n: number }>(prefix, {
+      keyEncoding: 'json',
+      valueEncoding: 'json',
+    });
+    await db.transaction(async (tx) => {
+      await tx.in(users).put(7, { n: 1 });
+      await tx.in(users).update(7, (user) => ({ n: (user?.n ?? 0) + 1 }));
+      await tx.put(a, 'root');
+      assert.equal(await tx.in(users).iterator().all(), [[7, { n: 2 }]]);
+    });
+    assert.equal(await db.getMany([a, `!${prefix}!7`]), ['root', '{"n":2}']);
+  },
+
+  'a large value is written and read like any other': async ({ db, keys: [a, b], range }) => {
+    await db.transaction(async (tx) => {
+      await tx.batch([put(a, large), put(b)]);
+      assert.ok((await tx.get(a)) === large);
+    });
+    assert.ok((await db.transaction((tx) => tx.values(range).all()))[0] === large);
+  },
+
+  'hooks run at the commit, and one write event follows it': async ({ db, keys: [a, b, c] }) => {
+    const events: number[] = [];
+    const listener = (operations: unknown[]) => events.push(operations.length);
+    const hook = (operation: { key: unknown }, batch: { add(operation: object): unknown }) => {
+      if (`${operation.key}` === a) batch.add(put(c, 'by the hook'));
+    };
+    db.on('write', listener).hooks.prewrite.add(hook);
+    const work = db.transaction(async (tx) => {
+      await tx.batch([put(a), put(b)]);
+      assert.equal(events, []);
+    });
+    await work.finally(() => db.off('write', listener).hooks.prewrite.delete(hook));
+    assert.equal([events, await db.get(c)], [[3], 'by the hook']);
+  },
+
+  'hooks of a sublevel see its writes in a transaction, decoded': async ({ db, prefix }) => {
+    const people = db.sublevel<string, { city: string }>(`${prefix}people`, {
+      valueEncoding: 'json',
+    });
+    const cities = db.sublevel(`${prefix}cities`);
+    people.hooks.prewrite.add(({ key, value }, batch) => {
+      batch.add({ ...put(value.city, key), sublevel: wrong<never>(cities) });
+    });
+    await people.put('ada', { city: 'London' });
+    await people.update('grace', () => ({ city: 'New York' }));
+    await db.transaction((tx) => tx.in(people).put('konrad', { city: 'Berlin' }));
+    assert.equal(await cities.values().all(), ['konrad', 'ada', 'grace']);
+  },
+
+  'hooks of the database see the keys of a transaction as those of put': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    const seen = new Set<unknown>();
+    const hook = ({ key }: { key: unknown }) => void seen.add(key);
+    db.hooks.prewrite.add(hook);
+    const work = all([db.put(a, 'v'), db.transaction((tx) => tx.put(b, 'v'))]);
+    await work.finally(() => db.hooks.prewrite.delete(hook));
+    assert.equal([...seen], [a, b]);
+  },
+
+  'parallel updates of one key each see another value': async ({ db, keys: [a] }) => {
+    const results = await all(
+      times(20, () => db.update(a, (count = '0') => `${Number(count) + 1}`)),
+    );
+    assert.equal([new Set(results).size, await db.get(a)], [20, '20']);
+  },
+
+  'an update that returns undefined writes nothing': async ({ db, keys: [a, b] }) => {
+    await db.put(a, 'v');
+    const before = await db.getEntry(a);
+    for (const key of [a, b]) assert.is(await db.update(key, () => undefined), undefined);
+    assert.equal([await db.getEntry(a), await db.getEntry(b)], [before, undefined]);
+  },
+
+  'every write of a key gives it a higher version': async ({ db, keys: [a, b] }) => {
+    let last = 0;
+    for (const write of [
+      () => db.put(a, 'v'),
+      () => db.put(a, 'v'),
+      () => fill(db, [b, a]),
+      () => db.del(a).then(() => db.put(a, 'v')),
+      ...protocols.map(
+        (protocol) => () => db.transaction((tx) => tx.batch([put(b), put(a)]), { protocol }),
+      ),
+    ]) {
+      await write();
+      const version = (await db.getEntry(a))?.version ?? 0;
+      assert.ok(version > last, `${version} after ${last}`);
+      last = version;
+    }
+  },
+
+  'a batch is written only if all its conditions hold': async ({ db, keys }) => {
+    const [a, b, c, d] = keys;
+    await fill(db, [a, d], 'old');
+    const ifVersion = (await db.getEntry(a))?.version;
+    const held = [{ ...del(a), ifVersion }, { ...put(b), ifAbsent: true }, put(c)];
+    await refused(conflict, db.batch([...held, { ...put(d), ifAbsent: true }]));
+    assert.equal(await db.getMany([...keys]), ['old', undefined, undefined, 'old']);
+    await db.batch(held);
+    assert.equal(await db.getMany([...keys]), [undefined, 'v', 'v', 'old']);
+    await refused(conflict, db.put(a, 'v', { ifVersion }));
+    await db.put(a, 'deleted is absent', { ifAbsent: true });
+  },
+
+  'one of many writers with the same condition wins': async ({ db, another, keys: [a] }) => {
+    const other = await another();
+    const codes = await all(
+      times(10, (at) => outcome((at % 2 ? db : other).put(a, `${at}`, { ifAbsent: true }))),
+    );
+    assert.equal(codes.toSorted(), [...times(9, () => conflict), 'ok']);
+    assert.is(await db.get(a), `${codes.indexOf('ok')}`);
+  },
+
+  'a callback that throws writes nothing': writesNothing('MINE', () =>
+    Promise.reject(failure('MINE')),
+  ),
+  'a callback that exceeds timeoutMs writes nothing': writesNothing(
+    'THEMIS_DEADLINE_EXCEEDED',
+    () => gate().opened,
+    { timeoutMs: 20 },
+  ),
+  'a nested transaction is refused': writesNothing('THEMIS_TRANSACTION_NESTED', (_, db) =>
+    db.transaction(() => 1),
+  ),
+  'a nested update is refused': writesNothing('THEMIS_TRANSACTION_NESTED', (_, db) =>
+    db.update('nested', () => 'v'),
+  ),
+  'more than 65,536 writes are refused': writesNothing('THEMIS_BATCH_TOO_LARGE', (tx) =>
+    tx.batch(times(65_537, (at) => del(`{many}${at}`))),
+  ),
+  'a refused write fails its transaction, even if nobody awaits it': writesNothing(
+    'THEMIS_CONFIG_INVALID',
+    (tx) => void tx.put('refused', wrong(undefined)),
+  ),
+
+  'a conflict in every attempt ends it after attemptsMax': async ({ db, keys: [a, b] }) => {
+    let runs = 0;
+    const work = async (tx: Transaction) => {
+      runs++;
+      await tx.put(b, `${await tx.get(a)}`);
+      await db.put(a, `${runs}`);
+    };
+    await refused('THEMIS_TRANSACTION_CONFLICT', db.transaction(work, { attemptsMax: 3 }));
+    assert.ok(runs >= 1 && runs <= 4, `${runs} runs`);
+    assert.is(await db.get(b), undefined);
+  },
+
+  'tx is refused after its callback has ended': async ({ db, keys: [a, b], own }) => {
+    const tx = await db.transaction((open) => open.put(a, 'v').then(() => open));
+    for (const use of [
+      () => tx.get(a),
+      () => tx.put(b, 'v'),
+      () => tx.del(a),
+      () => own(tx.keys()).all(),
+    ]) {
+      await refused('THEMIS_TRANSACTION_ENDED', use);
+    }
+    assert.equal(await db.getMany([a, b]), ['v', undefined]);
+  },
+
+  'isolation is accepted only where the protocol gives it': async ({ db }) => {
+    for (const protocol of protocols) {
+      for (const isolation of ['serializable', 'snapshot'] as const) {
+        const isGiven = (protocol === 'percolator') === (isolation === 'snapshot');
+        await refused(
+          isGiven ? 'ok' : 'THEMIS_CONFIG_INVALID',
+          db.transaction(() => 1, { protocol, isolation }),
+        );
+      }
+    }
+  },
+
+  'another store is no part of a transaction': async ({ db, own, keys: [a] }) => {
+    const other = own(await openBy({ kind: 'plain', folder: temporaryFolder() }));
+    await db.transaction((tx) => all<unknown>([tx.put(a, 'here'), other.update(a, () => 'there')]));
+    assert.equal([await db.get(a), await other.get(a)], ['here', 'there']);
+    await refused(
+      'THEMIS_CONFIG_INVALID',
+      db.transaction((tx) => tx.in(other.sublevel('s'))),
+    );
+    await refused('THEMIS_CONFIG_INVALID', db.get(a, { snapshot: other.snapshot() }));
+  },
+
+  'a job of another caller that runs during a callback is not nested': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    // A queue with one worker, which the callback happens to start.
+    const [started, queued] = [gate(), gate()];
+    const jobs = [() => queued.opened];
+    const work = once(async () => {
+      started.open();
+      for (const job of jobs) await job();
+    });
+    const first = db.transaction((tx) => tx.put(a, 'v').then(work));
+    await started.opened;
+    let result = '';
+    jobs.push(async () => {
+      result = await outcome(db.update(b, () => 'v'));
+    });
+    queued.open();
+    await first;
+    assert.is(result, 'ok');
+  },
+
+  'no transaction stays unfinished': async ({ db, keys }) => {
+    for (const protocol of protocols) {
+      await db.transaction((tx) => tx.batch(keys.map((key) => put(key))), { protocol });
+    }
+    await until('the list is empty', async () => (await db.transactions.list()).length === 0);
+    assert.is(await db.transactions.get('1-1-1'), undefined);
+    await refused('THEMIS_TRANSACTION_ENDED', db.transactions.resolve('1-1-1'));
+  },
+
+  'conflicts under percolator are counted': async ({ db, keys: [a] }) => {
+    const count = async () =>
+      Number(/^themis_percolator_conflicts_total (\d+)$/m.exec(await db.metrics())?.[1]);
+    const before = await count();
+    const interfere = once(() => db.put(a, 'between'));
+    await db.update(a, () => interfere().then(() => 'v'), { protocol: 'percolator' });
+    assert.ok((await count()) > before);
+  },
+
+  'keys with the same part in braces lie in one shard': marked(
+    { forms: clustered },
+    async ({ db, range, keys }) => {
+      const watch = db.watch(range);
+      await fill(
+        db,
+        keys.map((key) => `${key}{tag}`),
+      );
+      assert.is((await watch.next()).value?.changes.length, keys.length);
+    },
+  ),
+};

@@ -1,0 +1,183 @@
+/** One run of one promise: its keys in the shared store, and the helpers that all topics use. */
+import { setTimeout } from 'node:timers/promises';
+import * as assert from 'uvu/assert';
+import type { Themis, ThemisSnapshot } from '../../src/index.js';
+import type { Form, Site } from './forms.js';
+import type { Keys } from './keys.js';
+import type { LateClient } from './nodes.js';
+
+export interface Trial {
+  readonly site: Site;
+  readonly db: Themis;
+  /** No other trial has keys, sublevels or sagas that begin with it. */
+  readonly prefix: string;
+  readonly range: { readonly gte: string; readonly lt: string };
+  /** Ascending, and one in each shard. */
+  readonly keys: Keys;
+  /** The form's cell in a row of the table of differences. */
+  meant(row: string): string;
+  /** A second client through `connect`; embedded forms have one handle only. */
+  another(): Promise<Themis>;
+  /** The same with messages that can be delayed; embedded forms have none to delay. */
+  late(): Promise<LateClient>;
+  /** Takes a snapshot at once, and another one while a change of leader refuses it. */
+  takeSnapshot(db?: Themis): Promise<ThemisSnapshot>;
+  /** Closes a resource when the trial ends. */
+  own<T extends { close(): Promise<unknown> }>(resource: T): T;
+}
+
+export interface Marks {
+  /** Default: all. */
+  readonly forms?: readonly Form[];
+  /** Waits for many seconds, so it runs beside the next promises, with handles of its own. */
+  readonly isSlow?: boolean;
+  /** Every change of leader costs it a copy or one of few attempts, so it meets only one. */
+  readonly hasOneMove?: boolean;
+}
+
+export type Check = ((trial: Trial) => Promise<void>) & Marks;
+
+/** Checks by the promise that each one holds the store to. */
+export type Topic = Readonly<Record<string, Check>>;
+
+export function marked(marks: Marks, check: Check): Check {
+  return Object.assign((trial: Trial) => check(trial), marks);
+}
+
+export const KiB = 1024;
+export const MiB = 1024 * KiB;
+export const hourMs = 3_600_000;
+export const protocols = ['two-phase', 'three-phase', 'percolator'] as const;
+
+/** Too large for the log in every form. */
+export const large = 'large '.repeat(200_000);
+
+export function put(key: string, value = 'v') {
+  return { type: 'put', key, value } as const;
+}
+
+export function del(key: string) {
+  return { type: 'del', key } as const;
+}
+
+export function fill(
+  db: Pick<Themis, 'batch'>,
+  keys: readonly string[],
+  value = 'v',
+): Promise<void> {
+  return db.batch(keys.map((key) => put(key, value)));
+}
+
+export function times<T>(count: number, make: (at: number) => T): T[] {
+  return Array.from({ length: count }, (_, at) => make(at));
+}
+
+/** Ascending keys. */
+export function numbered(prefix: string, count: number): string[] {
+  return times(count, (at) => `${prefix}${`${at}`.padStart(5, '0')}`);
+}
+
+/** A value that the types forbid, as a program without types would pass it. */
+export function wrong<T>(value: unknown): T {
+  return value as T;
+}
+
+export function failure(code: string): Error {
+  return Object.assign(new Error(`failed with ${code}`), { code });
+}
+
+/** The code of an error, or its class if it has none. */
+export function codeOf(error: unknown): string {
+  const { code, name } = error as { code?: unknown; name?: unknown };
+  return String(code ?? name);
+}
+
+/** `ok`, or the code that the work throws or rejects with. The runner judges a lost leader. */
+export async function outcome(work: Promise<unknown> | (() => unknown)): Promise<string> {
+  try {
+    await (typeof work === 'function' ? work() : work);
+    return 'ok';
+  } catch (error) {
+    if (/^THEMIS_(UNAVAILABLE|OUTCOME_UNKNOWN)$/.test(codeOf(error))) throw error;
+    return codeOf(error);
+  }
+}
+
+export async function refused(code: string, work: Parameters<typeof outcome>[0]): Promise<void> {
+  assert.is(await outcome(work), code);
+}
+
+/** Polls a condition for a minute at most. */
+export async function until(what: string, holds: () => Promise<boolean> | boolean): Promise<void> {
+  for (const endMs = performance.now() + 60_000; !(await holds()); await setTimeout(10)) {
+    assert.ok(performance.now() < endMs, `waited in vain until ${what}`);
+  }
+}
+
+/** Gives way to work that may rightly be blocked by the caller. No assertion rests on the time. */
+export async function giveWay(work: Promise<unknown>, ms = 1_000): Promise<void> {
+  await Promise.race([Promise.allSettled([work]), setTimeout(ms, null, { ref: false })]);
+}
+
+/** A function that does the work at its first call only. */
+export function once(work: () => unknown): () => Promise<void> {
+  let isDone = false;
+  return async () => {
+    if (isDone) return;
+    isDone = true;
+    await work();
+  };
+}
+
+/** A promise that is resolved from outside. */
+export function gate(): { readonly opened: Promise<void>; open(): void } {
+  let open = (): void => undefined;
+  const opened = new Promise<void>((resolve) => {
+    open = resolve;
+  });
+  return { opened, open };
+}
+
+/** Repeats `each` in parallel lanes until `work` has ended. */
+export async function beside(
+  each: readonly (() => Promise<unknown>)[],
+  work: () => Promise<unknown>,
+): Promise<void> {
+  let isOver = false;
+  const lanes = each.map(async (step) => {
+    // A read from memory resolves without a tick, and would starve the writers.
+    for (; !isOver; await setTimeout(1)) await step();
+  });
+  const main = work().finally(() => {
+    isOver = true;
+  });
+  await all([main, ...lanes]);
+}
+
+/** As `Promise.all`, but leaves nothing running when it rejects. */
+export async function all<T>(works: readonly Promise<T>[]): Promise<T[]> {
+  await Promise.allSettled(works);
+  return Promise.all(works);
+}
+
+export async function* chunks<T>(...parts: readonly (T | Error)[]): AsyncGenerator<T> {
+  for (const part of parts) {
+    if (part instanceof Error) throw part;
+    yield part;
+  }
+}
+
+/** The next commits of a watch, as many as have `count` changes. */
+export async function take<T extends { readonly changes: readonly unknown[] }>(
+  watch: AsyncIterator<T>,
+  count: number,
+): Promise<T[]> {
+  const commits: T[] = [];
+  for (let left = count; left > 0; ) {
+    const { done, value } = await watch.next();
+    assert.not(done, 'the watch ended early');
+    commits.push(value);
+    left -= value.changes.length;
+  }
+  return commits;
+}

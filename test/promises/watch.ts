@@ -1,0 +1,300 @@
+/** docs/WATCH.md. */
+import { setTimeout } from 'node:timers/promises';
+import * as assert from 'uvu/assert';
+import { connect } from '../../src/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { openBy } from './forms.js';
+import { Nodes } from './nodes.js';
+import {
+  all,
+  beside,
+  del,
+  failure,
+  fill,
+  KiB,
+  large,
+  MiB,
+  marked,
+  numbered,
+  outcome,
+  protocols,
+  put,
+  refused,
+  type Topic,
+  take,
+  times,
+  wrong,
+} from './trial.js';
+
+interface Changes<Key> {
+  readonly changes: readonly {
+    readonly type: string;
+    readonly key: Key;
+    readonly value?: unknown;
+  }[];
+}
+
+function changesOf<Key>(commits: readonly Changes<Key>[]) {
+  return commits.flatMap(({ changes }) => changes);
+}
+
+function keysOf(commits: readonly Changes<string>[]): string[] {
+  return changesOf(commits)
+    .map(({ key }) => key)
+    .sort();
+}
+
+export const watch: Topic = {
+  'a commit is one write, batch or transaction, whole and in order': async ({
+    db,
+    prefix,
+    range,
+  }) => {
+    const [a, b] = [`${prefix}{tag}a`, `${prefix}{tag}b`];
+    await db.put(a, 'before the watch');
+    const feed = db.watch(range);
+    await db.put(a, '1');
+    await db.batch([put(b, '2'), del(a)]);
+    await db.transaction((tx) => tx.batch([put(a, '3'), put(b, '4')]));
+    await db.del(b);
+    const commits = await take(feed, 6);
+    assert.equal(
+      commits.map(({ changes }) => changes),
+      [[put(a, '1')], [put(b, '2'), del(a)], [put(a, '3'), put(b, '4')], [del(b)]],
+    );
+    const versions = commits.map(({ version }) => version);
+    assert.equal(
+      versions,
+      [...new Set(versions)].sort((x, y) => x - y),
+    );
+    assert.is(versions[2], (await db.getEntry(a))?.version);
+  },
+
+  'each write of every shard comes once, in the order of its key': async ({
+    db,
+    keys,
+    range,
+    another,
+  }) => {
+    const feed = (await another()).watch(range);
+    await db.keys(range).all();
+    const values = numbered('', 15);
+    const writers = keys.map(async (key) => {
+      for (const value of values) await db.put(key, value);
+    });
+    const taken = take(feed, keys.length * values.length);
+    await all<unknown>([taken, ...writers]);
+    const changes = changesOf(await taken);
+    for (const key of keys) {
+      assert.equal(
+        changes.filter((one) => one.key === key),
+        values.map((value) => put(key, value)),
+      );
+    }
+  },
+
+  'transactions of every protocol come once, and refused writes never': async ({
+    db,
+    keys,
+    range,
+  }) => {
+    const feed = db.watch(range);
+    for (const protocol of protocols) {
+      await db.transaction((tx) => tx.batch(keys.map((key) => put(key, protocol))), { protocol });
+      await refused(
+        'MINE',
+        db.transaction((tx) => tx.put(keys[0], 'no').then(() => Promise.reject(failure('MINE')))),
+      );
+      await refused('THEMIS_VERSION_CONFLICT', db.put(keys[0], 'no', { ifAbsent: true }));
+    }
+    await db.clear(range);
+    const changes = changesOf(await take(feed, 16));
+    for (const key of keys) {
+      assert.equal(
+        changes.filter((one) => one.key === key),
+        [...protocols.map((name) => put(key, name)), del(key)],
+      );
+    }
+  },
+
+  'bounds select keys, and commits without one are left out': async ({ db, keys }) => {
+    const [a, b, c, d] = keys;
+    const feeds = [db.watch({ gt: a, lt: d }), db.watch({ gte: b, lte: c })];
+    await fill(db, [a, d]);
+    await fill(db, keys);
+    for (const feed of feeds) {
+      const commits = await take(feed, 2);
+      assert.equal(keysOf(commits), [b, c]);
+      assert.ok(commits.every(({ changes }) => changes.length > 0));
+    }
+  },
+
+  'a sublevel is watched in its encodings, without its prefix': async ({ db, prefix }) => {
+    const sublevel = db.sublevel<number, object>(prefix, {
+      keyEncoding: 'json',
+      valueEncoding: 'json',
+    });
+    const feed = db.watch({ sublevel, gt: 1 });
+    await sublevel.put(1, { n: 1 });
+    await db.sublevel(`${prefix}2`).put('2', 'of a neighbour');
+    await sublevel.put(2, { n: 2 });
+    await sublevel.del(2);
+    assert.equal(changesOf(await take(feed, 2)), [
+      { type: 'put', key: 2, value: { n: 2 } },
+      { type: 'del', key: 2 },
+    ]);
+  },
+
+  'a watch since a position repeats and misses nothing, also after a restart': async ({
+    db,
+    site,
+    prefix,
+    range,
+  }) => {
+    const feed = db.watch(range);
+    const keys = numbered(prefix, 12);
+    for (const key of keys) await db.put(key, 'v');
+    const commits = await take(feed, keys.length);
+    const again = await site.reopen();
+    await again.put(`${prefix}last`, 'v');
+    for (const at of [0, 5, 11]) {
+      const rest = again.watch({ ...range, since: commits[at]?.position ?? '' });
+      assert.equal(keysOf(await take(rest, keys.length - at)), [
+        ...keysOf(commits.slice(at + 1)),
+        `${prefix}last`,
+      ]);
+    }
+  },
+
+  'a snapshot and a watch since it give every write once': async ({
+    db,
+    keys,
+    range,
+    takeSnapshot,
+  }) => {
+    await all(keys.map((key) => db.put(key, '0')));
+    const writers = keys.map((key) => {
+      let count = 0;
+      return () => db.put(key, `${++count}`);
+    });
+    await beside(writers, async () => {
+      const snapshot = await takeSnapshot();
+      const copy = new Map(await db.iterator({ ...range, snapshot }).all());
+      const feed = db.watch({ ...range, since: snapshot });
+      await snapshot.close();
+      for (const { key, value } of changesOf(await take(feed, 30))) {
+        assert.is(Number(value), Number(copy.get(key)) + 1);
+        copy.set(key, `${value}`);
+      }
+    });
+  },
+
+  'a watch since a snapshot does not repeat the batch before it': async ({
+    db,
+    keys,
+    range,
+    takeSnapshot,
+  }) => {
+    for (let round = 0; round < 4; round++) {
+      await fill(db, keys, 'before');
+      const snapshot = await takeSnapshot();
+      await db.keys({ ...range, snapshot }).all();
+      const feed = db.watch({ ...range, since: snapshot });
+      await all(keys.map((key) => db.put(key, 'after')));
+      assert.equal(
+        changesOf(await take(feed, 4)).map(({ value }) => value),
+        times(4, () => 'after'),
+      );
+    }
+  },
+
+  'a large value comes as undefined': async ({ db, keys: [a], range }) => {
+    const feed = db.watch(range);
+    await db.put(a, large);
+    assert.equal(changesOf(await take(feed, 1)), [{ type: 'put', key: a, value: undefined }]);
+  },
+
+  'break, close and the close of the database end it': async ({ db, site, keys: [a], range }) => {
+    const [left, closed, open] = [db.watch(range), db.watch(range), db.watch(range)];
+    await db.put(a, 'v');
+    for await (const _ of left) break;
+    await all([take(closed, 1), take(open, 1)]);
+    const waiting = [left.next(), closed.next(), open.next()];
+    await closed.close();
+    await site.reopen();
+    assert.equal(
+      (await all([...waiting, open.next()])).map(({ done }) => done),
+      times(4, () => true),
+    );
+  },
+
+  'a position that is none, or that the store has not reached, is refused': async ({
+    db,
+    prefix,
+  }) => {
+    const range = { gte: `${prefix}{tag}`, lt: `${prefix}{tag}~` };
+    for (const since of [-1, 0.5, Number.NaN, 'text', '1:2,3', {}]) {
+      await refused('THEMIS_CONFIG_INVALID', () =>
+        db.watch({ ...range, since: wrong<string>(since) }),
+      );
+    }
+    await refused('THEMIS_REVISION_COMPACTED', db.watch({ ...range, since: 1e9 }).next());
+  },
+
+  'changes are kept beyond a snapshot of the state': async ({ db, prefix }) => {
+    const [key, filler] = [`${prefix}{tag}`, numbered(`${prefix}{tag}:`, 20)];
+    const feed = db.watch({ gte: key, lte: key });
+    await db.put(key, 'first');
+    const [first] = await take(feed, 1);
+    for (let round = 0; round < 8; round++) await fill(db, filler, 'x'.repeat(50 * KiB));
+    await db.takeSnapshot();
+    await db.put(key, 'second');
+    const rest = db.watch({ gte: key, lte: key, since: first?.position ?? '' });
+    assert.equal(changesOf(await take(rest, 1)), [put(key, 'second')]);
+  },
+
+  // Only a plain store can be told to keep little; a cluster keeps 64 MiB a shard.
+  'a watch that fell behind the log is refused': marked({ forms: ['plain'] }, async ({ own }) => {
+    const access = { kind: 'plain', folder: temporaryFolder() } as const;
+    const db = own(await openBy(access, { segmentBytes: MiB, snapshotLogBytes: MiB }));
+    const behind = db.watch();
+    const oldest = () => outcome(db.watch({ since: 0 }).next());
+    for (let round = 0; round === 0 || (await oldest()) === 'ok'; round++) {
+      assert.ok(round < 500, 'the log is never cut');
+      await fill(db, numbered('', 10), 'x'.repeat(20 * KiB));
+    }
+    assert.is(await oldest(), 'THEMIS_REVISION_COMPACTED');
+    await refused('THEMIS_REVISION_COMPACTED', behind.next());
+  }),
+
+  // The pauses below are inputs: longer than a client's idle time, and than its wait for a leader.
+  'a slow consumer misses nothing': marked(
+    { forms: ['connect'], isSlow: true },
+    async ({ another, prefix, range }) => {
+      const [db, keys] = [await another(), numbered(prefix, 16)];
+      const feed = db.watch(range);
+      await db.keys(range).all();
+      for (const key of keys) await db.put(key, 'v');
+      const first = await take(feed, 1);
+      await setTimeout(4_000);
+      assert.equal(keysOf([...first, ...(await take(feed, keys.length - 1))]), keys);
+    },
+  ),
+
+  'a watch outlasts an outage': marked(
+    { forms: ['connect'], isSlow: true },
+    async ({ own, keys: [a, b] }) => {
+      const nodes = own(await Nodes.found(1));
+      const db = own(await connect(nodes.addresses, { insecure: true }));
+      const feed = db.watch();
+      await db.put(a, 'v');
+      await take(feed, 1);
+      const next = take(feed, 1).then(keysOf, (error) => error.code);
+      await nodes.stop(0, 'drained');
+      await setTimeout(12_000);
+      await nodes.start(0);
+      await db.put(b, 'v');
+      assert.equal(await next, [b]);
+    },
+  ),
+};
