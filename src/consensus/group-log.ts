@@ -104,7 +104,7 @@ export class GroupLog {
 
   /** Removes everything after `index`. */
   cutAfter(index: number): void {
-    assert(index >= this.#base.index, 'what is left behind stays');
+    assert(index >= this.#base.index, 'a cut does not reach discarded entries');
     while (this.#blocks.length > this.#from) {
       const block = this.#blocks.at(-1) as EntryBlock;
       if (block.lastIndex <= index) break;
@@ -154,7 +154,7 @@ export class GroupLog {
   discardUpTo(name: EntryName): void {
     const { index } = name;
     if (index <= this.#base.index) return;
-    assert(index <= this.lastIndex, 'the log goes on behind its base');
+    assert(index <= this.lastIndex, 'the new base is within the log');
     while (this.#from < this.#blocks.length) {
       const block = this.#blocks[this.#from] as EntryBlock;
       if (block.firstIndex > index) break;

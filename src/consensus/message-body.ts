@@ -386,7 +386,7 @@ function takeSnapshot(reader: ByteReader, group: number, ballot: Ballot): OfGrou
   const checksum = reader.u32();
   const bytes = reader.take(reader.u32());
   const inside = offset + bytes.length <= totalBytes;
-  reader.check(inside, 'a part lies behind the end of its snapshot');
+  reader.check(inside, 'a part lies past the end of its snapshot');
   return {
     type: 'snapshot',
     group,

@@ -248,7 +248,7 @@ export class AppendQueue {
 
 const fullFault: DeviceFault = {
   kind: 'full',
-  why: 'what is free is kept for compaction',
+  why: 'the free space is reserved for compaction',
   cause: undefined,
 };
 

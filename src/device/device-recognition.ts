@@ -96,7 +96,7 @@ function recognizeIdentity(
     const state =
       table === null && identity.session === newest
         ? healthy
-        : rebuilding('the store did not know it any more');
+        : rebuilding('it is missing from the table of devices');
     return { ...known, state, number: table === null ? ownNumber(identity, folders) : null };
   }
   if (identity.session < row.session) {

@@ -271,7 +271,7 @@ export class DeviceSet {
    * the drive of the device may belong there.
    */
   async remakeDevice(device: number): Promise<DeviceView | null> {
-    const old = must(this.#register.get(device), 'the device that is made anew');
+    const old = must(this.#register.get(device), 'the device that is recreated');
     const probe = await old.call.run('probe', {});
     if (probe.kind === 'fault' || probe.value.found.kind !== 'missing') return null;
     return this.replaceDevice(device, old.path);

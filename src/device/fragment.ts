@@ -95,7 +95,7 @@ export type DecodedHeader =
   | { readonly kind: 'newer'; readonly version: number }
   | { readonly kind: 'bad' };
 
-/** Bytes that a fragment with so much data takes on a device. */
+/** Bytes that a fragment with this much data takes on a device. */
 export function fragmentFootprint(bytes: number): number {
   return fragmentHeaderBytes + alignUp(bytes, limits.blockBytes);
 }

@@ -129,7 +129,7 @@ export class VolumeBook {
 
   /** The space after `end` was freed. */
   cut(volume: Volume, end: number): void {
-    assert(volume.isSealed && end <= volume.end, 'only what nobody appends to is cut');
+    assert(volume.isSealed && end <= volume.end, 'only a sealed volume is cut');
     this.#usedBytes -= volume.end - end;
     volume.end = end;
     volume.fileBytes = end;

@@ -126,6 +126,7 @@ function valuesOf({ nodes = [], shards = [], slots = null, move }: TopologyUpdat
 }
 
 function notLeader(): ThemisError {
-  const message = 'This replica does not lead, or leads anew since the read; nothing was written.';
+  const message =
+    'This replica does not lead, or was elected again since the read; nothing was written.';
   return new ThemisError('THEMIS_NOT_LEADER', message);
 }

@@ -71,7 +71,7 @@ export class FollowedSlots {
       return work();
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
-      this.follow(slots).catch(() => undefined); // The next call says it.
+      this.follow(slots).catch(() => undefined); // The next call reports it.
       throw slotsMove(error);
     }
   }

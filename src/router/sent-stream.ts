@@ -60,7 +60,7 @@ export class SentStream implements ValueStream {
 
   #stage(): Promise<BlobDraft> {
     const staged = this.#deps.stage(this.#chunks, this.#begun?.manifest);
-    staged.catch(() => undefined); // Whoever writes the stream gets it.
+    staged.catch(() => undefined); // The stream's writer gets it.
     return staged;
   }
 

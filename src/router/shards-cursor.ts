@@ -163,6 +163,6 @@ function closeUnread(cursors: readonly StoreCursor[]): void {
 }
 
 function scanLost(cause?: unknown): ThemisError {
-  const message = 'A node that this scan reads cannot go on. Start the scan again.';
+  const message = 'A node that this scan reads cannot continue it. Start the scan again.';
   return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
 }

@@ -295,7 +295,7 @@ export function writeRepair(body: BodyWriter, request: RepairRequest): void {
 export function readRepair(body: BodyReader): RepairRequest {
   const kind = repairKinds[body.u8()];
   if (kind === undefined)
-    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'No repair is called so.');
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The kind of repair is unknown.');
   return kind === 'key' ? { kind, key: Buffer.from(body.rest()) } : { kind };
 }
 

@@ -25,7 +25,7 @@ export type FragmentCalls = Pick<
 
 export const fragmentName = fields({ blob: varint, stripe: varint, number: varint });
 const blobExtents = listOf(fields({ blob: varint, stripes: varint, width: varint }));
-/** A node deletes so many values in one call; a survey finds the others. */
+/** A node deletes at most `surveyBatch` values in one call; a survey finds the others. */
 const removed: typeof blobExtents = {
   write: blobExtents.write,
   read: (body) => blobExtents.read(body).slice(0, limits.surveyBatch),

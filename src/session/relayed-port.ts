@@ -82,7 +82,7 @@ export class RelayedPort implements FramePort {
   #ask(): Promise<Buffer> {
     this.#caller.begin(methods.nextRelayed).varint(this.#number);
     const frame = this.#caller.read((answer) => Buffer.from(answer?.rest() ?? []));
-    frame.catch(nothing); // The receiver gets it in its turn.
+    frame.catch(nothing); // `#receive` awaits it later.
     return frame;
   }
 

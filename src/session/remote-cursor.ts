@@ -35,7 +35,7 @@ export class RemoteCursor implements StoreCursor {
       [, this.#entries] = await Promise.all([this.#opened, page]);
       if (this.#readsAhead && count >= scanEntriesMin && this.#entries.length > 0) {
         this.#ahead = this.#ask(count);
-        this.#ahead.catch(() => undefined); // Whoever reads on sees it.
+        this.#ahead.catch(() => undefined); // The next read gets it.
       }
     }
     if (this.#entries.length <= count) {

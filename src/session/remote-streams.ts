@@ -19,7 +19,7 @@ export async function* readChunks(
       yield chunk;
     }
   } finally {
-    for (const rest of asked) rest.catch(() => undefined); // Nobody reads on.
+    for (const rest of asked) rest.catch(() => undefined); // The reader is gone.
     closeResource(caller, number);
   }
 }
@@ -27,7 +27,7 @@ export async function* readChunks(
 function askChunk(caller: Caller, number: number): Promise<Buffer | undefined> {
   caller.begin(methods.nextChunk).varint(number);
   const chunk = caller.read((body) => body?.rest());
-  chunk.catch(() => undefined); // The reader gets it in its turn.
+  chunk.catch(() => undefined); // The reader awaits it later.
   return chunk;
 }
 

@@ -27,7 +27,7 @@ export class ServedCursor implements Resource {
   }
 
   close(): void {
-    this.#cursor.close().catch(() => undefined); // Its caller is gone, or does not care.
+    this.#cursor.close().catch(() => undefined); // No caller waits for it.
   }
 
   async #page(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {

@@ -17,7 +17,7 @@ export class ServedValue implements Resource {
   }
 
   close(): void {
-    this.#pieces.return(undefined).catch(() => undefined); // Nobody reads on.
+    this.#pieces.return(undefined).catch(() => undefined); // The reader is gone.
   }
 }
 

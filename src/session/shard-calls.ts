@@ -42,7 +42,7 @@ const repairStep: Codec<RepairStep> = {
   read: (body) => {
     const step = repairSteps[body.u8()];
     if (step !== undefined) return step;
-    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'No step of a repair is called so.');
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The step of the repair is unknown.');
   },
 };
 

@@ -150,6 +150,6 @@ export class OpenTransaction {
 
 /** The router catches this error and runs the callback again across shards. */
 export function acrossShards(): ThemisError {
-  const message = 'The transaction uses several shards; it runs again in the way for that.';
+  const message = 'The transaction uses several shards; it runs again across them.';
   return new ThemisError('THEMIS_ACROSS_SHARDS', message);
 }

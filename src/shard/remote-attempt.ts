@@ -105,7 +105,7 @@ export class RemoteAttempt implements Attempt {
     this.#transaction.bind(operations.map(({ key }) => key));
     this.isSettled = true;
     if (await this.#transaction.commit(this.#number, operations)) return;
-    const message = 'Another write came between; the transaction has to run again.';
+    const message = 'A concurrent write conflicted; the transaction has to run again.';
     this.#conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
     throw this.#conflict;
   }

@@ -178,7 +178,7 @@ const names: Readonly<Record<LeaseKind, string>> = {
 function expiredError(kind: LeaseKind, ageMs: number, secondsMax: number): ThemisError {
   const seconds = Math.floor(ageMs / 1_000);
   const limit = `snapshotSecondsMax is ${secondsMax}`;
-  const advice = 'Begin anew, read in shorter parts and close what you open, or raise the limit.';
+  const advice = 'Start again, read in shorter parts and close what you open, or raise the limit.';
   const message = `This ${names[kind]} was open for ${seconds} seconds, and ${limit}. ${advice}`;
   return new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
 }

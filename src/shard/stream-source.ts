@@ -101,7 +101,7 @@ export class StreamSource {
   failIfStalled(): void {
     if (this.#isSuspected) {
       const message =
-        'The database closed while the stream of a value gave nothing; write it again.';
+        'The database closed while the stream of a value was stalled; write it again.';
       this.#reject?.(new ThemisError('THEMIS_CLOSED', message));
     }
     this.#isSuspected = this.#reject !== null;

@@ -4,7 +4,7 @@
  * Invariants:
  * - The state is that of one applied index at any time, also after a crash: every batch carries it.
  * - Every record's checksum over key, version and value is verified at every read.
- * - What a live snapshot reads is kept; history that none reads is removed.
+ * - History that a live snapshot reads is kept; the rest is removed.
  * - Nothing here is the only copy: the state is rebuilt from a snapshot and the log.
  *
  * May import: base, config, io, telemetry, kernel, pool, wal, consensus.

@@ -111,7 +111,8 @@ export class LiveSnapshots {
    */
   check(version: number): void {
     if (version >= this.#firstVersion) return;
-    const message = 'The state was damaged and built anew from a later snapshot; begin anew.';
+    const message =
+      'The state was damaged and rebuilt from a later snapshot; start the read again.';
     throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message);
   }
 

@@ -279,7 +279,7 @@ export function decodeBlobEntry(kernel: Kernel, blob: number, record: Buffer): B
     record.length < blobEntryHeaderBytes || !hasValidCrc(kernel, record, blobSeed(kernel, blob));
   const keyEnd = damaged ? 0 : blobEntryHeaderBytes + u32(record, crcBytes);
   if (damaged || record.length < keyEnd + manifestBytesMin) {
-    const message = `The state is damaged: what it knows of blob ${blob} failed its check; reopen to rebuild it.`;
+    const message = `The state is damaged: the record of blob ${blob} failed its check; reopen to rebuild it.`;
     throw new ThemisError('THEMIS_STATE_CORRUPT', message);
   }
   const key = record.subarray(blobEntryHeaderBytes, keyEnd);

@@ -136,7 +136,7 @@ export class SwitchedStore implements KeyValueStore {
         return await iterator.nextv(count);
       } catch (error) {
         if (at === this.#current || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-        const message = `${error.message} It was built anew meanwhile; begin the scan anew.`;
+        const message = `${error.message} It was rebuilt meanwhile; start the scan again.`;
         throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message, error);
       }
     };

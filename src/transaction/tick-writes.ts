@@ -12,7 +12,7 @@ import type { WriteCheck } from './write-check.js';
 
 export interface TickWritesDeps {
   readonly write: (operations: readonly CommandOperation[], check: WriteCheck) => Promise<void>;
-  /** Whether `write` proposes these operations before it returns. Throws what `write` throws. */
+  /** Whether `write` proposes these operations before it returns. Throws like `write`. */
   readonly hasRoom: (operations: readonly CommandOperation[]) => boolean;
 }
 

@@ -440,7 +440,7 @@ export class TransactionAttempt implements Attempt {
   }
 
   #conflicted(cause?: unknown): ThemisError {
-    const message = 'Another write came between; the transaction has to run again.';
+    const message = 'A concurrent write conflicted; the transaction has to run again.';
     this.#conflict ??= new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
     return this.#conflict;
   }

@@ -163,7 +163,7 @@ export class TransactionRunner implements Transactions {
 
 export function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
   const message =
-    `Other writes came between in each of ${attempts} attempts; nothing was written. Retry, or ` +
+    `Other writes conflicted in each of ${attempts} attempts; nothing was written. Retry, or ` +
     'let the transaction read less and end sooner. Inside of it, write through it only.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }

@@ -1,10 +1,9 @@
 /**
- * The log's consumer loop: what the log thread does, one bounded step at a time, so that the same
+ * The log's consumer loop: the work of the log thread, one bounded step at a time, so that the same
  * code runs in the thread (log-thread.ts) and inline in the simulator (log-inline-driver.ts).
  *
- * A step takes whatever the producer published, up to the caps of a batch, writes and syncs it as
- * one batch, and publishes the durable position. Records that arrive during a sync form the next
- * batch.
+ * A step takes the published records, up to the caps of a batch, writes and syncs it as one batch,
+ * and publishes the durable position. Records that arrive during a sync form the next batch.
  *
  * While the producer is still appending, the loop seals the published records and waits for the
  * rest: one sync costs less than two. It waits at most the duration of a sync, then writes the

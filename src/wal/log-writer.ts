@@ -174,9 +174,9 @@ export class LogWriter {
   }
 
   /**
-   * Proves what was written so far synced, for recovery: syncs, then writes a batch with one
-   * `mark` record. Nothing happens when nothing was written since the last mark, or while a batch
-   * waits for `retry`.
+   * Proves all earlier writes synced, for recovery: syncs, then writes a batch with one `mark`
+   * record. Nothing happens when nothing was written since the last mark, or while a batch waits
+   * for `retry`.
    */
   mark(): void {
     this.#requireOpen();

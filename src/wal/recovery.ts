@@ -139,7 +139,7 @@ function isShort(end: number, { acceptLoss, reachedPosition = 0 }: RecoverLogDep
 }
 
 function lostEnd(file: string, offset: number): Omit<Damage, 'lost'> {
-  const what = 'the log went on behind this, and that is gone';
+  const what = 'the log continued after this point, and that part is missing';
   return { kind: 'corrupt', file, offset, bytes: 0, what, known: [], blind: true };
 }
 

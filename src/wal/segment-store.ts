@@ -191,7 +191,7 @@ export class SegmentStore {
   }
 
   /**
-   * Makes a spare the segment that `header` describes, with room for so many bytes of batches; its
+   * Makes a spare the segment that `header` describes, with room for `roomBytes` of batches; its
    * name is durable after `syncNames`. Fills a spare on the spot when none is ready: a short one if
    * another thread is at work on the next, which would take too long here. A call that throws has
    * given no segment a name.
@@ -345,7 +345,7 @@ export class SegmentStore {
     return Math.min(growth * Math.max(bytes, firstBytes), this.#segmentBytes);
   }
 
-  /** A segment size from `bytes` on that holds a batch of so many bytes. */
+  /** A segment size from `bytes` on that holds a batch of `roomBytes`. */
   #fitting(bytes: number, roomBytes: number): number {
     let fitting = bytes;
     while (fitting - segmentDataOffset < roomBytes) fitting = this.#sizeAfter(fitting);

@@ -130,7 +130,7 @@ export class VotingParts {
   /** Restores a record of an earlier leader. */
   restore(transaction: string, record: VotingRecord): void {
     if (record.kind === 'vote') {
-      const part = must(this.#parts.get(transaction), 'the record before it says on what it is');
+      const part = must(this.#parts.get(transaction), 'a vote follows the record of its part');
       part.state = { kind: 'prepared', vote: record.vote };
       return;
     }
