@@ -28,6 +28,7 @@ import { BlobReference, type KeyRange, readBy, type StoreCursor } from '../state
 import { MergedCursor, type TransactionPeer, type Transactions } from '../transaction/index.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
 import { onlyShard, RoutedChanges } from './routed-changes.js';
+import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
 import { routedCommits, unfinishedAt } from './routed-commits.js';
 import { RoutedRepair } from './routed-repair.js';
 import { RoutedSnapshots } from './routed-snapshots.js';
@@ -62,9 +63,6 @@ type ReadNear = (
 ) => Promise<(Buffer | undefined)[]>;
 
 const newest = { kind: 'newest' } as const;
-
-/** Keys that one round of `clear` deletes. */
-const clearKeysMax = 1000;
 
 /** The stores built on this one get the remaining methods from their nodes. */
 type Routed = Omit<PublicStore, 'status' | 'health' | 'metrics' | 'takeSnapshot'>;
@@ -160,36 +158,15 @@ export class RoutedStore implements Routed {
 
   /** Must not delete later writes of others, so the router does not repeat it when slots move. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    return this.#writer.clear(range, limit, () => {
-      return this.#followed.call(() => this.#clear(range, limit, snapshot), this.#slots);
-    });
-  }
-
-  async #clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    const marked = this.#all().map(async ({ leader, writer }) => {
-      return [leader.group, await writer.mark()] as const;
-    });
-    const upTo = new Map(await Promise.all(marked));
-    const clear = (shard: number, what: KeyRange | readonly Uint8Array[]): Promise<number> => {
-      const version = must(upTo.get(shard), 'every shard is marked');
-      return this.routeTo(shard).leader.call((service) => service.clear(version, what));
+    const shards: ClearedShards = {
+      all: () => this.#all(),
+      routeTo: (shard) => this.routeTo(shard),
+      shardOf: (key) => this.#shardOf(key),
+      iterate: () => this.iterate(range, snapshot),
     };
-    if (limit === Number.POSITIVE_INFINITY && snapshot === undefined) {
-      await Promise.all([...upTo.keys()].map((shard) => clear(shard, range)));
-      return;
-    }
-    const cursor = this.iterate(range, snapshot);
-    try {
-      for (let left = limit; left > 0; ) {
-        const keys = (await cursor.nextv(Math.min(left, clearKeysMax))).map(([key]) => key);
-        if (keys.length === 0) return;
-        const byShard = groupBy(keys, (key) => this.#shardOf(key));
-        const cleared = Array.from(byShard, ([shard, own]) => clear(shard, own));
-        for (const count of await Promise.all(cleared)) left -= count;
-      }
-    } finally {
-      await cursor.close();
-    }
+    const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
+    const clear = () => (isWholeRange ? clearRange(shards, range) : clearScanned(shards, limit));
+    return this.#writer.clear(range, limit, () => this.#followed.call(clear, this.#slots));
   }
 
   /** Reads at the last known leader, without confirming its leadership. */
