@@ -27,7 +27,7 @@ import { openReplicaState, type PreparedReplica, prepareReplicaState } from './r
 import { ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
-import { StateFailure } from './state-failure.js';
+import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
 
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions<ReplicaHost>;
@@ -393,16 +393,6 @@ function isIn({ members }: Membership, { node }: MemberName): boolean {
 
 function stoppedError(): ThemisError {
   return new ThemisError('THEMIS_CLOSED', 'The node was stopped while it started.');
-}
-
-function wrongSnapshotsFirst(): ThemisError {
-  const message = 'Snapshots of a state that differs are removed first; send this one again.';
-  return new ThemisError('THEMIS_UNAVAILABLE', message);
-}
-
-function entryTruncated(index: number): ThemisError {
-  const message = `The state lacks entry ${index}, which the log has truncated; a snapshot is needed.`;
-  return new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }
 
 /** Whether an error means that the data in a node's folder is unusable. */
