@@ -2,13 +2,14 @@
 
 import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
-import type { ClusterChange, JoinRequest } from '../metadata/index.js';
 import {
   beginMove,
+  type ClusterChange,
   type ClusterDirectory,
   foundingTopology,
   type Introduction,
   isTakingPart,
+  type JoinRequest,
   type NodeMembership,
   type NodeRecord,
   newShard,

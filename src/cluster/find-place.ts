@@ -3,8 +3,12 @@
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type Clock, pause, type Random, type Timers } from '../io/index.js';
-import type { MetadataCalls } from '../metadata/index.js';
-import { type FoundingPlan, foundingTopology, type NodeMembership } from '../metadata/index.js';
+import {
+  type FoundingPlan,
+  foundingTopology,
+  type MetadataCalls,
+  type NodeMembership,
+} from '../metadata/index.js';
 import { isDamage, type NodeEngine, type NodeFolder } from '../node/index.js';
 import type { Gossip } from './gossip.js';
 import {

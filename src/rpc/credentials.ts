@@ -15,7 +15,7 @@ import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ByteSocket, Clock } from '../io/index.js';
 import { type CertificateFolder, identityText, mayCall, rolesFor } from '../security/index.js';
-import type { Peer } from './server/server-stream.js';
+import type { Peer } from './server-stream.js';
 
 export type Certificates = Pick<
   CertificateFolder,

@@ -14,7 +14,7 @@ import {
 import type { Any } from './generated/google/protobuf/any.js';
 import { ErrorInfo, RetryInfo } from './generated/google/rpc/error_details.js';
 import { Status } from './generated/google/rpc/status.js';
-import type { CallStatus } from './server/server-stream.js';
+import type { CallStatus } from './server-stream.js';
 import { statusCodes, statusNameOf } from './status-codes.js';
 
 const domain = 'themis';

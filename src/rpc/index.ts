@@ -13,7 +13,7 @@
  *
  * May import: base, config, io, telemetry, kernel, resilience, security, discovery.
  */
-export { auditing, sessionGuard } from './audit.js';
+
 export { clusterOf, type KnownCluster, statusOf } from './client/cluster-questions.js';
 export type { Dial } from './client/dial.js';
 export { MetadataClient } from './client/metadata-client.js';
@@ -21,10 +21,11 @@ export { type NodeCall, NodeCalls, type NodeCallsOptions } from './client/node-c
 export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
 export { GrpcNetwork } from './network/grpc-network.js';
+export { auditing, sessionGuard } from './server/audit.js';
 export { callMetrics } from './server/call-metrics.js';
 export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
-export { peerText } from './server/server-stream.js';
+export { peerText } from './server-stream.js';
 export { healthService, ServingStatus } from './services/health-service.js';
 export { metadataService } from './services/metadata-service.js';
 export { reflectionService } from './services/reflection-service.js';

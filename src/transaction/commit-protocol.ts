@@ -2,9 +2,10 @@
  * Protocols by which transactions commit over several shards, and the isolation that each gives.
  * A commit within one shard is one entry of its log under each of them.
  */
-import { commitInOneRound } from './percolator/coordinator.js';
-import { commitByMajority } from './three-phase/coordinator.js';
-import { type CrossShardCommit, commitOverShards } from './two-phase/coordinator.js';
+import type { CrossShardCommit, ProtocolName } from './common/cross-shard-commit.js';
+import { commitInOneRound } from './coordinator/percolator.js';
+import { commitByMajority } from './coordinator/three-phase.js';
+import { commitOverShards } from './coordinator/two-phase.js';
 
 /**
  * `serializable`: all reads are unchanged at the commit. `snapshot`: all reads are of one moment,
@@ -16,8 +17,6 @@ export interface CommitProtocol {
   readonly isolation: Isolation;
   readonly commit: (commit: CrossShardCommit) => Promise<void>;
 }
-
-export type ProtocolName = 'two-phase' | 'three-phase' | 'percolator';
 
 export const commitProtocols: Readonly<Record<ProtocolName, CommitProtocol>> = {
   'two-phase': { isolation: 'serializable', commit: commitOverShards },

@@ -16,32 +16,55 @@
  * moment and its own writes; nothing is kept, and no write pays, while no transaction is open. May
  * import: base, config, io, telemetry, remote, state.
  */
+
+export {
+  type CommitProtocol,
+  commitProtocols,
+  defaultProtocol,
+  type Isolation,
+} from './commit-protocol.js';
 export {
   type CommandOperation,
   commandOperationBytes,
   readCommand,
   writeCommand,
   writeCommandOperation,
-} from './command-operations.js';
+} from './common/command-operations.js';
+export type { ProtocolName } from './common/cross-shard-commit.js';
+export { type CommittingShard, isRefused } from './common/cross-shard-commit.js';
+export { KeyLocks } from './common/key-locks.js';
+export { isInRange, type KeySpan, keyOf, keySpan, nameOf, rangeOf } from './common/key-span.js';
+export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
+export { recordKeys } from './common/record.js';
 export {
-  type CommitProtocol,
-  commitProtocols,
-  defaultProtocol,
-  type Isolation,
-  type ProtocolName,
-} from './commit-protocol.js';
-export { KeyLocks } from './key-locks.js';
-export { isInRange, type KeySpan, keyOf, keySpan, nameOf, rangeOf } from './key-span.js';
+  type PartsWanted,
+  type TransactionOutcome,
+  type TransactionPart,
+  type TransactionStatus,
+  type UnfinishedTransactions,
+  unfinishedOver,
+} from './common/unfinished-transactions.js';
+export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
+export { votingAnswer, votingMessage } from './common/voting-wire.js';
+export type { WriteCheck, WritePlace } from './common/write-check.js';
 export { MergedCursor } from './merged-cursor.js';
-export { defineConflicts } from './percolator/metrics.js';
-export { type Reader, type Reads, RecentWrites } from './recent-writes.js';
-export { recordKeys } from './record.js';
+export { defineConflicts } from './metrics/percolator-metrics.js';
+export { defineTransactionMetrics, type TransactionMeter } from './metrics/transaction-metrics.js';
+export { committedWrites } from './participant/committed-writes.js';
+export type { PartEnd } from './participant/part-state.js';
+export { Participant } from './participant/participant.js';
+export type { TransactionPeer } from './participant/peer.js';
+export type {
+  CommitRequest,
+  RangeRead,
+  ShardCommits,
+  ValueRead,
+  VersionedReads,
+  VersionRead,
+} from './participant/shard-commits.js';
 export { RunningCallbacks } from './running-callbacks.js';
-export type { VotingAnswer, VotingMessage } from './three-phase/messages.js';
-export { votingAnswer, votingMessage } from './three-phase/voting-wire.js';
 export { endedError, TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';
-export { defineTransactionMetrics, type TransactionMeter } from './transaction-metrics.js';
 export { attemptsExhausted, TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';
 export {
@@ -51,26 +74,4 @@ export {
   type Transactions,
   type TransactionWork,
 } from './transactions.js';
-export { committedWrites } from './two-phase/committed-writes.js';
-export { type CommittingShard, isRefused } from './two-phase/coordinator.js';
-export type { PartEnd } from './two-phase/part-state.js';
-export { Participant } from './two-phase/participant.js';
-export type { TransactionPeer } from './two-phase/peer.js';
-export type {
-  CommitRequest,
-  RangeRead,
-  ShardCommits,
-  ValueRead,
-  VersionedReads,
-  VersionRead,
-} from './two-phase/shard-commits.js';
-export {
-  type PartsWanted,
-  type TransactionOutcome,
-  type TransactionPart,
-  type TransactionStatus,
-  type UnfinishedTransactions,
-  unfinishedOver,
-} from './unfinished-transactions.js';
-export type { WriteCheck, WritePlace } from './write-check.js';
 export { type TransactionOperation, WriteSet } from './write-set.js';

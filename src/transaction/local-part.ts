@@ -1,13 +1,13 @@
 /** A transaction's writes in a shard of this process, and the calls of its commit to that shard. */
 
-import type { LockedKeys } from './key-locks.js';
-import { nameOf } from './key-span.js';
-import type { Reads } from './recent-writes.js';
+import type { CommittingShard } from './common/cross-shard-commit.js';
+import type { LockedKeys } from './common/key-locks.js';
+import { nameOf } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
+import type { WriteCheck } from './common/write-check.js';
 import type { ShardReads } from './shard-reads.js';
-import type { VotingAnswer, VotingMessage } from './three-phase/messages.js';
 import type { SeveralShards, TransactionShard } from './transaction-shard.js';
-import type { CommittingShard } from './two-phase/coordinator.js';
-import type { WriteCheck } from './write-check.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The same for all parts of a commit. */

@@ -3,8 +3,8 @@
  * write to a key or range that was read ends the attempt.
  */
 import type { far, HasExpired } from '../state/index.js';
-import { type KeySpan, keyOf } from './key-span.js';
-import type { Reader, Reads } from './recent-writes.js';
+import { type KeySpan, keyOf } from './common/key-span.js';
+import type { Reader, Reads } from './common/recent-writes.js';
 import type { TransactionShard } from './transaction-shard.js';
 
 export class ShardReads implements Reads {

@@ -11,16 +11,16 @@ import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
-import { nameOf } from './key-span.js';
+import { isRefused } from './common/cross-shard-commit.js';
+import { nameOf } from './common/key-span.js';
+import type { Reads } from './common/recent-writes.js';
+import type { WritePlace } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
-import type { Reads } from './recent-writes.js';
 import { ShardReads } from './shard-reads.js';
 import { TransactionCursor } from './transaction-cursor.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
 import type { Attempt } from './transactions.js';
-import { isRefused } from './two-phase/coordinator.js';
-import type { WritePlace } from './write-check.js';
 import { type TransactionOperation, WriteSet } from './write-set.js';
 
 /** Memory of a key or a range that was read, beside its bytes. */

@@ -4,7 +4,7 @@
  */
 import { must } from '../base/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
-import { isInRange, type KeySpan, keyOf, nameOf, spanOf } from './key-span.js';
+import { isInRange, type KeySpan, keyOf, nameOf, spanOf } from './common/key-span.js';
 import type { OwnEntry } from './write-set.js';
 
 export interface TransactionCursorDeps {

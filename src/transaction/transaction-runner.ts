@@ -12,12 +12,12 @@ import { assert, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
+import type { WritePlace } from './common/write-check.js';
 import { RunningCallbacks } from './running-callbacks.js';
 import { TransactionAttempt } from './transaction-attempt.js';
 import type { TransactionShards } from './transaction-shard.js';
 import { TransactionTurns } from './transaction-turns.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
-import type { WritePlace } from './write-check.js';
 
 export interface TransactionRunnerDeps {
   readonly shards: TransactionShards;

@@ -1,10 +1,10 @@
 /** Interface of the stores below transactions. */
 import type { far, HasExpired, KeyRange, StoreCursor } from '../state/index.js';
-import type { KeyLocks } from './key-locks.js';
-import type { Reader, RecentWrites } from './recent-writes.js';
-import type { Participant } from './two-phase/participant.js';
-import type { TransactionPeer } from './two-phase/peer.js';
-import type { WriteCheck, WritePlace } from './write-check.js';
+import type { KeyLocks } from './common/key-locks.js';
+import type { Reader, RecentWrites } from './common/recent-writes.js';
+import type { WriteCheck, WritePlace } from './common/write-check.js';
+import type { Participant } from './participant/participant.js';
+import type { TransactionPeer } from './participant/peer.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The store of one shard, at the replica that leads it. */

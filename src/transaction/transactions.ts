@@ -1,7 +1,7 @@
 /** Transactions as their callers see them, in this process or over a connection. */
 import { limits } from '../config/index.js';
 import type { far, KeyRange, StoreCursor } from '../state/index.js';
-import type { ProtocolName } from './commit-protocol.js';
+import type { ProtocolName } from './common/cross-shard-commit.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** One run of a callback. */

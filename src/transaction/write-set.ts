@@ -2,7 +2,7 @@
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { KeyRange } from '../state/index.js';
-import { isInRange, nameOf } from './key-span.js';
+import { isInRange, nameOf } from './common/key-span.js';
 
 export type TransactionOperation =
   | {

@@ -7,8 +7,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { nodeTimers } from '../../src/io/index.js';
 import { Http2ServerConnection } from '../../src/rpc/http2/http2-server-connection.js';
-import { PartialMessages } from '../../src/rpc/server/partial-messages.js';
-import { type ServerStream, succeeded } from '../../src/rpc/server/server-stream.js';
+import { PartialMessages } from '../../src/rpc/http2/partial-messages.js';
+import { type ServerStream, succeeded } from '../../src/rpc/server-stream.js';
 
 let take = (_: ServerStream): void => undefined;
 const server = createServer((socket) => {

@@ -26,7 +26,7 @@ export interface Check {
 
 export const checks: readonly Check[] = [
   { says: 'folders import only from the lines above their own', run: checkLayers },
-  { says: 'folders inside a floor have an order', run: checkInnerOrder, rule: 'folder-loop' },
+  { says: 'folders inside a floor have an order', run: checkInnerOrder },
   { says: 'no import cycles, types included', run: checkCycles },
   { says: 'other folders are imported through their index', run: checkThroughIndex },
   {

@@ -2,7 +2,7 @@
  * The one table of exceptions to the rules of this folder. Every line has a reason; a line that
  * no longer excuses anything fails the tidy test.
  */
-export type Rule = 'size' | 'banned' | 'dead' | 'unused-export' | 'export-star' | 'folder-loop';
+export type Rule = 'size' | 'banned' | 'dead' | 'unused-export' | 'export-star';
 
 export interface Exception {
   readonly rule: Rule;
@@ -12,13 +12,6 @@ export interface Exception {
 }
 
 export const exceptions: readonly Exception[] = [
-  { rule: 'folder-loop', subject: 'src/admin', reason: 'its folders still import each other' },
-  { rule: 'folder-loop', subject: 'src/rpc', reason: 'its folders still import each other' },
-  {
-    rule: 'folder-loop',
-    subject: 'src/transaction',
-    reason: 'its folders still import each other',
-  },
   {
     rule: 'export-star',
     subject: 'src/config/index.ts',

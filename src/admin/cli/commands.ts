@@ -4,17 +4,17 @@ import { backupCommands } from './backup/commands.js';
 import { benchCommand } from './bench/commands.js';
 import { certCommands } from './cert/commands.js';
 import { clusterCommands } from './cluster/commands.js';
-import type { Command } from './command.js';
+import type { Command } from './common/command.js';
+import { textEncodings } from './common/encoding.js';
+import { demoEngineFlags } from './common/engine-flags.js';
+import { exitCodes } from './common/exit-codes.js';
+import type { Flag } from './common/flag.js';
+import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.js';
+import { storeCommand } from './common/store-command.js';
 import { deviceCommands } from './device/commands.js';
-import { textEncodings } from './encoding.js';
-import { demoEngineFlags } from './engine-flags.js';
-import { exitCodes } from './exit-codes.js';
-import type { Flag } from './flag.js';
 import { nodeCommands } from './node/commands.js';
 import { objectCommands } from './object/commands.js';
 import { sagaCommands } from './saga/commands.js';
-import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './shared-flags.js';
-import { storeCommand } from './store-command.js';
 import { transactionCommands } from './transaction/commands.js';
 
 const seed: Flag = {

@@ -1,6 +1,6 @@
 /** How an error that ends a command is shown: one line, or one JSON object. */
 import { codeOf, messageOf } from '../../base/index.js';
-import type { ExitCode } from './exit-codes.js';
+import type { ExitCode } from './common/exit-codes.js';
 
 /** `themis: <code>: <message>`, on one line whatever the message holds. */
 export function failureLine(error: unknown): string {

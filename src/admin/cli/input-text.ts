@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer';
 import { ThemisError } from '../../base/index.js';
 import type { FileSystem } from '../../io/index.js';
-import { readWholeFile } from './read-file.js';
+import { readWholeFile } from './common/read-file.js';
 
 const replacement = '\ufffd';
 /** Linux has the raw bytes of the command line here, each word terminated by a zero. */

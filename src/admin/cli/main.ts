@@ -20,12 +20,12 @@ import {
   packageVersion,
   seededRandom,
 } from '../../io/index.js';
-import type { CommandEnvironment } from './command.js';
 import { commands } from './commands.js';
-import { exitCodes } from './exit-codes.js';
+import type { CommandEnvironment } from './common/command.js';
+import { exitCodes } from './common/exit-codes.js';
 import { failureLine } from './failure.js';
 import { runProgram } from './program.js';
-import { tolerateBrokenPipe } from './terminal.js';
+import { tolerateBrokenPipe } from './text/terminal.js';
 
 const fileSystem = nodeFileSystem();
 const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;

@@ -13,17 +13,22 @@
 import { resolve } from 'node:path';
 import { CommanderError, Option, Command as Parser } from 'commander';
 import { must, ThemisError } from '../../base/index.js';
-import type { Command, CommandEnvironment } from './command.js';
-import { type ExitCode, exitCodeOf, exitCodes } from './exit-codes.js';
+import type { Command, CommandEnvironment } from './common/command.js';
+import { type ExitCode, exitCodeOf, exitCodes } from './common/exit-codes.js';
+import { environmentName, type Flag, flagSyntax, readParsed } from './common/flag.js';
+import { globalFlags } from './common/global-flags.js';
+import {
+  readSettingsFile,
+  refuseVariables,
+  resolveSettings,
+  type Settings,
+} from './common/settings.js';
+import { didYouMean } from './common/suggestion.js';
 import { failureJson, failureLine, failureStack } from './failure.js';
-import { environmentName, type Flag, flagSyntax, readParsed } from './flag.js';
-import { globalFlags } from './global-flags.js';
 import { commandHelp, engineHelp, groupHelp, programHelp } from './help.js';
 import { checkWords } from './input-text.js';
 import { lastSettings } from './node/last-settings.js';
-import { readSettingsFile, refuseVariables, resolveSettings, type Settings } from './settings.js';
-import { didYouMean } from './suggestion.js';
-import { createTerminal, PipeClosed, type TerminalStreams } from './terminal.js';
+import { createTerminal, PipeClosed, type TerminalStreams } from './text/terminal.js';
 import { checkTopic, usageMessage } from './usage.js';
 
 export interface ProgramInput {

@@ -1,13 +1,13 @@
 /** themis scan: entries in the order of their keys. */
 import { must } from '../../base/index.js';
 import type { Themis } from '../../engine/index.js';
-import type { CommandContext } from './command.js';
-import { encodeBytes, isTextEncoding, type TextEncoding } from './encoding.js';
-import { keyEncodingOf } from './key-argument.js';
-import { type ListedEntry, listEntries, rangeOf } from './key-range.js';
-import { fit, printable } from './text-width.js';
-import { bytesText } from './units-text.js';
-import { asBytes, throwIfAborted, withStore } from './with-store.js';
+import type { CommandContext } from './common/command.js';
+import { encodeBytes, isTextEncoding, type TextEncoding } from './common/encoding.js';
+import { keyEncodingOf } from './common/key-argument.js';
+import { type ListedEntry, listEntries, rangeOf } from './common/key-range.js';
+import { asBytes, throwIfAborted, withStore } from './common/with-store.js';
+import { fit, printable } from './text/text-width.js';
+import { bytesText } from './text/units-text.js';
 
 /** The printed form of an entry's value. */
 type ShownValue =

@@ -8,12 +8,12 @@ import type {
   StoreContents,
   StoreStatus,
 } from '../../shard/index.js';
-import type { Answer, CommandContext } from './command.js';
-import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './device-text.js';
-import { exitCodes } from './exit-codes.js';
-import { type Pair, renderPairs, renderTable } from './table.js';
-import { bytesText, countText, durationText, plural } from './units-text.js';
-import { withStore } from './with-store.js';
+import type { Answer, CommandContext } from './common/command.js';
+import { exitCodes } from './common/exit-codes.js';
+import { withStore } from './common/with-store.js';
+import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
+import { type Pair, renderPairs, renderTable } from './text/table.js';
+import { bytesText, countText, durationText, plural } from './text/units-text.js';
 
 interface StatusReport {
   readonly status: StoreStatus;

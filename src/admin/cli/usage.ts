@@ -2,7 +2,7 @@
 import type { CommanderError } from 'commander';
 import { ThemisError } from '../../base/index.js';
 import { nearestWord } from '../../config/index.js';
-import type { Command } from './command.js';
+import type { Command } from './common/command.js';
 
 /** Commands of Redis, Level, git and the shell, grouped with their equivalents here. */
 const synonyms: readonly (readonly string[])[] = [

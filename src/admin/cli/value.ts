@@ -1,13 +1,13 @@
 /** themis put, get and delete: one value. */
 import { must, ThemisError } from '../../base/index.js';
 import type { Themis } from '../../engine/index.js';
-import type { Answer, CommandContext } from './command.js';
-import { decodeText, encodeBytes, isTextEncoding } from './encoding.js';
-import { namedKey, statOf } from './key-argument.js';
-import { countedChunks } from './transfer.js';
-import { bytesText } from './units-text.js';
-import { fileSource, stdinSource, type ValueInput } from './value-source.js';
-import { asBytes, throwIfAborted, withStore } from './with-store.js';
+import type { Answer, CommandContext } from './common/command.js';
+import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
+import { namedKey, statOf } from './common/key-argument.js';
+import { countedChunks } from './common/transfer.js';
+import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
+import { asBytes, throwIfAborted, withStore } from './common/with-store.js';
+import { bytesText } from './text/units-text.js';
 
 export async function put(context: CommandContext): Promise<Answer> {
   const { terminal } = context;

@@ -2,14 +2,14 @@
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { ByteSocket, Timers } from '../../io/index.js';
-import type { PartialMessages } from '../server/partial-messages.js';
-import type { Peer, ServerStream } from '../server/server-stream.js';
+import type { Peer, ServerStream } from '../server-stream.js';
 import { ConnectionError } from './connection-error.js';
 import { writeReset } from './frame-output.js';
 import { errorCodes, flags, frameTypes, settings, windowBytesMax } from './frames.js';
 import type { HeaderBlock } from './header-blocks.js';
 import { Http2Connection } from './http2-connection.js';
 import { Http2ServerStream, type ServerStreamOwner } from './http2-server-stream.js';
+import type { PartialMessages } from './partial-messages.js';
 import { responseHeaders, trailersOf } from './response-headers.js';
 
 export interface Http2ServerConnectionOptions {

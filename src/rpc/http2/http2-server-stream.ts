@@ -1,13 +1,9 @@
 /** The server's end of a call. */
-import type { PartialMessages } from '../server/partial-messages.js';
-import type {
-  CallStatus,
-  Peer,
-  ServerStream,
-  ServerStreamListener,
-} from '../server/server-stream.js';
+
+import type { CallStatus, Peer, ServerStream, ServerStreamListener } from '../server-stream.js';
 import { type Header, headerOf } from './header-table.js';
 import { Http2Stream, type StreamOwner } from './http2-stream.js';
+import type { PartialMessages } from './partial-messages.js';
 
 export interface ServerStreamOwner extends StreamOwner {
   readonly peer: Peer;

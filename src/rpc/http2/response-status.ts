@@ -1,7 +1,7 @@
 /** How a call ended, as the server or something on the way to it says it. */
 import { messageOf, type StatusName, ThemisError } from '../../base/index.js';
 import { errorOf } from '../error-status.js';
-import type { CallStatus } from '../server/server-stream.js';
+import type { CallStatus } from '../server-stream.js';
 import { statusCodes } from '../status-codes.js';
 import { errorCodes } from './frames.js';
 import { type Header, headerOf } from './header-table.js';

@@ -9,7 +9,7 @@ import type { NodePlaces, NodeStart } from '../../metadata/index.js';
 import type { RpcClient } from '../client/rpc-client.js';
 import type { Method } from '../server/method.js';
 import { consensusService } from '../services/consensus-service.js';
-import { startText } from './node-start.js';
+import { startText } from '../services/node-start.js';
 import { PeerStream } from './peer-stream.js';
 
 export interface GrpcNetworkOptions {

@@ -3,12 +3,12 @@ import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import { statusOf } from '../error-status.js';
+import { overloaded } from '../http2/partial-messages.js';
+import type { CallStatus, ServerStream } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
 import { ListRun } from './list-run.js';
 import type { Method } from './method.js';
-import { overloaded } from './partial-messages.js';
 import { ServerCall, type ServerCallDeps } from './server-call.js';
-import type { CallStatus, ServerStream } from './server-stream.js';
 import { StreamPort } from './stream-port.js';
 import { UnaryRun } from './unary-run.js';
 

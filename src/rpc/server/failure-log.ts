@@ -3,9 +3,9 @@ import { isThemisError, messageOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { CallFailure } from '../../frames/index.js';
 import type { Clock } from '../../io/index.js';
+import { peerText } from '../server-stream.js';
 import { statusCodes } from '../status-codes.js';
 import type { Interceptor } from './call-runner.js';
-import { peerText } from './server-stream.js';
 
 /** Other failures are caused by the client, or are for the client to handle. */
 const reported: ReadonlySet<number> = new Set([

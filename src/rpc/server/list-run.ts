@@ -1,8 +1,8 @@
 /** A call with one request and many answers, made only as fast as the client reads them. */
 import { Waiters } from '../../base/index.js';
+import type { ServerStream, ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
-import type { ServerStream, ServerStreamListener } from './server-stream.js';
 import { wrongCount } from './unary-run.js';
 
 export class ListRun implements ServerStreamListener {

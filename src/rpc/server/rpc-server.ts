@@ -12,8 +12,8 @@ import {
   serverTls,
 } from '../credentials.js';
 import { Http2ServerConnection } from '../http2/http2-server-connection.js';
+import { PartialMessages } from '../http2/partial-messages.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
-import { PartialMessages } from './partial-messages.js';
 
 export interface RpcServerOptions extends CallRunnerOptions {
   readonly host: string;

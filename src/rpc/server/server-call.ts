@@ -2,7 +2,7 @@
 import type { Clock } from '../../io/index.js';
 import { statusOf } from '../error-status.js';
 import { startHeader } from '../http2/request-headers.js';
-import { type CallStatus, type Peer, type ServerStream, succeeded } from './server-stream.js';
+import { type CallStatus, type Peer, type ServerStream, succeeded } from '../server-stream.js';
 
 export interface ServerCallDeps {
   readonly clock: Clock;

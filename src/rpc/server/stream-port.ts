@@ -1,7 +1,7 @@
 /** The messages of a call, as a connection that carries frames. */
 import { type FramePort, noListener } from '../../io/index.js';
+import type { ServerStream, ServerStreamListener } from '../server-stream.js';
 import type { ServerCall } from './server-call.js';
-import type { ServerStream, ServerStreamListener } from './server-stream.js';
 
 export class StreamPort implements FramePort, ServerStreamListener {
   readonly #stream: ServerStream;

@@ -1,8 +1,8 @@
 /** A call with one request and one answer. */
 import { ThemisError } from '../../base/index.js';
+import type { ServerStream, ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
-import type { ServerStream, ServerStreamListener } from './server-stream.js';
 
 export class UnaryRun implements ServerStreamListener {
   readonly #method: MethodOf<'unary'>;

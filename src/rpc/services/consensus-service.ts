@@ -3,8 +3,8 @@ import { limits } from '../../config/index.js';
 import type { NodeStart } from '../../metadata/index.js';
 import { decodeBytesMessage } from '../bytes-message.js';
 import { ConsensusServiceDefinition } from '../generated/themis/v1/consensus.js';
-import { startOf } from '../network/node-start.js';
 import { type Method, port } from '../server/method.js';
+import { startOf } from './node-start.js';
 
 const service = ConsensusServiceDefinition;
 

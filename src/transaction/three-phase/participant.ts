@@ -5,7 +5,7 @@ import {
   type VotingAnswer,
   type VotingMessage,
   type VotingState,
-} from './messages.js';
+} from '../common/voting-messages.js';
 
 export interface Step {
   readonly state: VotingState;

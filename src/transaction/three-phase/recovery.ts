@@ -5,7 +5,7 @@
  * logged. The decision does not depend on time.
  */
 import { isThemisError, unreachable } from '../../base/index.js';
-import type { CommitVerdict, VotingAnswer, VotingMessage } from './messages.js';
+import type { CommitVerdict, VotingAnswer, VotingMessage } from '../common/voting-messages.js';
 
 /** The shards that a transaction writes. */
 export interface Voters {

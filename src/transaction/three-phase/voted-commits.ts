@@ -3,7 +3,7 @@
  * moment: those that a shard has written, and those whose attempt a majority has logged.
  */
 import { ThemisError } from '../../base/index.js';
-import type { VotingRecord } from '../record.js';
+import type { VotingRecord } from '../common/record.js';
 import { isMajority } from './recovery.js';
 
 interface VoteTally {

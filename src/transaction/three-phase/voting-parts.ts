@@ -7,13 +7,13 @@
  */
 import { assert, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
 import { pause, type TimerHandle, type Timers } from '../../io/index.js';
-import type { CommandOperation } from '../command-operations.js';
-import { type KeyLocks, keysLocked } from '../key-locks.js';
-import { nameOf } from '../key-span.js';
-import type { Reads } from '../recent-writes.js';
-import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../record.js';
-import type { TickWrite } from '../tick-writes.js';
-import type { TransactionPart } from '../unfinished-transactions.js';
+import type { CommandOperation } from '../common/command-operations.js';
+import { type KeyLocks, keysLocked } from '../common/key-locks.js';
+import { nameOf } from '../common/key-span.js';
+import type { Reads } from '../common/recent-writes.js';
+import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
+import type { TickWrite } from '../common/tick-writes.js';
+import type { TransactionPart } from '../common/unfinished-transactions.js';
 import {
   type CommitVerdict,
   coordinatorNumber,
@@ -21,10 +21,10 @@ import {
   type VotingAnswer,
   type VotingMessage,
   type VotingState,
-} from './messages.js';
+} from '../common/voting-messages.js';
+import type { VotingMeter } from '../metrics/voting-metrics.js';
 import { absent, step } from './participant.js';
 import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
-import type { VotingMeter } from './voting-metrics.js';
 
 /** Sends a message to a shard's current leader. */
 export type AskShard = (

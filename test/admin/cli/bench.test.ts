@@ -5,9 +5,9 @@ import { parseBenchArguments, suiteNames } from '../../../bench/main.js';
 import { overviewText } from '../../../src/admin/cli/bench/overview-text.js';
 import { benchWords } from '../../../src/admin/cli/bench/run.js';
 import { commands } from '../../../src/admin/cli/commands.js';
-import { Settings } from '../../../src/admin/cli/settings.js';
-import { createStyle } from '../../../src/admin/cli/style.js';
-import { textWidth } from '../../../src/admin/cli/text-width.js';
+import { Settings } from '../../../src/admin/cli/common/settings.js';
+import { createStyle } from '../../../src/admin/cli/text/style.js';
+import { textWidth } from '../../../src/admin/cli/text/text-width.js';
 import { must } from '../../../src/base/index.js';
 
 const command = must(

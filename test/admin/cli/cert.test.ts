@@ -6,7 +6,7 @@ import * as path from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readWholeFile } from '../../../src/admin/cli/read-file.js';
+import { readWholeFile } from '../../../src/admin/cli/common/read-file.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { Machine } from './in-process.js';
 import { runCli } from './spawn-cli.js';

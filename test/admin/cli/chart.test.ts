@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { bar, gauge, renderBars } from '../../../src/admin/cli/chart.js';
-import { textWidth } from '../../../src/admin/cli/text-width.js';
+import { bar, gauge, renderBars } from '../../../src/admin/cli/text/chart.js';
+import { textWidth } from '../../../src/admin/cli/text/text-width.js';
 
 test('a bar has eight steps a column', () => {
   assert.is(bar(8, 8, 4), '████');

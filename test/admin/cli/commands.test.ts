@@ -2,11 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { commands } from '../../../src/admin/cli/commands.js';
-import { engineFlags } from '../../../src/admin/cli/engine-flags.js';
-import { exitCodeMeanings } from '../../../src/admin/cli/exit-codes.js';
-import { flagName, flagSyntax } from '../../../src/admin/cli/flag.js';
-import { globalFlags } from '../../../src/admin/cli/global-flags.js';
-import { textWidth } from '../../../src/admin/cli/text-width.js';
+import { engineFlags } from '../../../src/admin/cli/common/engine-flags.js';
+import { exitCodeMeanings } from '../../../src/admin/cli/common/exit-codes.js';
+import { flagName, flagSyntax } from '../../../src/admin/cli/common/flag.js';
+import { globalFlags } from '../../../src/admin/cli/common/global-flags.js';
+import { textWidth } from '../../../src/admin/cli/text/text-width.js';
 import { Machine } from './in-process.js';
 
 const shown = commands.filter((command) => command.isHidden !== true);

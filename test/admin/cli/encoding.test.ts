@@ -7,7 +7,7 @@ import {
   encodeBytes,
   isTextEncoding,
   textEncodings,
-} from '../../../src/admin/cli/encoding.js';
+} from '../../../src/admin/cli/common/encoding.js';
 import { codeThrown } from '../../fixtures/failures.js';
 
 test('what is encoded decodes to the same bytes, in whatever encoding was used', () => {

@@ -5,9 +5,9 @@ import {
   demoEngineFlags,
   engineFlags,
   engineOptions,
-} from '../../../src/admin/cli/engine-flags.js';
-import { environmentName } from '../../../src/admin/cli/flag.js';
-import { resolveSettings } from '../../../src/admin/cli/settings.js';
+} from '../../../src/admin/cli/common/engine-flags.js';
+import { environmentName } from '../../../src/admin/cli/common/flag.js';
+import { resolveSettings } from '../../../src/admin/cli/common/settings.js';
 import { optionTable, validateOptions } from '../../../src/config/index.js';
 
 test('every option that a person can decide is a flag, with the engine’s own variable', () => {

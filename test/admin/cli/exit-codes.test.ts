@@ -1,7 +1,11 @@
 /** Exit codes of errors. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { exitCodeMeanings, exitCodeOf, exitCodes } from '../../../src/admin/cli/exit-codes.js';
+import {
+  exitCodeMeanings,
+  exitCodeOf,
+  exitCodes,
+} from '../../../src/admin/cli/common/exit-codes.js';
 import { type ErrorCode, ThemisError } from '../../../src/base/index.js';
 
 test('errors end with the code that is documented for them', () => {

@@ -9,7 +9,7 @@ import {
   flagSyntax,
   parseFlag,
   readParsed,
-} from '../../../src/admin/cli/flag.js';
+} from '../../../src/admin/cli/common/flag.js';
 
 const onOff: Flag = { key: 'keysOnly', kind: 'switch', description: '' };
 const text: Flag = { key: 'dir', kind: 'text', placeholder: 'folder', description: '' };

@@ -1,8 +1,8 @@
 /** Runs command lines inside the test's process, over memory: streams, files, stores. */
 import { Readable, Writable } from 'node:stream';
-import type { Command, CommandEnvironment } from '../../../src/admin/cli/command.js';
 import { commands } from '../../../src/admin/cli/commands.js';
-import type { ExitCode } from '../../../src/admin/cli/exit-codes.js';
+import type { Command, CommandEnvironment } from '../../../src/admin/cli/common/command.js';
+import type { ExitCode } from '../../../src/admin/cli/common/exit-codes.js';
 import { runProgram } from '../../../src/admin/cli/program.js';
 import { MiB, ThemisError } from '../../../src/base/index.js';
 import type { ThemisOptions } from '../../../src/config/index.js';

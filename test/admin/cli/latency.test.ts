@@ -1,7 +1,7 @@
 /** Latencies in constant memory. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { LatencyRecorder } from '../../../src/admin/cli/latency.js';
+import { LatencyRecorder } from '../../../src/admin/cli/text/latency.js';
 
 test('percentiles are those of what was recorded, to three digits', () => {
   const recorder = new LatencyRecorder();

@@ -3,7 +3,7 @@
 import { stripVTControlCharacters as plain } from 'node:util';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readWholeFile } from '../../../src/admin/cli/read-file.js';
+import { readWholeFile } from '../../../src/admin/cli/common/read-file.js';
 import { largeValue, machineWithLarge } from './in-process.js';
 
 const inStore = ['--dir', 'd', '--redundancy', '2+1'];

@@ -1,8 +1,8 @@
 /** The command line from end to end, with commands made for the test. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Command, RunCommand } from '../../../src/admin/cli/command.js';
-import { PipeClosed } from '../../../src/admin/cli/terminal.js';
+import type { Command, RunCommand } from '../../../src/admin/cli/common/command.js';
+import { PipeClosed } from '../../../src/admin/cli/text/terminal.js';
 import { ThemisError } from '../../../src/base/index.js';
 import { Machine, type RunOptions } from './in-process.js';
 

@@ -1,8 +1,8 @@
 /** Progress: drawn on terminals, silent elsewhere. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { startProgress } from '../../../src/admin/cli/progress.js';
-import { createTerminal } from '../../../src/admin/cli/terminal.js';
+import { startProgress } from '../../../src/admin/cli/text/progress.js';
+import { createTerminal } from '../../../src/admin/cli/text/terminal.js';
 import { ManualClock } from '../../doubles/index.js';
 import { Capture } from './in-process.js';
 

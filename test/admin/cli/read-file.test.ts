@@ -1,7 +1,7 @@
 /** Whole files. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { readWholeFile } from '../../../src/admin/cli/read-file.js';
+import { readWholeFile } from '../../../src/admin/cli/common/read-file.js';
 import { type FileSystem, nodeFileSystem } from '../../../src/io/index.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import { codeThrown } from '../../fixtures/failures.js';

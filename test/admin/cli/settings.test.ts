@@ -1,12 +1,12 @@
 /** Settings: which source wins, and what is refused. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Flag } from '../../../src/admin/cli/flag.js';
+import type { Flag } from '../../../src/admin/cli/common/flag.js';
 import {
   readSettingsFile,
   resolveSettings,
   settingWords,
-} from '../../../src/admin/cli/settings.js';
+} from '../../../src/admin/cli/common/settings.js';
 import { codeOf, messageOf } from '../../../src/base/index.js';
 import { Machine } from './in-process.js';
 

@@ -2,7 +2,11 @@
 import { Writable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { createTerminal, PipeClosed, tolerateBrokenPipe } from '../../../src/admin/cli/terminal.js';
+import {
+  createTerminal,
+  PipeClosed,
+  tolerateBrokenPipe,
+} from '../../../src/admin/cli/text/terminal.js';
 import { Capture } from './in-process.js';
 
 function open(tty: number | null, env: Record<string, string> = {}, color = true) {

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { fit, pad, printable, textWidth, wrap } from '../../../src/admin/cli/text-width.js';
+import { fit, pad, printable, textWidth, wrap } from '../../../src/admin/cli/text/text-width.js';
 
 const red = '\u001b[31mred\u001b[39m';
 

@@ -1,7 +1,7 @@
 /** How far a transfer is, in words. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { transferText } from '../../../src/admin/cli/transfer.js';
+import { transferText } from '../../../src/admin/cli/common/transfer.js';
 
 test('how far, how fast, and how long it will take', () => {
   const MiB = 2 ** 20;

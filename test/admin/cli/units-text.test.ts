@@ -8,7 +8,7 @@ import {
   plural,
   rateText,
   throughputText,
-} from '../../../src/admin/cli/units-text.js';
+} from '../../../src/admin/cli/text/units-text.js';
 
 test('bytes', () => {
   const cases: [number, string][] = [

@@ -10,7 +10,7 @@ import {
   type Vote,
   type VotingMessage,
   type VotingState,
-} from '../../../src/transaction/three-phase/messages.js';
+} from '../../../src/transaction/common/voting-messages.js';
 import { step } from '../../../src/transaction/three-phase/participant.js';
 import { findingOf, isMajority } from '../../../src/transaction/three-phase/recovery.js';
 

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../../src/base/index.js';
-import type { CommitVerdict } from '../../../src/transaction/three-phase/messages.js';
+import type { CommitVerdict } from '../../../src/transaction/common/voting-messages.js';
 import { VotedCommits } from '../../../src/transaction/three-phase/voted-commits.js';
 
 const position = { place: 0, shards: [1, 2, 3] };

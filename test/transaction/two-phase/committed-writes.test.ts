@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { StoreEntry } from '../../../src/state/index.js';
-import { encodeRecord, recordKey } from '../../../src/transaction/record.js';
-import { committedWrites } from '../../../src/transaction/two-phase/committed-writes.js';
+import { encodeRecord, recordKey } from '../../../src/transaction/common/record.js';
+import { committedWrites } from '../../../src/transaction/participant/committed-writes.js';
 
 const operations = [{ type: 'del', key: Buffer.from('k') }] as const;
 const home = encodeRecord({ kind: 'staged', home: 1, others: [2, 3], operations });

@@ -5,6 +5,7 @@
 import { isThemisError, must, ThemisError } from '../../../src/base/index.js';
 import { setImmediate } from '../../../src/io/index.js';
 import { MetricsArena } from '../../../src/telemetry/index.js';
+import type { WriteCheck } from '../../../src/transaction/common/write-check.js';
 import {
   type CommandOperation,
   type CommittingShard,
@@ -18,7 +19,6 @@ import {
   recordKeys,
   type TransactionPeer,
 } from '../../../src/transaction/index.js';
-import type { WriteCheck } from '../../../src/transaction/write-check.js';
 import { ManualClock, memoryTimers } from '../../doubles/index.js';
 
 interface Proposed {

@@ -1,8 +1,8 @@
 /** `themis backup`, `restore`, `export` and `import` as data. */
-import type { Command, CommandArgument } from '../command.js';
-import type { Flag } from '../flag.js';
-import { keyEncodingFlag, rangeFlags } from '../shared-flags.js';
-import { storeCommand } from '../store-command.js';
+import type { Command, CommandArgument } from '../common/command.js';
+import type { Flag } from '../common/flag.js';
+import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
+import { storeCommand } from '../common/store-command.js';
 
 const rate: Flag = {
   key: 'bytesPerSecond',

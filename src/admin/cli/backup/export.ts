@@ -1,9 +1,9 @@
 /** themis export */
 import { isThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
-import type { CommandContext } from '../command.js';
-import { rangeOf } from '../key-range.js';
-import { asBytes, throwIfAborted, withStore } from '../with-store.js';
+import type { CommandContext } from '../common/command.js';
+import { rangeOf } from '../common/key-range.js';
+import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
 
 export async function run(context: CommandContext): Promise<void> {

@@ -2,10 +2,10 @@
 import { isThemisError, KiB, ThemisError } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
 import type { Themis } from '../../../engine/index.js';
-import type { Answer, CommandContext } from '../command.js';
-import { plural } from '../units-text.js';
-import { fileSource, stdinSource } from '../value-source.js';
-import { asBytes, throwIfAborted, withStore } from '../with-store.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { fileSource, stdinSource } from '../common/value-source.js';
+import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
+import { plural } from '../text/units-text.js';
 import { type EntryLine, parseEntryLine } from './entry-line.js';
 import { type TextLine, textLines } from './text-lines.js';
 

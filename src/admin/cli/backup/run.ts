@@ -2,12 +2,12 @@
 import { ThemisError } from '../../../base/index.js';
 import { restore } from '../../../engine/index.js';
 import type { BackupOptions, BackupProgress, BackupReport } from '../../../recovery/index.js';
-import { absolute } from '../absolute.js';
-import type { Answer, CommandContext } from '../command.js';
-import { engineOptions } from '../engine-flags.js';
-import { startProgress } from '../progress.js';
-import { bytesText, countText, durationText, plural } from '../units-text.js';
-import { storeFolder, withStore } from '../with-store.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { engineOptions } from '../common/engine-flags.js';
+import { storeFolder, withStore } from '../common/with-store.js';
+import { startProgress } from '../text/progress.js';
+import { bytesText, countText, durationText, plural } from '../text/units-text.js';
 
 export function backup(context: CommandContext): Promise<Answer> {
   const [backup = ''] = context.words;

@@ -1,8 +1,8 @@
 /** The command `themis bench`, as data. */
-import type { Command } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import type { Flag } from '../flag.js';
-import { secondsFlag } from '../shared-flags.js';
+import type { Command } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import type { Flag } from '../common/flag.js';
+import { secondsFlag } from '../common/shared-flags.js';
 
 const { ok, failure, usage, unhealthy } = exitCodes;
 

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { codeOf, ThemisError } from '../../../base/index.js';
 import { packageFolder } from '../../../io/index.js';
-import type { CommandContext } from '../command.js';
-import { type ExitCode, exitCodes } from '../exit-codes.js';
-import { settingWords } from '../settings.js';
+import type { CommandContext } from '../common/command.js';
+import { type ExitCode, exitCodes } from '../common/exit-codes.js';
+import { settingWords } from '../common/settings.js';
 import { type OverviewRow, overviewText } from './overview-text.js';
 
 /** The part of the benchmarks that is used here. */

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { must, ThemisError } from '../../../base/index.js';
 import type { FileSystem } from '../../../io/index.js';
 import { identityOf } from '../../../security/index.js';
-import { absolute } from '../absolute.js';
-import type { CommandContext } from '../command.js';
+import { absolute } from '../common/absolute.js';
+import type { CommandContext } from '../common/command.js';
+import { readWholeFile } from '../common/read-file.js';
 import { writeText } from '../object/target-file.js';
-import { readWholeFile } from '../read-file.js';
 import type { Issued } from './issue-certificate.js';
 
 export const revokedHeader =

@@ -1,9 +1,9 @@
 /** The commands `themis cert ...` as data. */
 import { roles } from '../../../security/index.js';
-import type { Command } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import type { Flag } from '../flag.js';
-import { certsFlag } from '../shared-flags.js';
+import type { Command } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import type { Flag } from '../common/flag.js';
+import { certsFlag } from '../common/shared-flags.js';
 
 const { ok, failure, usage, unhealthy } = exitCodes;
 const exits = [ok, failure, usage];

@@ -11,8 +11,8 @@ import {
   roles,
   urisOf,
 } from '../../../security/index.js';
-import { absolute } from '../absolute.js';
-import type { Answer, CommandContext } from '../command.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
 import {
   certsFolder,
   clusterOf,

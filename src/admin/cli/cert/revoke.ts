@@ -3,8 +3,8 @@ import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { messageOf, ThemisError } from '../../../base/index.js';
 import { identityOf, identityText } from '../../../security/index.js';
-import { absolute } from '../absolute.js';
-import type { Answer, CommandContext } from '../command.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
 import { writeText } from '../object/target-file.js';
 import { certsFolder, readText, revokedHeader } from './certificate-files.js';
 

@@ -7,9 +7,9 @@ import {
   type CertificateIdentity,
   identityText,
 } from '../../../security/index.js';
-import type { Answer, CommandContext } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import { renderTable } from '../table.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { renderTable } from '../text/table.js';
 import { certsFolder } from './certificate-files.js';
 
 interface ShownCertificate {

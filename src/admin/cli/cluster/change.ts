@@ -1,7 +1,7 @@
 /** themis cluster leave and stay, themis node drain, themis shard move and split: the nodes carry them out. */
 import { ThemisError } from '../../../base/index.js';
-import type { Answer, CommandContext } from '../command.js';
-import { untilAborted } from '../with-store.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { untilAborted } from '../common/with-store.js';
 import { changeCluster, drainNode } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {

@@ -1,7 +1,7 @@
 /** The commands `themis cluster ...` as data. */
-import type { Command, CommandArgument } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import { connectionFlags } from '../shared-flags.js';
+import type { Command, CommandArgument } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { connectionFlags } from '../common/shared-flags.js';
 
 const { ok, failure, usage, unhealthy } = exitCodes;
 

@@ -23,8 +23,8 @@ import {
   statusOf,
 } from '../../../rpc/index.js';
 import { CertificateFolder } from '../../../security/index.js';
-import { certificatesOf } from '../certificates-of.js';
-import type { CommandContext } from '../command.js';
+import { certificatesOf } from '../common/certificates-of.js';
+import type { CommandContext } from '../common/command.js';
 import type { ClusterOverview, NodeView } from './verdict.js';
 
 interface ReachedCluster {

@@ -1,7 +1,7 @@
 /** themis cluster status: one sentence, then nodes and shards. themis shard list: shards only. */
-import type { Answer, CommandContext } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import { untilAborted } from '../with-store.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { untilAborted } from '../common/with-store.js';
 import { readCluster } from './read.js';
 import { clusterText, shardTable } from './text.js';
 import { stateOf, verdictOf } from './verdict.js';

@@ -1,7 +1,7 @@
 /** A cluster for people: a sentence, then its nodes and shards. */
-import { type Pair, renderPairs, renderTable } from '../table.js';
-import type { Terminal } from '../terminal.js';
-import { countText } from '../units-text.js';
+import { type Pair, renderPairs, renderTable } from '../text/table.js';
+import type { Terminal } from '../text/terminal.js';
+import { countText } from '../text/units-text.js';
 import { type ClusterOverview, type ClusterVerdict, stateOf } from './verdict.js';
 
 export function clusterText(

@@ -1,6 +1,6 @@
 /** Judges from the nodes' answers whether a cluster is healthy, and how many may still fail. */
 import type { NodeRecord } from '../../../metadata/index.js';
-import { countText, plural } from '../units-text.js';
+import { countText, plural } from '../text/units-text.js';
 
 export interface ClusterOverview {
   readonly clusterId: string;

@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { ThemisError } from '../../../base/index.js';
-import type { CommandContext } from '../command.js';
-import { throwIfAborted } from '../with-store.js';
+import type { CommandContext } from '../common/command.js';
+import { throwIfAborted } from '../common/with-store.js';
 
 const errorCharactersMax = 2000;
 

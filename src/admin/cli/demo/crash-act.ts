@@ -1,7 +1,7 @@
 /** Act 2: a writing process is killed, and every write that it saw acknowledged must be there. */
-import { demoEngineFlags } from '../engine-flags.js';
-import { settingWords } from '../settings.js';
-import { countText, durationText, plural } from '../units-text.js';
+import { demoEngineFlags } from '../common/engine-flags.js';
+import { settingWords } from '../common/settings.js';
+import { countText, durationText, plural } from '../text/units-text.js';
 import { Child } from './child.js';
 import { onStore, type Scene, say } from './scene.js';
 import { laneWrite, writerLanes } from './writer.js';

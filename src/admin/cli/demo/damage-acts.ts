@@ -7,8 +7,8 @@ import { inLanes, must, ThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import type { FileSystem, RandomStream } from '../../../io/index.js';
 import type { DeviceStatus } from '../../../shard/index.js';
-import { bytesText, countText, durationText, plural } from '../units-text.js';
-import { throwIfAborted } from '../with-store.js';
+import { throwIfAborted } from '../common/with-store.js';
+import { bytesText, countText, durationText, plural } from '../text/units-text.js';
 import { byteValues } from './ledger.js';
 import { now, onStore, type Scene, say, waitFor } from './scene.js';
 

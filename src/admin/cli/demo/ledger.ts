@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
-import { throwIfAborted } from '../with-store.js';
+import { throwIfAborted } from '../common/with-store.js';
 
 /** Null for a key that is not there. */
 type Digest = string | null;

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { inLanes, must } from '../../../base/index.js';
-import type { CommandContext } from '../command.js';
+import type { CommandContext } from '../common/command.js';
+import { settingWords } from '../common/settings.js';
 import { nodeEngineFlags } from '../node/flags.js';
-import { settingWords } from '../settings.js';
 import { Child } from './child.js';
 
 const host = '127.0.0.1';

@@ -5,8 +5,8 @@
 import { dirname, join } from 'node:path';
 import { inLanes, isThemisError, must } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
-import { durationText, plural } from '../units-text.js';
-import { useOpened } from '../with-store.js';
+import { useOpened } from '../common/with-store.js';
+import { durationText, plural } from '../text/units-text.js';
 import { byteValues, Ledger } from './ledger.js';
 import { NodeProcesses } from './node-processes.js';
 import { now, type Scene, say, waitFor } from './scene.js';

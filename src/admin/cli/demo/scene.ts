@@ -2,9 +2,9 @@
 
 import type { Themis } from '../../../engine/index.js';
 import { pause } from '../../../io/index.js';
-import type { CommandContext } from '../command.js';
-import { engineOptions } from '../engine-flags.js';
-import { throwIfAborted, useOpened } from '../with-store.js';
+import type { CommandContext } from '../common/command.js';
+import { engineOptions } from '../common/engine-flags.js';
+import { throwIfAborted, useOpened } from '../common/with-store.js';
 import type { Ledger } from './ledger.js';
 
 export interface Scene {

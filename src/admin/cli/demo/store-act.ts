@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { codeOf, inLanes, MiB } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import type { FileSystem } from '../../../io/index.js';
-import { LatencyRecorder } from '../latency.js';
-import { readWholeFile } from '../read-file.js';
-import { bytesText, countText, durationText, plural, rateText } from '../units-text.js';
+import { readWholeFile } from '../common/read-file.js';
+import { LatencyRecorder } from '../text/latency.js';
+import { bytesText, countText, durationText, plural, rateText } from '../text/units-text.js';
 import { byteValues } from './ledger.js';
 import { now, type Scene, say } from './scene.js';
 

@@ -7,8 +7,8 @@
  */
 import { createHash } from 'node:crypto';
 import { inLanes, KiB, must } from '../../../base/index.js';
-import type { CommandContext } from '../command.js';
-import { throwIfAborted, withStore } from '../with-store.js';
+import type { CommandContext } from '../common/command.js';
+import { throwIfAborted, withStore } from '../common/with-store.js';
 import { byteValues } from './ledger.js';
 
 export const writerLanes = 32;

@@ -1,8 +1,8 @@
 /** The commands `themis device ...`, and those that repair and scrub devices, as data. */
-import type { Command, CommandArgument } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import { forceFlag, keyArgument, keyEncodingFlag } from '../shared-flags.js';
-import { storeCommand } from '../store-command.js';
+import type { Command, CommandArgument } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { forceFlag, keyArgument, keyEncodingFlag } from '../common/shared-flags.js';
+import { storeCommand } from '../common/store-command.js';
 
 const numberArgument: CommandArgument = {
   name: 'number',
@@ -69,7 +69,7 @@ const remove = storeCommand('device remove', async () => (await import('./run.js
   ],
 });
 
-const scrub = storeCommand('scrub', async () => (await import('../repair-run.js')).scrub, {
+const scrub = storeCommand('scrub', async () => (await import('../common/repair-run.js')).scrub, {
   summary: 'read and verify all large values, and repair what is damaged',
   about:
     'Reads every fragment on every device at full speed, compares it with the digest in the log, ' +
@@ -83,19 +83,23 @@ const scrub = storeCommand('scrub', async () => (await import('../repair-run.js'
   ],
 });
 
-const repair = storeCommand('repair', async () => (await import('../repair-run.js')).repair, {
-  summary: 'rebuild missing fragments now',
-  about:
-    'Checks which fragments are missing from the devices, and rebuilds them. ' +
-    'An open store does so by itself; this command waits for the end. With a key it reads and ' +
-    'verifies that value alone. Ends with 3 when something could not be repaired.',
-  arguments: [{ ...keyArgument, isOptional: true }],
-  flags: [keyEncodingFlag],
-  examples: [
-    { line: 'themis repair --dir ./data', what: 'after a device was replaced' },
-    { line: 'themis repair video.mp4 --dir ./data', what: 'one value' },
-  ],
-  exits: [exitCodes.notFound],
-});
+const repair = storeCommand(
+  'repair',
+  async () => (await import('../common/repair-run.js')).repair,
+  {
+    summary: 'rebuild missing fragments now',
+    about:
+      'Checks which fragments are missing from the devices, and rebuilds them. ' +
+      'An open store does so by itself; this command waits for the end. With a key it reads and ' +
+      'verifies that value alone. Ends with 3 when something could not be repaired.',
+    arguments: [{ ...keyArgument, isOptional: true }],
+    flags: [keyEncodingFlag],
+    examples: [
+      { line: 'themis repair --dir ./data', what: 'after a device was replaced' },
+      { line: 'themis repair video.mp4 --dir ./data', what: 'one value' },
+    ],
+    exits: [exitCodes.notFound],
+  },
+);
 
 export const deviceCommands: readonly Command[] = [list, add, replace, remove, scrub, repair];

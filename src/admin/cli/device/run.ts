@@ -4,13 +4,13 @@ import { codeOfRedundancy } from '../../../blob/index.js';
 import { redundancyOf } from '../../../config/index.js';
 import type { Themis } from '../../../engine/index.js';
 import type { DeviceStatus } from '../../../shard/index.js';
-import { absolute } from '../absolute.js';
-import type { Answer, CommandContext } from '../command.js';
-import { deviceTable, sharedDriveText, surveyed } from '../device-text.js';
-import { repairAnswer, runRepair } from '../repair-run.js';
-import { wrap } from '../text-width.js';
-import { plural } from '../units-text.js';
-import { withStore } from '../with-store.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { repairAnswer, runRepair } from '../common/repair-run.js';
+import { withStore } from '../common/with-store.js';
+import { deviceTable, sharedDriveText, surveyed } from '../text/device-text.js';
+import { wrap } from '../text/text-width.js';
+import { plural } from '../text/units-text.js';
 
 const noteWidthMax = 100;
 

@@ -9,7 +9,7 @@ import { codeOf, messageOf } from '../../../base/index.js';
 import { checkVolumes, readTable, recognizeFolder } from '../../../device/index.js';
 import type { FileSystem } from '../../../io/index.js';
 import type { Kernel } from '../../../kernel/index.js';
-import { bytesText, countText, plural } from '../units-text.js';
+import { bytesText, countText, plural } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
 export interface DeviceCheck {

@@ -1,9 +1,9 @@
 /** The doctor's disk checks: file system, free space, and the cost of a sync. */
 import { codeOf, GiB, MiB } from '../../../base/index.js';
 import type { FileSystem } from '../../../io/index.js';
-import type { CommandContext } from '../command.js';
-import { readWholeFile } from '../read-file.js';
-import { bytesText, durationText } from '../units-text.js';
+import type { CommandContext } from '../common/command.js';
+import { readWholeFile } from '../common/read-file.js';
+import { bytesText, durationText } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 import { measureSyncs, type SyncCost } from './sync-cost.js';
 

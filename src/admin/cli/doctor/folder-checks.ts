@@ -35,9 +35,9 @@ import {
   recoverLog,
   segmentBytesOf,
 } from '../../../wal/index.js';
-import type { CommandContext } from '../command.js';
-import { bytesText, countText, plural } from '../units-text.js';
-import { kindOfFolder, useOpened } from '../with-store.js';
+import type { CommandContext } from '../common/command.js';
+import { kindOfFolder, useOpened } from '../common/with-store.js';
+import { bytesText, countText, plural } from '../text/units-text.js';
 import { checkDevices } from './device-checks.js';
 import { type Finding, fail, good, warn } from './finding.js';
 

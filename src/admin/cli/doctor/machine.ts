@@ -3,8 +3,8 @@ import { availableParallelism } from 'node:os';
 import { GiB } from '../../../base/index.js';
 import { memoryBytes } from '../../../config/index.js';
 import { howToBuild, loadCodingKernel, loadKernel } from '../../../kernel/index.js';
-import type { CommandContext } from '../command.js';
-import { bytesText, plural } from '../units-text.js';
+import type { CommandContext } from '../common/command.js';
+import { bytesText, plural } from '../text/units-text.js';
 import { type Finding, fail, good, warn } from './finding.js';
 
 /** The oldest Node.js that package.json allows. */

@@ -1,11 +1,11 @@
 /** themis doctor: findings about the machine and, with --dir, about a store. */
 
-import { absolute } from '../absolute.js';
-import type { Answer, CommandContext } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import type { Style } from '../style.js';
-import { pad, textWidth, wrap } from '../text-width.js';
-import { kindOfFolder, throwIfAborted } from '../with-store.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { kindOfFolder, throwIfAborted } from '../common/with-store.js';
+import type { Style } from '../text/style.js';
+import { pad, textWidth, wrap } from '../text/text-width.js';
 import { examineDisk } from './disk.js';
 import { type Finding, type Verdict, worst } from './finding.js';
 import { examineFolder } from './folder-checks.js';

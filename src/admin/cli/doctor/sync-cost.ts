@@ -11,9 +11,9 @@
 import { join } from 'node:path';
 import { KiB, messageOf } from '../../../base/index.js';
 import { alignedBytes, type FileHandle, setImmediate } from '../../../io/index.js';
-import type { CommandContext } from '../command.js';
-import { LatencyRecorder } from '../latency.js';
-import { throwIfAborted } from '../with-store.js';
+import type { CommandContext } from '../common/command.js';
+import { throwIfAborted } from '../common/with-store.js';
+import { LatencyRecorder } from '../text/latency.js';
 
 const modes = { direct: 'direct', dsync: 'dsync', fdatasync: 'none' } as const;
 export type MeasuredMode = keyof typeof modes;

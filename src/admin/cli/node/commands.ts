@@ -1,6 +1,6 @@
 /** The commands of a node that runs for long, as data. */
-import type { Command } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
+import type { Command } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
 import { nodeFlags } from './flags.js';
 
 const { ok, failure, usage, unhealthy } = exitCodes;

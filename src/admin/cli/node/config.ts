@@ -1,7 +1,7 @@
 /** themis config: every setting of a node, and where its value comes from. */
-import type { Answer, CommandContext } from '../command.js';
-import { globalFlags } from '../global-flags.js';
-import { renderTable } from '../table.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { globalFlags } from '../common/global-flags.js';
+import { renderTable } from '../text/table.js';
 import { nodeFlags } from './flags.js';
 
 export async function run({ settings }: CommandContext): Promise<Answer> {

@@ -1,6 +1,6 @@
 /** Output of a running node: lines for people, or one JSON object a line (`--log json`). */
-import type { CommandContext } from '../command.js';
-import { PipeClosed } from '../terminal.js';
+import type { CommandContext } from '../common/command.js';
+import { PipeClosed } from '../text/terminal.js';
 
 export interface ReportedEvent {
   /** Stable, for programs. */

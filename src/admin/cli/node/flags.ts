@@ -1,8 +1,8 @@
 /** Flags of a node; those of the engine that a cluster leaves to each node are among them. */
 import { limits } from '../../../config/index.js';
-import { engineFlags } from '../engine-flags.js';
-import type { Flag } from '../flag.js';
-import { insecureFlag } from '../shared-flags.js';
+import { engineFlags } from '../common/engine-flags.js';
+import type { Flag } from '../common/flag.js';
+import { insecureFlag } from '../common/shared-flags.js';
 
 const decidedByNode: ReadonlySet<string> = new Set([
   'syncMode',

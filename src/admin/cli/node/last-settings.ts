@@ -4,8 +4,8 @@
  */
 import { join } from 'node:path';
 import type { FileSystem } from '../../../io/index.js';
+import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
-import { readSettingsFile, type Settings, type SettingsFile } from '../settings.js';
 
 const fileName = 'settings.json';
 /** These are one choice: setting either one replaces both. */

@@ -1,10 +1,10 @@
 /** From the settings of `themis node` to the options of a node. */
 import { hostPortOf, ThemisError } from '../../../base/index.js';
 import type { NodeOptions, NodeStoreOptions } from '../../../cluster/index.js';
-import { certificatesOf } from '../certificates-of.js';
-import type { CommandContext } from '../command.js';
-import { engineOptions } from '../engine-flags.js';
-import { storeFolder } from '../with-store.js';
+import { certificatesOf } from '../common/certificates-of.js';
+import type { CommandContext } from '../common/command.js';
+import { engineOptions } from '../common/engine-flags.js';
+import { storeFolder } from '../common/with-store.js';
 import { nodeEngineFlags } from './flags.js';
 
 /** Throws THEMIS_USAGE for what is missing; the node checks the values. */

@@ -4,7 +4,7 @@
  */
 import { spawn } from 'node:child_process';
 import type { TimerHandle } from '../../../io/index.js';
-import type { CommandContext } from '../command.js';
+import type { CommandContext } from '../common/command.js';
 
 export class ServiceManager {
   readonly #context: CommandContext;

@@ -6,7 +6,7 @@
  *   -512     the last 512 bytes
  */
 import { ThemisError } from '../../../base/index.js';
-import { countText } from '../units-text.js';
+import { countText } from '../text/units-text.js';
 
 export interface ByteSpan {
   readonly start: number;

@@ -2,17 +2,17 @@
 import { ThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import type { ValueStat } from '../../../shard/index.js';
-import { absolute } from '../absolute.js';
-import type { Answer, CommandContext } from '../command.js';
-import { encodeBytes } from '../encoding.js';
-import { keyEncodingOf, namedKey, statOf } from '../key-argument.js';
-import { type ListedEntry, listEntries, rangeOf } from '../key-range.js';
-import { renderPairs } from '../table.js';
-import { fit, pad, printable } from '../text-width.js';
-import { startTransfer } from '../transfer.js';
-import { bytesText, countText, durationText, plural, throughputText } from '../units-text.js';
-import { fileSource, stdinSource } from '../value-source.js';
-import { throwIfAborted, withStore } from '../with-store.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { encodeBytes } from '../common/encoding.js';
+import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
+import { type ListedEntry, listEntries, rangeOf } from '../common/key-range.js';
+import { startTransfer } from '../common/transfer.js';
+import { fileSource, stdinSource } from '../common/value-source.js';
+import { throwIfAborted, withStore } from '../common/with-store.js';
+import { renderPairs } from '../text/table.js';
+import { fit, pad, printable } from '../text/text-width.js';
+import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
 import { byteSpan } from './byte-range.js';
 import { openTarget } from './target-file.js';
 

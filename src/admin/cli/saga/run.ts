@@ -1,9 +1,9 @@
 /** themis saga list, show and resume. */
 import { ThemisError } from '../../../base/index.js';
-import type { Answer, CommandContext } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import { type Pair, renderPairs, renderTable } from '../table.js';
-import { withStore } from '../with-store.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { withStore } from '../common/with-store.js';
+import { type Pair, renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];
 

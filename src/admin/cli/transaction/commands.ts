@@ -1,7 +1,7 @@
 /** The commands `themis transaction ...`, as data. */
-import type { Command, CommandArgument } from '../command.js';
-import { exitCodes } from '../exit-codes.js';
-import { storeCommand } from '../store-command.js';
+import type { Command, CommandArgument } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { storeCommand } from '../common/store-command.js';
 
 const idArgument: CommandArgument = {
   name: 'id',

@@ -1,8 +1,8 @@
 /** themis transaction list, show and resolve. */
 import { ThemisError } from '../../../base/index.js';
-import type { Answer, CommandContext } from '../command.js';
-import { renderPairs, renderTable } from '../table.js';
-import { withStore } from '../with-store.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { withStore } from '../common/with-store.js';
+import { renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'PROTOCOL', 'STATE', 'SHARDS', 'AGE', 'WAITING'];
 

@@ -8,7 +8,7 @@ import {
   stateOf,
   verdictOf,
 } from '../../../../src/admin/cli/cluster/verdict.js';
-import { createTerminal } from '../../../../src/admin/cli/terminal.js';
+import { createTerminal } from '../../../../src/admin/cli/text/terminal.js';
 import { must } from '../../../../src/base/index.js';
 import { Capture } from '../in-process.js';
 

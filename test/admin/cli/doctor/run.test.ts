@@ -5,7 +5,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type Finding, fail, good, warn } from '../../../../src/admin/cli/doctor/finding.js';
 import { report } from '../../../../src/admin/cli/doctor/run.js';
-import { createStyle } from '../../../../src/admin/cli/style.js';
+import { createStyle } from '../../../../src/admin/cli/text/style.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { runCli } from '../spawn-cli.js';
 

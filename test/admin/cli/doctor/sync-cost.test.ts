@@ -1,7 +1,7 @@
 /** What a sync costs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { CommandContext } from '../../../../src/admin/cli/command.js';
+import type { CommandContext } from '../../../../src/admin/cli/common/command.js';
 import { measureSyncs } from '../../../../src/admin/cli/doctor/sync-cost.js';
 import { codeOf } from '../../../../src/base/index.js';
 import {

@@ -1,0 +1,177 @@
+/** Opens the store that a command names, runs something on it, and always closes it again. */
+import { codeOf, isThemisError, messageOf, ThemisError } from '../../../base/index.js';
+import { limits } from '../../../config/index.js';
+import type { Themis, Unattached } from '../../../engine/index.js';
+import type { FileSystem } from '../../../io/index.js';
+import { Deadline } from '../../../resilience/index.js';
+import { absolute } from './absolute.js';
+import { certificatesOf } from './certificates-of.js';
+import type { CommandContext } from './command.js';
+import { engineFlags, engineOptions } from './engine-flags.js';
+import { flagName } from './flag.js';
+import { globalFlags } from './global-flags.js';
+
+/** Keys and values of the command line are bytes. */
+export const asBytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
+
+/** The folder given by `--dir`, absolute. Throws THEMIS_USAGE when none was given. */
+export function storeFolder(context: CommandContext): string {
+  return absolute(context, context.settings.requiredText('dir', globalFlags));
+}
+
+/**
+ * `createIfMissing` is for commands that store something: for others a mistyped folder must not
+ * become a new, empty store.
+ */
+export async function withStore<T>(
+  context: CommandContext,
+  use: (store: Themis) => Promise<T>,
+  { createIfMissing = false } = {},
+): Promise<T> {
+  const endpoints = endpointsOf(context);
+  if (endpoints !== null) return useOpened(connected(context, endpoints), use);
+  const folder = storeFolder(context);
+  const { fileSystem } = context.environment;
+  const kind = kindOfFolder(fileSystem, folder);
+  if (kind === null && !createIfMissing) throw noStore(folder, 'does not exist');
+  if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
+  const opening = openOrAttach(context, folder, createIfMissing).catch((error: unknown) => {
+    const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
+    // The engine's message names an option that the command line does not have.
+    throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
+  });
+  return useOpened(opening, use);
+}
+
+/** False for a folder that may not be listed. */
+function isEmpty(fileSystem: FileSystem, folder: string): boolean {
+  try {
+    return fileSystem.list(folder).length === 0;
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
+}
+
+/** Folder, file or other; null when the path leads to nothing. Throws THEMIS_FOLDER_INVALID. */
+export function kindOfFolder(fileSystem: FileSystem, folder: string): string | null {
+  try {
+    return fileSystem.stat(folder)?.kind ?? null;
+  } catch (error) {
+    const message = `${folder} cannot be reached (${messageOf(error)}); check --dir and permissions`;
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);
+  }
+}
+
+/** `--endpoints`; null when a folder was meant. Throws THEMIS_USAGE for both. */
+function endpointsOf({ settings }: CommandContext): string | null {
+  const endpoints = settings.text('endpoints') || null;
+  const [ofNodes, ofFolder] = [settings.source('endpoints'), settings.source('dir')];
+  if (endpoints === null || ofFolder === null) return endpoints;
+  // Flags win over the environment.
+  if (ofNodes !== 'flag' && ofFolder === 'flag') return null;
+  if (ofNodes === 'flag' && ofFolder !== 'flag') return endpoints;
+  const message = '--dir and --endpoints exclude each other: a store is a folder or a cluster';
+  throw new ThemisError('THEMIS_USAGE', message);
+}
+
+function connected(context: CommandContext, endpoints: string): Promise<Themis> {
+  noteUnused(context, 'the store is a cluster');
+  const certificates = certificatesOf(context);
+  const options = certificates === null ? { insecure: true } : { certificates };
+  return context.environment.connectStore(endpoints, options);
+}
+
+/** The system's codes for a read-only disk, and for a folder without permission to write. */
+const unwritable: ReadonlySet<string | undefined> = new Set(['EROFS', 'EACCES', 'EPERM']);
+
+/** Concurrent commands take turns on the folder; an application that has it open shares it. */
+async function openOrAttach(
+  context: CommandContext,
+  folder: string,
+  createIfMissing: boolean,
+): Promise<Themis> {
+  const { clock } = context.environment;
+  let deadline = Deadline.after(clock, limits.folderWaitMs);
+  for (;;) {
+    try {
+      return await opened(context, folder, createIfMissing);
+    } catch (error) {
+      if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
+      const store = await attached(context, folder);
+      if (typeof store === 'object') return store;
+      if (store === 'ended') deadline = Deadline.after(clock, limits.folderWaitMs);
+      if (deadline.isPassed) throw unanswered(folder, error);
+    }
+  }
+}
+
+/** A folder that cannot be written can still be read. */
+async function opened(
+  { environment, settings }: CommandContext,
+  folder: string,
+  createIfMissing: boolean,
+): Promise<Themis> {
+  const options = engineOptions(settings);
+  try {
+    return await environment.openStore(folder, { ...options, createIfMissing });
+  } catch (error) {
+    const isUnwritable = isThemisError(error) && unwritable.has(codeOf(error.cause));
+    if (createIfMissing || !isUnwritable) throw error;
+    return environment.openStore(folder, { ...options, readOnly: true });
+  }
+}
+
+function unanswered(folder: string, { code, message }: ThemisError): ThemisError {
+  const advice = 'it may be busy, or run an older Themis';
+  return new ThemisError(code, `${message} No process answered for ${folder}: ${advice}.`);
+}
+
+/** Attaches to the process that has the store open. That process's options apply. */
+async function attached(context: CommandContext, folder: string): Promise<Themis | Unattached> {
+  const store = await context.environment.attachStore(folder);
+  if (typeof store === 'string') return store;
+  noteUnused(context, 'another process has the store open');
+  return store;
+}
+
+/** The options of a store are chosen where it is opened. */
+function noteUnused({ settings, terminal }: CommandContext, why: string): void {
+  const given = engineFlags.filter(({ key }) => settings.source(key) === 'flag');
+  if (given.length === 0) return;
+  const names = given.map(flagName).join(', ');
+  terminal.note(`note: ${why}; ${names} changes nothing\n`);
+}
+
+function noStore(folder: string, what: string): ThemisError {
+  const advice = 'check --dir, or create a store with themis put';
+  return new ThemisError('THEMIS_FOLDER_INVALID', `${folder} ${what}; ${advice}`);
+}
+
+/** Runs something on a store as soon as it is open, and closes it whatever happens. */
+export async function useOpened<T>(
+  opening: Promise<Themis> | Themis,
+  use: (store: Themis) => Promise<T>,
+): Promise<T> {
+  const store = await opening;
+  try {
+    return await use(store);
+  } finally {
+    await store.close();
+  }
+}
+
+/** Waits for work that cannot be stopped, but no longer than until Ctrl-C: THEMIS_ABORTED. */
+export function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'interrupted'));
+    if (signal.aborted) abort();
+    signal.addEventListener('abort', abort, { once: true });
+    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
+  });
+}
+
+/** Throws THEMIS_ABORTED after Ctrl-C. */
+export function throwIfAborted(signal: AbortSignal): void {
+  if (signal.aborted) throw new ThemisError('THEMIS_ABORTED', 'interrupted');
+}

@@ -1,0 +1,109 @@
+/** Devices of large values, in words and tables. */
+
+import type { Themis } from '../../../engine/index.js';
+import type { FileSystem } from '../../../io/index.js';
+import type { DeviceStatus } from '../../../shard/index.js';
+import type { Style } from './style.js';
+import { type Column, renderTable } from './table.js';
+import { bytesText, countText, plural } from './units-text.js';
+
+/** `healthy`, `failed, replaced`, `healthy spare`; coloured by what it means. */
+export function stateText({ state, role }: DeviceStatus, style: Style): string {
+  switch (role) {
+    case 'active':
+      return painted(state, state, style);
+    case 'spare':
+      return painted(state, `${state} spare`, style);
+    case 'replaced':
+      return painted(state, `${state}, replaced`, style);
+  }
+}
+
+const columns: readonly Column[] = [
+  { title: 'Device', align: 'right' },
+  { title: 'State' },
+  { title: 'Fragments', align: 'right' },
+  { title: 'Holds', align: 'right' },
+  { title: 'To free', align: 'right' },
+  { title: 'Free', align: 'right' },
+  { title: 'Folder' },
+];
+
+/** One row a device, followed by the reason for each unhealthy one. */
+export function deviceTable(devices: readonly DeviceStatus[], style: Style): string {
+  const rows = devices.map((device) => [
+    String(device.number),
+    stateText(device, style),
+    countText(device.fragments),
+    bytesText(device.liveBytes),
+    bytesText(device.deadBytes),
+    device.state === 'failed' ? '-' : bytesText(device.freeBytes),
+    device.path,
+  ]);
+  const reasons = devices
+    .filter(({ state }) => state !== 'healthy')
+    .map(({ number, state, why }) => `device ${number} is ${state}: ${why}\n`);
+  return renderTable(columns, rows) + reasons.join('');
+}
+
+/** `5 healthy, 1 failed, 1 spare`. */
+export function deviceCounts(devices: readonly DeviceStatus[]): string {
+  const states = ['healthy', 'degraded', 'rebuilding', 'failed'] as const;
+  const active = devices.filter(({ role }) => role !== 'spare');
+  const parts = states
+    .map((state) => ({ state, count: active.filter((one) => one.state === state).length }))
+    .filter(({ count }) => count > 0)
+    .map(({ state, count }) => `${countText(count)} ${state}`);
+  const spares = devices.length - active.length;
+  return [...parts, ...(spares === 0 ? [] : [plural(spares, 'spare')])].join(', ');
+}
+
+/**
+ * A warning about devices that share a file system; null if each has its own, or if there is only
+ * one. Ignores missing folders.
+ */
+export function sharedDriveText(
+  fileSystem: FileSystem,
+  devices: readonly DeviceStatus[],
+): string | null {
+  const present = devices.filter(
+    ({ state, path }) => state !== 'failed' && fileSystem.stat(path)?.kind === 'directory',
+  );
+  const groups = new Map<string, number[]>();
+  for (const { number, path } of present) {
+    const { fileSystemId } = fileSystem.space(path);
+    groups.set(fileSystemId, [...(groups.get(fileSystemId) ?? []), number]);
+  }
+  const shared = [...groups.values()].filter((numbers) => numbers.length > 1);
+  if (shared.length === 0) return null;
+  if (groups.size === 1) {
+    return (
+      `all ${present.length} devices are folders on one file system: that protects from rot and ` +
+      'lost files, not from a lost drive'
+    );
+  }
+  const lists = shared.map((numbers) => numbers.join(', ')).join('; ');
+  return `devices ${lists} share a file system: a drive that is lost takes all of them`;
+}
+
+function painted(state: DeviceStatus['state'], text: string, style: Style): string {
+  switch (state) {
+    case 'healthy':
+      return style.good(text);
+    case 'degraded':
+    case 'rebuilding':
+      return style.warn(text);
+    case 'failed':
+      return style.bad(text);
+  }
+}
+
+/**
+ * Resolves when the survey of the devices has ended. Repairs that it starts continue afterwards.
+ */
+export async function surveyed(store: Themis): Promise<void> {
+  if ((await store.devices()).length === 0) return;
+  await new Promise<void>((resolve, reject) => {
+    store.repair({ onProgress: () => resolve() }).then(() => resolve(), reject);
+  });
+}

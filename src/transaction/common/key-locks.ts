@@ -1,0 +1,207 @@
+/**
+ * A shard's locks for cross-shard transactions: exclusive for written keys, shared for read keys
+ * and ranges. They are held from prepare until commit or abort.
+ *
+ * A lock ends in two steps. Once the transaction's end is proposed, others may write the keys.
+ * Readers of the committed state wait until that end is committed, because other shards may already
+ * show the transaction.
+ */
+import { assert, must, ThemisError } from '../../base/index.js';
+import type { KeyRange } from '../../state/index.js';
+import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
+import type { Reads } from './recent-writes.js';
+
+export interface LockedKeys {
+  readonly writes: readonly string[];
+  /** Keys and ranges that were read; keys that are also written may be omitted. */
+  readonly reads: Reads;
+}
+
+interface Lock {
+  readonly writes: readonly string[];
+  /** In ascending order, without overlap. */
+  readonly spans: readonly KeySpan[];
+  readonly readNames: ReadonlySet<string>;
+  readonly waiting: (() => void)[];
+}
+
+const noSpans: readonly KeySpan[] = [];
+const noNames: ReadonlySet<string> = new Set();
+
+export class KeyLocks {
+  /** Called when others may write keys that were locked. */
+  released: () => void = () => undefined;
+  /** Called with the change in the number of waiters. */
+  blocked: (change: number) => void = () => undefined;
+  readonly #locks = new Map<string, Lock>();
+  readonly #writers = new Map<string, Lock>();
+  /** How many transactions have read a key. */
+  readonly #readers = new Map<string, number>();
+  /** Locks with ranges. */
+  readonly #ranges = new Set<Lock>();
+  /** Index of the proposed write, by key, until it is committed. */
+  readonly #ending = new Map<string, number>();
+
+  /** While false, writers can skip the lock check. */
+  get areHeld(): boolean {
+    return this.#locks.size > 0;
+  }
+
+  /** While true, readers of the committed state can skip the lock check. */
+  get isEmpty(): boolean {
+    return this.#locks.size === 0 && this.#ending.size === 0;
+  }
+
+  /** Locks keys for a transaction, or returns false when one of them is locked by another. */
+  take(transaction: string, keys: LockedKeys): boolean {
+    if (!this.mayTake(keys)) return false;
+    this.restore(transaction, keys);
+    return true;
+  }
+
+  /** False while another transaction has locked one of the keys. */
+  mayTake({ writes, reads }: LockedKeys): boolean {
+    if (this.#locks.size === 0) return true;
+    for (const name of writes) if (!this.isWritable(name)) return false;
+    return this.isReadable(reads);
+  }
+
+  /** Takes locks without a conflict check, as an earlier leader held them. */
+  restore(transaction: string, { writes, reads }: LockedKeys): void {
+    const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
+    const [firstRead] = reads.keys;
+    const readNames = firstRead === undefined ? noNames : new Set(reads.keys);
+    const lock: Lock = { writes, readNames, spans, waiting: [] };
+    this.#locks.set(transaction, lock);
+    for (const name of writes) this.#writers.set(name, lock);
+    for (const name of lock.readNames) this.#readers.set(name, (this.#readers.get(name) ?? 0) + 1);
+    if (lock.spans.length > 0) this.#ranges.add(lock);
+  }
+
+  /** Others may write the keys. `endsAt`: index of the transaction's own write of them. */
+  release(transaction: string, endsAt: number | null): void {
+    const lock = this.#locks.get(transaction);
+    if (lock === undefined) return;
+    this.#locks.delete(transaction);
+    for (const name of lock.writes) {
+      this.#writers.delete(name);
+      if (endsAt !== null) this.#ending.set(name, endsAt);
+    }
+    for (const name of lock.readNames) {
+      const others = must(this.#readers.get(name), 'a read lock is counted') - 1;
+      if (others === 0) this.#readers.delete(name);
+      else this.#readers.set(name, others);
+    }
+    this.#ranges.delete(lock);
+    const locked = this.#writers.size + this.#readers.size + this.#ranges.size;
+    assert(this.#locks.size > 0 || locked === 0, 'no key stays locked without a transaction');
+    for (const resolve of lock.waiting) resolve();
+    this.released();
+  }
+
+  /** The write at `endsAt` is committed. */
+  ended(writes: readonly string[], endsAt: number): void {
+    for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
+  }
+
+  /** Drops all locks when this replica loses leadership. */
+  reset(): void {
+    const locks = [...this.#locks.values()];
+    this.#locks.clear();
+    this.#writers.clear();
+    this.#readers.clear();
+    this.#ranges.clear();
+    this.#ending.clear();
+    for (const { waiting } of locks) for (const resolve of waiting) resolve();
+  }
+
+  /** False while a write of the key has to wait. */
+  isWritable(name: string): boolean {
+    if (this.#writers.has(name) || this.#readers.has(name)) return false;
+    for (const { spans } of this.#ranges) if (isInSpans(name, spans)) return false;
+    return true;
+  }
+
+  /** True while a transaction writes the key. */
+  isWritten(name: string): boolean {
+    return this.#writers.has(name);
+  }
+
+  /** False while a transaction writes one of these keys. */
+  isReadable({ keys, spans }: Reads): boolean {
+    if (this.#writers.size === 0) return true;
+    for (const name of keys) if (this.#writers.has(name)) return false;
+    if (spans.length === 0) return true;
+    const disjoint = joined(spans);
+    for (const name of this.#writers.keys()) if (isInSpans(name, disjoint)) return false;
+    return true;
+  }
+
+  /** Resolves when the current write locks on these keys are released. */
+  async whenReleased(names: Iterable<string>): Promise<void> {
+    const locks = new Set<Lock>();
+    for (const name of names) this.#addWriter(locks, name);
+    if (locks.size > 0) await this.#released(locks);
+  }
+
+  /** Resolves when the locks that now conflict with these keys are released; null without any. */
+  whenFree({ writes, reads }: LockedKeys): Promise<void> | null {
+    if (this.#locks.size === 0) return null;
+    const { keys, spans } = reads;
+    const locks = new Set<Lock>();
+    const isRead = this.#ranges.size > 0 || writes.some((name) => this.#readers.has(name));
+    if (spans.length === 0 && !isRead) {
+      for (const name of writes) this.#addWriter(locks, name);
+      for (const name of keys) this.#addWriter(locks, name);
+      return locks.size === 0 ? null : this.#released(locks);
+    }
+    const disjoint = joined(spans);
+    for (const lock of this.#locks.values()) {
+      const hasRead = (name: string) => lock.readNames.has(name) || isInSpans(name, lock.spans);
+      const isInTheWay =
+        writes.some((name) => this.#writers.get(name) === lock || hasRead(name)) ||
+        Array.from(keys).some((name) => this.#writers.get(name) === lock) ||
+        lock.writes.some((name) => isInSpans(name, disjoint));
+      if (isInTheWay) locks.add(lock);
+    }
+    return locks.size === 0 ? null : this.#released(locks);
+  }
+
+  /** The write-locked keys in a range. */
+  writesIn(range: KeyRange): string[] {
+    return [...this.#writers.keys()].filter((name) => isInRange(name, range));
+  }
+
+  /** How many reads and transactions wait for a transaction. */
+  waitingFor(transaction: string): number {
+    return this.#locks.get(transaction)?.waiting.length ?? 0;
+  }
+
+  /** Index up to which the log has to be committed before the keys can be read; 0 for any. */
+  endOf(names: Iterable<string>): number {
+    let end = 0;
+    if (this.#ending.size === 0) return end;
+    for (const name of names) end = Math.max(end, this.#ending.get(name) ?? 0);
+    return end;
+  }
+
+  #addWriter(locks: Set<Lock>, name: string): void {
+    const lock = this.#writers.get(name);
+    if (lock !== undefined) locks.add(lock);
+  }
+
+  async #released(locks: ReadonlySet<Lock>): Promise<void> {
+    const all = Array.from(locks, ({ waiting }) => {
+      return new Promise<void>((resolve) => waiting.push(resolve));
+    });
+    this.blocked(1);
+    await Promise.all(all);
+    this.blocked(-1);
+  }
+}
+
+/** For a transaction whose keys another one has locked, or that has lost its own locks. */
+export function keysLocked(): ThemisError {
+  const message = 'Another transaction has locked a key; this one has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+}

@@ -1,0 +1,138 @@
+/**
+ * Unfinished cross-shard transactions, assembled from each shard's parts. Shards are read at
+ * different times, so the list is not a snapshot.
+ */
+import { ThemisError } from '../../base/index.js';
+import type { ProtocolName } from './cross-shard-commit.js';
+
+/** One shard's part of a transaction. */
+export interface TransactionPart {
+  readonly id: string;
+  /** Rises with each part at a leader; the next page begins after the last number. */
+  readonly number: number;
+  readonly protocol: ProtocolName;
+  readonly state: TransactionStatus['state'];
+  /** The shard that decides, or the first of several; null for this one. */
+  readonly home: number | null;
+  /** Other shards that it writes, as far as this shard has recorded them. */
+  readonly others: readonly number[];
+  readonly ageMs: number;
+  readonly waiting: number;
+}
+
+/** A page begins after a number, or is about one transaction. */
+export type PartsWanted = { readonly after: number } | { readonly id: string };
+
+export interface PartsOfShard {
+  /** In the order of their numbers, `unfinishedPageParts` at most. */
+  parts(wanted: PartsWanted): Promise<readonly TransactionPart[]>;
+  /**
+   * Ends the shard's part of a transaction according to its protocol. Resolves to whether the
+   * transaction is committed, or null when the shard has no part.
+   */
+  resolve(transaction: string): Promise<boolean | null>;
+}
+
+/** Status of an unfinished cross-shard transaction. */
+export interface TransactionStatus {
+  readonly id: string;
+  readonly protocol: ProtocolName;
+  /**
+   * `preparing`: it holds locks and may still abort. `prepared`: the same, and the deciding shard
+   * has no part of it. `committed`: some shards have yet to write.
+   */
+  readonly state: 'preparing' | 'prepared' | 'committed';
+  /** The shard that decides, or the first of several that do. */
+  readonly home: number;
+  /** Shards that have a lock or a record of it. */
+  readonly shards: readonly number[];
+  /** Milliseconds since the current leaders first saw it. */
+  readonly ageMs: number;
+  /** Reads and transactions that wait for its keys. */
+  readonly waiting: number;
+}
+
+export type TransactionOutcome = 'committed' | 'aborted';
+
+export interface UnfinishedTransactions {
+  /** The oldest first, `unfinishedListed` at most. */
+  list(): Promise<TransactionStatus[]>;
+  /** Undefined for an unknown or ended transaction. */
+  get(id: string): Promise<TransactionStatus | undefined>;
+  /**
+   * Ends a transaction now; otherwise that happens automatically within seconds. The deciding shard
+   * determines the outcome: an uncommitted transaction is aborted, and its callback runs again if a
+   * caller still waits for it. Rejects with THEMIS_TRANSACTION_ENDED when it has ended, and with
+   * THEMIS_UNAVAILABLE while that shard does not answer.
+   */
+  resolve(id: string): Promise<TransactionOutcome>;
+}
+
+/** Maximum parts in a page. */
+export const unfinishedPageParts = 1_000;
+/** Maximum transactions in a list. */
+const unfinishedListed = 10_000;
+
+export function unfinishedOver(
+  shards: () => ReadonlyMap<number, PartsOfShard>,
+): UnfinishedTransactions {
+  const partsOf = async (id: string | null): Promise<TransactionStatus[]> => {
+    const found = new Map<string, TransactionStatus>();
+    const reads = Array.from(shards(), async ([shard, parts]) => {
+      for await (const part of id === null ? allParts(parts) : await parts.parts({ id })) {
+        found.set(part.id, withPart(found.get(part.id), shard, part));
+      }
+    });
+    await Promise.all(reads);
+    const oldest = [...found.values()].sort((a, b) => b.ageMs - a.ageMs);
+    return oldest.slice(0, unfinishedListed);
+  };
+  return {
+    list: () => partsOf(null),
+    get: async (id) => (await partsOf(id))[0],
+    resolve: async (id) => {
+      const answers = await Promise.allSettled(
+        Array.from(shards().values(), (shard) => shard.resolve(id)),
+      );
+      // All shards with a part give the same answer. The others may lack a leader.
+      for (const answer of answers) {
+        if (answer.status === 'fulfilled' && answer.value !== null) {
+          return answer.value ? 'committed' : 'aborted';
+        }
+      }
+      for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+      const message = `No shard has anything of transaction ${id}: it has ended, or never was.`;
+      throw new ThemisError('THEMIS_TRANSACTION_ENDED', message);
+    },
+  };
+}
+
+async function* allParts(shard: PartsOfShard): AsyncGenerator<TransactionPart> {
+  let after = 0;
+  for (let count = 0; count < unfinishedListed; count += unfinishedPageParts) {
+    const page = await shard.parts({ after });
+    yield* page;
+    if (page.length < unfinishedPageParts) return;
+    after = page.at(-1)?.number ?? 0;
+  }
+}
+
+/** The deciding shard's state takes precedence; waiters are summed over all shards. */
+function withPart(
+  known: TransactionStatus | undefined,
+  shard: number,
+  { id, protocol, state, home, others, ageMs, waiting }: TransactionPart,
+): TransactionStatus {
+  const shards = new Set([shard, ...others, ...(known?.shards ?? [])]);
+  const isCommitted = state === 'committed' || known?.state === 'committed';
+  const first = home === null || known === undefined ? state : known.state;
+  return {
+    id,
+    protocol,
+    state: isCommitted ? 'committed' : first,
+    home: home ?? shard,
+    shards: [...shards].sort((a, b) => a - b),
+    ageMs: Math.max(ageMs, known?.ageMs ?? 0),
+    waiting: waiting + (known?.waiting ?? 0),
+  };
+}

@@ -1,0 +1,53 @@
+/**
+ * Commits a transaction that writes several shards after one round of their logs:
+ *
+ *   1  all shards lock the keys that it writes, in memory
+ *   2  shards that were only read confirm that the reads are committed
+ *   3  all shards log their parts                     it is committed when all of them have
+ *   4  all shards write, in one tick                  the caller has its answer
+ *   5  their records are deleted when all of that is committed
+ *
+ * No shard logs its part before all have locked their keys. So a shard that has neither lock nor
+ * record of a transaction never will log a part, and needs no abort record.
+ */
+import {
+  abortAll,
+  type CrossShardCommit,
+  finishAll,
+  ignoreThemisError,
+  isRefused,
+  nothingWritten,
+} from '../common/cross-shard-commit.js';
+
+export async function commitInOneRound(commit: CrossShardCommit): Promise<void> {
+  const { name, home, others, confirmReads } = commit;
+  const shards = [home, ...others];
+  try {
+    // The same order for all, so that one of two conflicting transactions proceeds.
+    for (const shard of shards) {
+      const locked = shard.lock(name);
+      if (locked !== null) await locked;
+    }
+    if (confirmReads !== null) await confirmReads();
+  } catch (error) {
+    abortAll(commit);
+    throw nothingWritten(error);
+  }
+  const numbers = others.map(({ number }) => number);
+  const staged = await Promise.allSettled(
+    shards.map((shard) => shard.stage(name, home.number, shard === home ? numbers : [])),
+  );
+  const failures = staged.flatMap((result) =>
+    result.status === 'rejected' ? [result.reason] : [],
+  );
+  const refusal = failures.find(isRefused);
+  if (refusal !== undefined) {
+    abortAll(commit);
+    throw refusal;
+  }
+  // The outcome is unknown, because a part may be logged. Orphan recovery resolves it.
+  if (failures.length > 0) throw failures[0];
+  finishAll(shards, name, () => {
+    for (const shard of shards) shard.forget(name).catch(ignoreThemisError);
+  });
+}

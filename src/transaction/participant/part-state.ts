@@ -1,0 +1,76 @@
+/** States of a shard's part in a cross-shard transaction. See participant.ts for their order. */
+
+import type { CommandOperation } from '../common/command-operations.js';
+import type { TransactionPart } from '../common/unfinished-transactions.js';
+import type { LockedPart } from '../three-phase/voting-parts.js';
+
+/** Under percolator, a part is staged when it is logged. Only home records the other shards. */
+export type PartState =
+  | { readonly kind: 'locked'; readonly part: LockedPart }
+  | { readonly kind: 'deciding'; readonly written: Promise<void> }
+  | { readonly kind: 'prepared'; readonly home: number }
+  | { readonly kind: 'staged'; readonly home: number; readonly others: readonly number[] }
+  | EndedState;
+
+export type EndedState =
+  | { readonly kind: 'committed'; readonly others: readonly number[] }
+  | { readonly kind: 'written'; readonly home: number };
+
+export type LoggedState = Exclude<PartState, { kind: 'locked' | 'deciding' }>;
+
+export interface Part {
+  readonly number: number;
+  readonly begunMs: number;
+  state: PartState;
+  /** Not written yet. */
+  operations: readonly CommandOperation[];
+  /** Its shards end it one by one, not in one tick. */
+  isOrphan: boolean;
+  /** Sweeps that have seen it. */
+  sweeps: number;
+  /** When it entered its state. */
+  sinceMs: number;
+  /** Null until it is known here whether the transaction is committed. */
+  isCommitted: boolean | null;
+}
+
+/** How a shard ends its part of a transaction. */
+export interface PartEnd {
+  readonly transaction: string;
+  readonly isCommitted: boolean;
+}
+
+/** Whether this is home's staged part, which determines the outcome. */
+export function isStagedAtHome(state: PartState): boolean {
+  return state.kind === 'staged' && state.others.length > 0;
+}
+
+/** The state of a part after its end; null when it is deleted. */
+export function stateAfter(state: LoggedState, isCommitted: boolean): EndedState | null {
+  if (state.kind === 'committed' || state.kind === 'written') return state;
+  if (state.kind === 'prepared' || !isCommitted) return null;
+  const { home, others } = state;
+  return others.length > 0 ? { kind: 'committed', others } : { kind: 'written', home };
+}
+
+/** The state as operators see it. */
+export function statusOfState(
+  state: PartState,
+): Pick<TransactionPart, 'protocol' | 'state' | 'home' | 'others'> {
+  const isStaged = state.kind === 'staged' || state.kind === 'written';
+  return {
+    protocol: isStaged ? 'percolator' : 'two-phase',
+    state: isStagedAtHome(state) ? 'preparing' : statusElsewhere[state.kind],
+    home: 'home' in state && !isStagedAtHome(state) ? state.home : null,
+    others: 'others' in state ? state.others : [],
+  };
+}
+
+const statusElsewhere = {
+  locked: 'preparing',
+  deciding: 'preparing',
+  prepared: 'prepared',
+  staged: 'prepared',
+  written: 'committed',
+  committed: 'committed',
+} as const;
