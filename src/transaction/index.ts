@@ -1,20 +1,18 @@
 /**
  * transaction: serializable transactions over the stores of shards.
  *
- *   recent-writes        recently written keys; reads are validated against them at the commit
- *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
  *   transaction-runner   retries within a budget, and turns for attempts that conflicted
- *   key-locks            keys that are locked while several shards commit together
- *   commit-protocol      the protocols of such commits, and the isolation of each
- *   record               log records of such a commit
- *   two-phase/           two-phase commit: coordinator and participant
- *   three-phase/         three-phase commit: a majority of shards decides
- *   unfinished-transactions  those commits as their callers and operators see them
+ *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
+ *   commit-protocol      the protocols of commits over several shards, and the isolation of each
+ *   coordinator/         the caller's side of each protocol
+ *   participant/         a shard's side: its parts, and the recovery of abandoned ones
+ *   three-phase/         votes and elections of three-phase commit
+ *   common/              locks, recent writes, log records and messages
  *
  * Invariants: a commit within a shard is one command, proposed in the tick in which its reads were
  * checked; one over several shards takes effect in all of them or in none; an attempt sees one
  * moment and its own writes; nothing is kept, and no write pays, while no transaction is open. May
- * import: base, config, io, telemetry, remote, state.
+ * import: base, config, io, telemetry, frames, state.
  */
 
 export {

@@ -14,13 +14,13 @@ function bug(
 export const percolatorBugs: readonly PlantedBug[] = [
   bug(
     'home forgets a shard of its transaction',
-    'percolator/coordinator.js',
+    'coordinator/percolator.js',
     ['others.map(({ number }) => number)', 'others.slice(1).map(({ number }) => number)'],
     'two losses under percolator',
   ),
   bug(
     'a transaction counts as committed before all of its parts are logged',
-    'percolator/coordinator.js',
+    'coordinator/percolator.js',
     [
       'await Promise.allSettled(shards.map(',
       `await ((parts) => {
@@ -33,7 +33,7 @@ export const percolatorBugs: readonly PlantedBug[] = [
   ),
   bug(
     'a shard logs its part after it has said that it never will',
-    'two-phase/orphans.js',
+    'participant/orphans.js',
     [
       `const kind = this.#deps.partOf(transaction)?.state.kind;
             if (kind === 'locked')`,
