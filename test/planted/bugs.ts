@@ -242,7 +242,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'what a slow device writes for an abandoned value stays',
     file: 'src/blob/blob-writer.js',
     find: `if (this.#state === 'failed' || this.#state === 'abandoned')
-            this.#forget();
+            this.#deleteFragments();
         this.#hasEnded`,
     replace: 'this.#hasEnded',
     test: 'test/blob/blob-writer.test.js',
