@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { type BackupProgress, open, restore, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { steady } from './forms.js';
 import { engine } from './nodes.js';
 import {
   all,
@@ -115,7 +116,7 @@ export const backup: Topic = {
     await refused('THEMIS_ABORTED', db.backup(newFolder(), { signal: AbortSignal.abort() }));
   },
 
-  'it keeps sagas, finished or not': marked({ hasOneMove: true }, async ({ db, prefix }) => {
+  'it keeps sagas, finished or not': marked({ forms: steady }, async ({ db, prefix }) => {
     const [called, done, folder] = [gate(), gate(), newFolder()];
     const run = ({ input }: { input: unknown }) => {
       if (input !== 'waits') return null;
@@ -135,7 +136,7 @@ export const backup: Topic = {
   }),
 
   'versions after a restore are above all earlier ones': marked(
-    { hasOneMove: true },
+    { forms: steady },
     async (trial) => {
       const {
         db,

@@ -1,5 +1,6 @@
 /** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
 import * as assert from 'uvu/assert';
+import { steady } from './forms.js';
 import { runChild } from './run-child.js';
 import {
   all,
@@ -7,6 +8,7 @@ import {
   del,
   fill,
   large,
+  marked,
   numbered,
   outcome,
   put,
@@ -16,20 +18,27 @@ import {
 } from './trial.js';
 
 export const durability: Topic = {
-  'a kill keeps every acknowledged batch, and the last one whole or not at all': async (trial) => {
-    const { db, lines } = await runChild(trial, 'batches', 10);
-    const [round, ...others] = await db.transaction((tx) => tx.getMany([...trial.keys]));
-    assert.equal(
-      others,
-      times(3, () => round),
-    );
-    assert.ok([0, 1].includes(Number(round) - lines.length), `${round} after ${lines.length}`);
-  },
+  // The suite cannot move the leaders of a store that is embedded in a child.
+  'a kill keeps every acknowledged batch, and the last one whole or not at all': marked(
+    { forms: [...steady, 'connect, changing leaders'] },
+    async (trial) => {
+      const { db, lines } = await runChild(trial, 'batches', 10);
+      const [round, ...others] = await db.transaction((tx) => tx.getMany([...trial.keys]));
+      assert.equal(
+        others,
+        times(3, () => round),
+      );
+      assert.ok([0, 1].includes(Number(round) - lines.length), `${round} after ${lines.length}`);
+    },
+  ),
 
-  'a program that never closes its store exits, and its write is kept': async (trial) => {
-    const { db } = await runChild(trial, 'one put');
-    assert.is(await db.get(trial.keys[0]), 'v');
-  },
+  'a program that never closes its store exits, and its write is kept': marked(
+    { forms: steady },
+    async (trial) => {
+      const { db } = await runChild(trial, 'one put');
+      assert.is(await db.get(trial.keys[0]), 'v');
+    },
+  ),
 
   'writes of one key take effect in the order of the calls, whatever their size': async ({
     db,

@@ -18,6 +18,7 @@ export const changing: readonly Form[] = [
   'connect, changing leaders',
 ];
 export const clustered: readonly Form[] = [...replicated, ...connected];
+export const steady: readonly Form[] = kinds;
 export const everywhere: readonly Form[] = ['plain', ...clustered];
 
 /** How to open a store; it survives JSON, for child processes. */

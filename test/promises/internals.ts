@@ -1,7 +1,5 @@
-/** The suite's only imports from below the public API: starting a node, and moving a leader. */
+/** The suite's only import from below the public API: it moves the leader of a group. */
 import { ReplicaNode } from '../../src/node/replica/replica-node.js';
-
-export { startNode } from '../../src/server/index.js';
 
 /** No public call moves a leader, so every node of this process is recorded as it starts. */
 const nodes = new Set<ReplicaNode>();

@@ -311,19 +311,21 @@ export const isolation: Topic = {
     }
   },
 
-  'percolator reads one moment and commits beside writes of what it only read': marked(
-    { hasOneMove: true },
-    async ({ db, keys }) => {
-      const [a, b, c, d] = keys;
-      await all([a, b, c].map((key) => db.put(key, '0')));
-      let runs = 0;
-      const report = async (tx: Transaction) => {
-        await tx.put(d, `${await tx.getMany([a, b, c])}`);
-        await db.put(a, `${++runs}`);
-      };
-      await db.transaction(report, { protocol: 'percolator', attemptsMax: 5 });
-      assert.is(await db.get(d), `${runs - 1},0,0`);
-    },
+  ...forEach(
+    { 'a shard that it read': 4, 'another shard': 3 },
+    (name) => `percolator writes to ${name} beside writes of what it only read`,
+    (count) =>
+      marked({ hasOneMove: true }, async ({ db, keys }) => {
+        const [a, , , d] = keys;
+        let runs = 0;
+        const report = async (tx: Transaction) => {
+          const [seen = '0'] = await tx.getMany(keys.slice(0, count));
+          await tx.put(d, seen);
+          await db.put(a, `${++runs}`);
+        };
+        await db.transaction(report, { protocol: 'percolator', attemptsMax: 5 });
+        assert.is(await db.get(d), `${runs - 1}`);
+      }),
   ),
 
   ...forEach(

@@ -2,7 +2,7 @@
  * Promises that the product breaks. A listed promise must fail in the listed forms: once it holds,
  * the suite fails until its entry is removed. A race may pass, so remove it with its cause.
  */
-import { clustered, connected, everywhere, type Form } from './forms.js';
+import { clustered, connected, everywhere, type Form, replicated } from './forms.js';
 import { allMethods, cells } from './options.js';
 
 interface KnownFailure {
@@ -72,11 +72,16 @@ export const knownFailures: readonly KnownFailure[] = [
     isRace: true,
   },
   {
-    promises: [
-      'isolation: percolator reads one moment and commits beside writes of what it only read',
-    ],
+    promises: ['a shard that it read', 'another shard'].map(
+      (where) => `isolation: percolator writes to ${where} beside writes of what it only read`,
+    ),
     forms: connected,
     wrong: 'The commit checks the reads, and conflicts in every attempt.',
+  },
+  {
+    promises: ['isolation: percolator writes to another shard beside writes of what it only read'],
+    forms: replicated,
+    wrong: 'It conflicts in every attempt.',
   },
   {
     promises: [

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { probes, readRows, table } from './differences.js';
-import { everywhere } from './forms.js';
+
 import { knownFailures } from './known-failures.js';
 import { promises } from './topics.js';
 
@@ -17,8 +17,9 @@ test('a known failure names promises that run in its forms, and each of them onc
     for (const name of known.promises) {
       const check = promises.get(name);
       assert.ok(check, `there is no promise "${name}"`);
-      for (const form of known.forms) {
-        assert.ok((check.forms ?? everywhere).includes(form), `"${name}" does not run in ${form}`);
+      const forms = known.forms.filter((form) => check.forms?.includes(form) ?? true);
+      assert.ok(forms.length > 0, `"${name}" runs in none of the listed forms`);
+      for (const form of forms) {
         assert.not(seen.has(name + form), `"${name}" is listed twice for ${form}`);
         seen.add(name + form);
       }

@@ -3,10 +3,10 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { rmSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { join } from 'node:path';
-import { connect, type RunningNode, type Themis } from '../../src/index.js';
+import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { freeAddresses } from '../server/free-ports.js';
-import { startNode } from './internals.js';
+
 import { shardOf, shards, spreadKeys } from './keys.js';
 
 /** Small enough to create quickly, large enough for the longest batch. */

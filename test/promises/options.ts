@@ -4,11 +4,13 @@
  */
 import * as assert from 'uvu/assert';
 import type { Themis } from '../../src/index.js';
+import { steady } from './forms.js';
 import {
   type Check,
   chunks,
   del,
   hourMs,
+  marked,
   outcome,
   put,
   type Topic,
@@ -282,7 +284,13 @@ function cellsOf(
       .flatMap((method) =>
         places.map(
           (place) =>
-            [`${place}${method} with ${name}`, checkCell(method, option, place !== '')] as const,
+            [
+              `${place}${method} with ${name}`, // Sublevels add nothing to a change of leader.
+              marked(
+                place === '' ? {} : { forms: steady },
+                checkCell(method, option, place !== ''),
+              ),
+            ] as const,
         ),
       );
   });

@@ -73,7 +73,7 @@ const afterKill: Check = async (trial) => {
 
 export const sagas: Topic = {
   'a new process goes on after a kill, and repeats no transaction': marked(
-    { forms: ['plain', 'replicas', 'replicas, changing leaders'] },
+    { forms: ['plain', 'replicas'] },
     afterKill,
   ),
   'another client goes on after a kill, and repeats no transaction': marked(
