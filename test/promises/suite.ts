@@ -77,7 +77,7 @@ async function judge(form: Form, name: string, run: () => Promise<Error | null>)
 
 function textOf(error: Error & { actual?: unknown; expects?: unknown }): string {
   const values = 'actual' in error ? JSON.stringify([error.actual, error.expects]) : '';
-  return `${codeOf(error)} ${error.message} ${values}`.slice(0, 300);
+  return `${codeOf(error)} ${error.message} ${values} ${error.cause ?? ''}`.slice(0, 400);
 }
 
 /** A busy machine causes elections in every cluster, so this applies to the steady forms, too. */

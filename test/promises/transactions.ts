@@ -281,12 +281,20 @@ export const transactions: Topic = {
       () => tx.get(a),
       () => tx.put(b, 'v'),
       () => tx.del(a),
-      () => own(tx.keys()).all(),
+      () => own(tx.iterator()).all(),
     ]) {
       await refused('THEMIS_TRANSACTION_ENDED', use);
     }
     assert.equal(await db.getMany([a, b]), ['v', undefined]);
   },
+
+  // On a store of its own, because the shared one could never be closed again.
+  'a refused call of keys leaves the database closable': marked({ forms: ['plain'] }, async () => {
+    const db = await openBy({ kind: 'plain', folder: temporaryFolder() });
+    const tx = await db.transaction((open) => open);
+    await refused('THEMIS_TRANSACTION_ENDED', () => tx.keys().all());
+    await refused('ok', db.close());
+  }),
 
   'isolation is accepted only where the protocol gives it': async ({ db }) => {
     for (const protocol of protocols) {
