@@ -1,9 +1,9 @@
-/** The health of a cluster, from what its nodes say. */
+/** The health of a cluster, computed from the reports of its nodes. */
 import { type ShardHealthReport, sumOfReports } from '../blob/index.js';
 import type { GroupStatus, Health } from '../shard/index.js';
 import { blobFindings } from '../store/index.js';
 
-/** `shards`: the large values of each shard that has some, as its leader knows them. */
+/** `shards`: each leader's report on large values, for the shards that have any. */
 export function clusterHealth(
   findings: readonly string[],
   groups: readonly GroupStatus[],
@@ -15,6 +15,6 @@ export function clusterHealth(
     ...blobFindings({ devices: [], reports: [values], garbageFailure: null }),
   ];
   const isFailed = groups.some(({ leader }) => leader === null) || values.status === 'FAILED';
-  const isWell = all.length === 0 ? 'healthy' : 'degraded';
-  return { verdict: isFailed ? 'failed' : isWell, findings: all, devices: [], shards };
+  const unlessFailed = all.length === 0 ? 'healthy' : 'degraded';
+  return { verdict: isFailed ? 'failed' : unlessFailed, findings: all, devices: [], shards };
 }

@@ -1,4 +1,4 @@
-/** A promise that is settled from outside, once; nobody has to wait for it. */
+/** A promise that is settled once, from outside. A rejection needs no handler. */
 export class Deferred<T> {
   readonly promise: Promise<T>;
   resolve: (value: T) => void = () => undefined;
@@ -9,6 +9,6 @@ export class Deferred<T> {
       this.resolve = resolve;
       this.reject = reject;
     });
-    this.promise.catch(() => undefined); // Whoever waits gets it.
+    this.promise.catch(() => undefined); // Callers that await it still get the error.
   }
 }

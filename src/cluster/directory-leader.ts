@@ -28,7 +28,7 @@ export interface DirectoryLeaderDeps {
   /** Null while another node leads. */
   readonly directory: () => Promise<ClusterDirectory | null>;
   readonly introductions: () => readonly Introduction[];
-  /** Heartbeats of that node arrive here. */
+  /** Whether that node's heartbeats arrive here. */
   readonly hears: (node: number) => boolean;
   readonly nodeLostMs: number;
 }
@@ -38,18 +38,18 @@ const nodeMax = 255;
 
 export class DirectoryLeader {
   readonly #deps: DirectoryLeaderDeps;
-  /** When each node was met last, while this one leads. */
-  readonly #metMs = new Map<number, number>();
+  /** When each node last answered, since this node became the leader. */
+  readonly #seenMs = new Map<number, number>();
 
   constructor(deps: DirectoryLeaderDeps) {
     this.#deps = deps;
   }
 
   /** Brings the directory up to date, if this node leads; true when something changed. */
-  async look(): Promise<boolean> {
+  async update(): Promise<boolean> {
     const directory = await this.#deps.directory();
     if (directory === null) {
-      this.#metMs.clear();
+      this.#seenMs.clear();
       return false;
     }
     const introductions = this.#deps.introductions();
@@ -66,7 +66,7 @@ export class DirectoryLeader {
     return this.#learn(directory);
   }
 
-  /** Gives a node with an empty folder its next name. */
+  /** Assigns the next incarnation, or a new number, to a node with an empty folder. */
   async join(request: JoinRequest): Promise<NodeMembership> {
     const directory = await this.#leading();
     let name = { node: 0, incarnation: 0 };
@@ -108,7 +108,7 @@ export class DirectoryLeader {
     throw new ThemisError('THEMIS_NOT_LEADER', 'This node does not lead the metadata shard.');
   }
 
-  /** Keeps a copy of the directory in the folder. */
+  /** Stores a copy of the directory in the node's folder. */
   async #learn(directory: ClusterDirectory): Promise<boolean> {
     const { record } = this.#deps;
     const before = record.membership.revision;
@@ -141,7 +141,7 @@ export class DirectoryLeader {
     return { ...known, incarnation, address, zone, state };
   }
 
-  /** Whether another process than the one at `address` takes part as this node. */
+  /** Whether a process other than the one at `address` runs as this node. */
   #isTaken(node: number, { shards }: Topology, address: string): boolean {
     const { hears, introductions, record } = this.#deps;
     if (hears(node)) return true;
@@ -160,14 +160,14 @@ export class DirectoryLeader {
     const { clock, nodeLostMs, record } = this.#deps;
     const nowMs = clock.monotonicMs();
     for (const { membership } of introductions) {
-      if (membership !== null) this.#metMs.set(membership.self.node, nowMs);
+      if (membership !== null) this.#seenMs.set(membership.self.node, nowMs);
     }
     const lost = new Set<number>();
     for (const { node } of record.membership.nodes) {
-      const metMs = this.#metMs.get(node);
-      // The grace time begins anew with each leader.
-      if (metMs === undefined) this.#metMs.set(node, nowMs);
-      else if (nowMs - metMs > nodeLostMs) lost.add(node);
+      const seenMs = this.#seenMs.get(node);
+      // The grace period restarts with each leader.
+      if (seenMs === undefined) this.#seenMs.set(node, nowMs);
+      else if (nowMs - seenMs > nodeLostMs) lost.add(node);
     }
     return lost;
   }

@@ -1,6 +1,6 @@
 /**
- * What the leader of the metadata shard changes in the directory by itself. Pure: from the
- * directory and from what nodes said last to the records that are written.
+ * The metadata leader's automatic updates of the directory. Pure: computes the records to write
+ * from the directory and the nodes' latest introductions.
  */
 import type { MemberName } from '../consensus/index.js';
 import {
@@ -15,9 +15,9 @@ import {
 } from '../metadata/index.js';
 
 export interface Observations {
-  /** Of every node that answers, this one included. */
+  /** Of every reachable node, this one included. */
   readonly introductions: readonly Introduction[];
-  /** Nodes that have been away for longer than the grace time. */
+  /** Nodes that have been unreachable for longer than the grace period. */
   readonly lost: ReadonlySet<number>;
 }
 
@@ -46,27 +46,27 @@ function nodeAsSeen(
     return membership?.self.node === node && membership.self.incarnation === incarnation;
   });
   // A copy of its folder may run elsewhere, and wait for its name.
-  const met = named.find(isTakingPart) ?? named[0];
-  if (met === undefined && !lost.has(node)) return record;
+  const introduction = named.find(isTakingPart) ?? named[0];
+  if (introduction === undefined && !lost.has(node)) return record;
   if (state === 'DRAINING') {
     const isEmpty = shards.every(({ members }) => !members.includes(node));
     const led = introductions.flatMap((one) => one.led);
-    // Without a leader nobody knows the members of a shard: it may need this one to get a leader.
+    // Without a leader a shard's members are unknown, and its election may need this node.
     const areKnown = shards.every(({ shard }) => led.some(({ group }) => group === shard));
     const isUsed = !areKnown || led.some((group) => hasMember(group, node));
-    // Fragments of a node that is lost are made anew when it has left.
-    const isDone = isEmpty && !isUsed && (met?.fragments ?? 0) === 0;
+    // The fragments of a lost node are rebuilt after it has left.
+    const isDone = isEmpty && !isUsed && (introduction?.fragments ?? 0) === 0;
     return isDone ? { ...record, state: 'LEFT' } : record;
   }
-  if (met === undefined) return state === 'ACTIVE' ? { ...record, state: 'LOST' } : record;
-  const isComplete = met.membership?.phase === 'member';
+  if (introduction === undefined) return state === 'ACTIVE' ? { ...record, state: 'LOST' } : record;
+  const isComplete = introduction.membership?.phase === 'member';
   const next = isComplete && (state === 'JOINING' || state === 'LOST') ? 'ACTIVE' : state;
-  const { address, zone } = met;
+  const { address, zone } = introduction;
   const isSame = next === state && address === record.address && zone === record.zone;
   return isSame ? record : { ...record, address, zone, state: next };
 }
 
-/** Shards whose leader has not reported the members that the directory wants. */
+/** Shards whose leader has not reported the directory's target members. */
 export function movingShards(
   { nodes, shards }: Topology,
   { introductions }: Pick<Observations, 'introductions'>,
@@ -79,7 +79,7 @@ export function movingShards(
   return new Set(moving.map(({ shard }) => shard));
 }
 
-/** The members that the directory wants a shard to have. */
+/** The target members of a shard, according to the directory. */
 export function membersOf({ members }: ShardRecord, nodes: readonly NodeRecord[]): MemberName[] {
   return nodes
     .filter(({ node }) => members.includes(node))

@@ -1,4 +1,4 @@
-/** Performs the steps of the handshake (handshake.ts) until this node may take part. */
+/** Performs the steps of the handshake (handshake.ts) until this node may participate. */
 
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -22,7 +22,7 @@ import {
 import type { KnownJournals } from './known-journals.js';
 import type { MembershipRecord } from './membership-record.js';
 
-/** Shards of a cluster when nothing is said about it. */
+/** Default number of shards of a new cluster. */
 const shardsDefault = 4;
 const clusterIdBytes = 16;
 
@@ -41,9 +41,9 @@ export interface PlaceDeps {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
-  /** Why the node does not start yet. */
+  /** Called with the reason why the node cannot start yet. */
   readonly waits: (why: string) => void;
-  /** It asks for a new name, for this reason. */
+  /** Called with the reason why the node requests a new incarnation. */
   readonly rejoins: (why: string) => void;
   readonly isStopped: () => boolean;
 }
@@ -85,7 +85,7 @@ export class PlaceFinder {
     return { ...state, own: current, damage };
   }
 
-  /** False when there is nothing to do but to wait. */
+  /** False when the node must wait. */
   async #perform(step: Exclude<HandshakeStep, { kind: 'start' }>): Promise<boolean> {
     const { record, folder, waits } = this.#deps;
     switch (step.kind) {
@@ -144,7 +144,7 @@ export class PlaceFinder {
     return { ...from, phase: 'founding', self: { node, incarnation: 1, boot: 0 }, starts: [] };
   }
 
-  /** Asks every node until the one that leads the metadata shard gives this node a name. */
+  /** Asks each node in order until the metadata leader assigns this node a name. */
   async #join(why: string): Promise<boolean> {
     const { callsOf, address, zone, record, numberNamed, waits } = this.#deps;
     const named = numberNamed === null ? null : { node: numberNamed, incarnation: 0 };
@@ -168,7 +168,7 @@ export class PlaceFinder {
     return false;
   }
 
-  /** Nodes that answered, then those that they know: any of them may lead the metadata shard. */
+  /** Nodes that answered, then the nodes that they list: any may lead the metadata shard. */
   #knownAddresses(): ReadonlySet<string> {
     const { gossip, address } = this.#deps;
     const nodes = [...gossip.answers.values()].flatMap(({ membership }) => membership?.nodes ?? []);
@@ -176,7 +176,7 @@ export class PlaceFinder {
     return new Set([...gossip.answers.keys(), ...others.map((node) => node.address)]);
   }
 
-  /** Opens the folder, and tells the others of this start; null when that changed the plan. */
+  /** Opens the folder and announces this start; null when the answers changed the next step. */
   async #open(): Promise<NodeEngine | null> {
     const { record, gossip, openEngine, waits, isStopped } = this.#deps;
     const { own } = this.#state();
@@ -215,13 +215,13 @@ export class PlaceFinder {
     return null;
   }
 
-  /** Why the folder is a copy of one that went on, or null. Nothing was said of this start yet. */
+  /** Why the folder is a stale copy, or null. Called before this start is announced. */
   #whyCopy(engine: NodeEngine): ThemisError | null {
     const { record, journals, folder } = this.#deps;
     const { self, groups } = record.membership;
     const known = journals.recordsOf(self);
     const records = engine.journalled(groups);
-    // What damage hides the groups account for themselves.
+    // The groups handle records that damage hides.
     if (records >= known || engine.isDamaged) return null;
     const message =
       `${folder.directory} is an older copy: its journals have had ${records} records, and those ` +
@@ -240,7 +240,7 @@ export class PlaceFinder {
   }
 }
 
-/** What the running process accepts meanwhile is missing here, also when that one has ended. */
+/** This copy lacks the running process's later records, even after that process exits. */
 function copied(directory: string): ThemisError {
   const message = `${directory} is a copy of the folder of a running node.`;
   return new ThemisError('THEMIS_FOLDER_INVALID', message);

@@ -9,7 +9,7 @@ export interface FragmentPeersDeps {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly openSession: (address: string) => FramePort;
-  /** Nodes of the cluster but this one. */
+  /** All other nodes of the cluster. */
   readonly records: () => readonly NodeRecord[];
   readonly isHeard: (record: NodeRecord) => boolean;
 }
@@ -35,7 +35,7 @@ export class FragmentPeers {
     return present.map((record) => this.#peer(record).fragments);
   }
 
-  /** A session with one of the nodes. Throws THEMIS_UNAVAILABLE for one that is not known. */
+  /** Opens a session with a node. Throws THEMIS_UNAVAILABLE for an unknown one. */
   open(number: number): FramePort {
     const record = this.#deps.records().find(({ node }) => node === number);
     if (record !== undefined) return this.#deps.openSession(record.address);

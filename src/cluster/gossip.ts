@@ -1,6 +1,6 @@
 /**
- * Nodes say what they know to each other: while one starts, to find its place, and afterwards, so
- * that the newest directory and the newest start of each node reach all of them.
+ * Exchanges introductions between nodes: during the handshake, and afterwards to spread the newest
+ * directory and each node's newest start.
  */
 
 import { limits } from '../config/index.js';
@@ -12,16 +12,16 @@ export interface GossipDeps {
   readonly clock: Clock;
   readonly callsOf: (address: string) => MetadataCalls;
   readonly introduction: () => Introduction;
-  /** Every other node, as far as it is known. */
+  /** Addresses of all other known nodes. */
   readonly addresses: () => readonly string[];
-  /** Resolves when what is new of it is durable. */
+  /** Resolves when the introduction's new information is durable. */
   readonly learn: (other: Introduction) => Promise<void>;
 }
 
 export class Gossip {
   readonly #deps: GossipDeps;
   readonly #answers = new Map<string, Introduction>();
-  readonly #metMs = new Map<string, number>();
+  readonly #seenMs = new Map<string, number>();
   readonly #asking = new Map<string, Promise<void>>();
   #timer: TimerHandle | null = null;
   #isClosed = false;
@@ -30,18 +30,18 @@ export class Gossip {
     this.#deps = deps;
   }
 
-  /** The newest answer of each node that answers, by its address. */
+  /** The newest answer of each reachable node, by address. */
   get answers(): ReadonlyMap<string, Introduction> {
     return this.#answers;
   }
 
-  /** What another node said by itself counts like an answer. */
-  met(other: Introduction): void {
+  /** Records an introduction; an unsolicited one counts as an answer. */
+  receive(other: Introduction): void {
     this.#answers.set(other.address, other);
-    this.#metMs.set(other.address, this.#deps.clock.monotonicMs());
+    this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
   }
 
-  /** Asks all nodes; one that is still being asked is not asked twice. */
+  /** Queries every node that has no query in flight. */
   async round(): Promise<void> {
     const addresses = this.#deps.addresses();
     for (const address of this.#answers.keys()) {
@@ -50,7 +50,7 @@ export class Gossip {
     await Promise.all(addresses.map((address) => this.#ask(address)));
   }
 
-  /** Goes on by itself. */
+  /** Starts periodic rounds. */
   every(periodMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#deps.timers.every(periodMs, () => void this.round());
@@ -61,10 +61,10 @@ export class Gossip {
     this.#timer?.cancel();
   }
 
-  /** A node that ends because of what it was told is remembered until this one has seen why. */
+  /** Keeps a silent node's last answer for one period: it may explain why that node exited. */
   #missed(address: string): void {
-    const metMs = this.#metMs.get(address) ?? Number.NEGATIVE_INFINITY;
-    if (this.#deps.clock.monotonicMs() - metMs > limits.gossipMs) this.#answers.delete(address);
+    const seenMs = this.#seenMs.get(address) ?? Number.NEGATIVE_INFINITY;
+    if (this.#deps.clock.monotonicMs() - seenMs > limits.gossipMs) this.#answers.delete(address);
   }
 
   #ask(address: string): Promise<void> {
@@ -79,9 +79,9 @@ export class Gossip {
       const answer = await callsOf(address).introduce(introduction());
       if (this.#isClosed) return;
       await learn(answer);
-      this.met(answer);
+      this.receive(answer);
     } catch {
-      // The check `peers` names nodes that do not answer.
+      // The health check `peers` reports unreachable nodes.
       this.#missed(address);
     } finally {
       this.#asking.delete(address);

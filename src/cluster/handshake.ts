@@ -1,6 +1,6 @@
 /**
- * How a node that starts finds its place, as a pure decision over its own folder and the newest
- * answer of each other node. It is asked again after every answer and every durable step.
+ * The handshake of a starting node: a pure function of its own folder and the newest answer of each
+ * other node. It is evaluated again after every answer and every durable step.
  *
  *   its folder   the others                                 next step
  *   empty        one is entering or a member                join: next incarnation, or new node
@@ -13,12 +13,12 @@
  *   member       a majority answered, itself included       start
  *
  * Why this is safe:
- * - Nobody enters before all nodes have adopted the id. So a node that finds everybody else still
- *   founding was never heard under its name, even if it had a folder before, and may begin anew.
- * - A start is stored by a majority before the node takes part. Two majorities share a node, which
- *   knows the newest start, unless that node is the restored one itself.
+ * - No node enters before all have adopted the id. So a node that finds all others still founding
+ *   has never voted under its name, even if it had a folder before, and may start over.
+ * - A start is stored by a majority before the node votes. Two majorities share a node, which
+ *   stores the newest start, unless that node is the restored one itself.
  * - Answers may be old: nodes only move forward from founding to entering to member, and lose a
- *   folder only when they end. `test/cluster/handshake-model.test.ts` tries every order.
+ *   folder only when they exit. `test/cluster/handshake-model.test.ts` tries every order.
  */
 import { must, ThemisError } from '../base/index.js';
 import {
@@ -32,7 +32,7 @@ import {
 export interface HandshakeState {
   readonly address: string;
   readonly plan: FoundingPlan | null;
-  /** What the folder says; its `self` has the last start. Null for an empty folder. */
+  /** The membership in the folder; its `self` has the last start. Null for an empty folder. */
   readonly own: NodeMembership | null;
   /** Why the folder's data cannot be used, or null. */
   readonly damage: ThemisError | null;
@@ -42,19 +42,19 @@ export interface HandshakeState {
 
 export type HandshakeStep =
   | { readonly kind: 'wait'; readonly why: string }
-  /** Another process runs under this node's name; `isCopy`: on the files that this one copies. */
+  /** Another process runs under this node's name. `isCopy`: this folder is a copy of its folder. */
   | { readonly kind: 'taken'; readonly why: string; readonly isCopy: boolean }
-  /** Make the id of a new cluster. */
+  /** Generate the id of a new cluster. */
   | { readonly kind: 'found' }
   | { readonly kind: 'adopt'; readonly from: NodeMembership }
-  /** Write down that this node may vote from now on. */
+  /** Record durably that this node may vote. */
   | { readonly kind: 'enter' }
   | { readonly kind: 'start' }
-  /** Get a new name from the metadata shard, and begin with an empty folder. */
+  /** Request a new name from the metadata shard, and start with an empty folder. */
   | { readonly kind: 'join'; readonly why: string }
   | { readonly kind: 'refuse'; readonly error: ThemisError };
 
-/** Stored in place of a start, it makes every start of that incarnation an older one. */
+/** A boot number that fences an incarnation: every real start compares as older. */
 export const fenceBoot = Number.MAX_SAFE_INTEGER;
 
 /** The membership with the last start that the superblock shows, or why there is none. */
@@ -149,8 +149,8 @@ function foundingStep(
 
 function startStep(own: NodeMembership, peers: readonly NodeMembership[]): HandshakeStep {
   const numbers = witnessesOf(own);
-  const met = new Set([own.self.node, ...peers.map(({ self }) => self.node)]);
-  const missing = numbers.filter((node) => !met.has(node));
+  const answered = new Set([own.self.node, ...peers.map(({ self }) => self.node)]);
+  const missing = numbers.filter((node) => !answered.has(node));
   if (2 * missing.length < numbers.length) return { kind: 'start' };
   const addresses = missing.map((node) => {
     return must(own.nodes.find((record) => record.node === node)?.address, 'a node has an address');
@@ -158,13 +158,13 @@ function startStep(own: NodeMembership, peers: readonly NodeMembership[]): Hands
   return waitFor(addresses);
 }
 
-/** Nodes of which a majority has to store a start. One that joins, left or is lost may be gone. */
+/** Nodes of which a majority must store a start. Joining, departed and lost nodes do not count. */
 function witnessesOf({ nodes }: NodeMembership): number[] {
   const present = nodes.filter(({ state }) => state === 'ACTIVE' || state === 'DRAINING');
   return present.map(({ node }) => node);
 }
 
-/** The others of this cluster. Answers of other clusters count as none. */
+/** The other nodes of this cluster. Ignores answers from other clusters. */
 function membersOf(clusterId: string, { answers }: HandshakeState): NodeMembership[] {
   return [...answers.values()].flatMap(({ membership }) => {
     return membership?.clusterId === clusterId ? [membership] : [];
@@ -191,7 +191,7 @@ function nameOf({ incarnation, boot }: NodeStart): string {
   return `start ${boot} of incarnation ${incarnation}`;
 }
 
-/** Another process that runs under this node's name keeps this one from starting. */
+/** Detects another process under this node's name, which blocks the start. */
 function twinOf(
   self: NodeStart,
   { answers }: HandshakeState,
@@ -208,7 +208,7 @@ function twinOf(
   const [witness] = witnesses;
   if (witness === undefined) return null;
   const why = `${witness.address} hears another process that is node ${self.node}.`;
-  // That may be an earlier process on this folder, which has just ended.
+  // That may be an earlier process on this folder, which has just exited.
   return { kind: 'taken', why, isCopy: false };
 }
 
@@ -254,12 +254,12 @@ function waitFor(addresses: readonly string[]): HandshakeStep {
   return { kind: 'wait', why: `waiting for ${addresses.join(', ')}` };
 }
 
-/** Of each node the newest start in either list; the first list itself when the other adds none. */
+/** Each node's newest start in either list. Returns the first list itself if it is unchanged. */
 export function newestStarts(
   known: readonly NodeStart[],
-  heard: readonly NodeStart[],
+  received: readonly NodeStart[],
 ): readonly NodeStart[] {
-  const newer = heard.filter((start) => {
+  const newer = received.filter((start) => {
     const own = known.find(({ node }) => node === start.node);
     return start.boot > 0 && (own === undefined || isOlderStart(own, start));
   });
@@ -294,7 +294,7 @@ export function replaced({ self }: NodeMembership): ThemisError {
   return new ThemisError('THEMIS_INCARNATION_STALE', message);
 }
 
-/** Whether so many nodes have stored the newest start of this one that it may vote. */
+/** Whether enough nodes have stored this node's newest start for it to vote. */
 export function isAnnounced(own: NodeMembership, answers: HandshakeState['answers']): boolean {
   const { node, incarnation, boot } = own.self;
   const stored = [...answers.values()].flatMap(({ membership }) => {

@@ -1,7 +1,7 @@
 /**
- * cluster: nodes as a cluster: handshake, gossip, directory and slot moves.
- * Invariants: a node takes part only under a name that no other node uses, and only with all
- * that it promised under that name.
+ * cluster: nodes as a cluster: handshake, gossip, directory and slot moves. Invariants: a node
+ * participates only under a name that no other node uses, and only if it holds every promise that
+ * it made under that name.
  */
 
 export { clusterHealth } from './cluster-health.js';

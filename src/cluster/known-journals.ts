@@ -1,7 +1,7 @@
 /**
- * How far the journals of each node were, as nodes have told each other since they started. The
- * folder of a running node may be copied; the copy then has the newest start, and lacks what the
- * node promised and accepted since. It has fewer records than others know of.
+ * The number of journal records of each node, gossiped and kept in memory. A copy of a running
+ * node's folder has the newest start, but lacks the node's later promises and entries. It is
+ * detected because it has fewer records than other nodes have seen.
  */
 import type { MemberName } from '../consensus/index.js';
 import { isOlderStart, type NodeJournals } from '../metadata/index.js';
@@ -10,7 +10,7 @@ export class KnownJournals {
   readonly #own: () => NodeJournals | null;
   readonly #newest = new Map<number, NodeJournals>();
 
-  /** `own`: those of this node, or null before it takes part. */
+  /** `own`: this node's counts, or null before it participates. */
   constructor(own: () => NodeJournals | null) {
     this.#own = own;
   }
@@ -21,8 +21,8 @@ export class KnownJournals {
     return [...this.#newest.values()];
   }
 
-  learn(told: readonly NodeJournals[]): void {
-    for (const journals of told) {
+  learn(reported: readonly NodeJournals[]): void {
+    for (const journals of reported) {
       const known = this.#newest.get(journals.node);
       // A start with damaged journals may have fewer than the one before.
       const isNewer =
@@ -33,7 +33,7 @@ export class KnownJournals {
     }
   }
 
-  /** Records that the node has had as far as anybody knows; 0 for nothing. */
+  /** The highest record count reported for the node; 0 without a report. */
   recordsOf({ node, incarnation }: MemberName): number {
     const known = this.#newest.get(node);
     return known?.incarnation === incarnation ? known.records : 0;

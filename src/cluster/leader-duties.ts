@@ -1,4 +1,4 @@
-/** Background work of a node that leads: it keeps the directory, and spreads the leaders. */
+/** Background work of a leader: updates the directory and balances leadership. */
 import { isThemisError } from '../base/index.js';
 import type { Introduction } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
@@ -11,7 +11,7 @@ export interface LeaderDutiesDeps {
   readonly gossip: Gossip;
   /** Null while the node does not serve. */
   readonly engine: () => NodeEngine | null;
-  /** Of all nodes that answer, this one included. */
+  /** Of all reachable nodes, this one included. */
   readonly introductions: () => readonly Introduction[];
   /** Called with errors that no change of leader explains. */
   readonly failed: (error: unknown) => void;
@@ -31,11 +31,11 @@ export class LeaderDuties {
   keepDirectory(): void {
     const { directory, gossip } = this.#deps;
     void this.#run('directory', async () => {
-      if (await directory.look()) await gossip.round();
+      if (await directory.update()) await gossip.round();
     });
   }
 
-  /** Hands over one group; the next call sees the result. */
+  /** Transfers the leadership of one group; the next call sees the result. */
   spreadLeaders(): void {
     const engine = this.#deps.engine();
     if (engine === null) return;

@@ -1,13 +1,13 @@
 /**
- * Spreads the leaders of shards over the nodes: whoever leads does most of the work. Pure, from
- * what nodes said last of what they lead.
+ * Balances shard leaders over the nodes, since a leader does most of the work. A pure function of
+ * the groups that each node last reported leading.
  *
- * One node hands over at a time, the one that leads most, and only to those that lead at least two
- * fewer: so the last hand-over leaves nobody a reason for another one.
+ * Only the node that leads most transfers, and only to a node that leads at least two fewer, so the
+ * transfers converge.
  */
 import type { GroupMembers } from '../metadata/index.js';
 
-/** A node that answers, and the groups that it leads. */
+/** A reachable node, and the groups that it leads. */
 export interface LeadingNode {
   readonly node: number;
   readonly led: readonly GroupMembers[];
@@ -19,10 +19,10 @@ export interface HandOver {
   readonly to: readonly number[];
 }
 
-/** What this node should hand over now, or null. */
+/** The leadership transfer that this node should start, or null. */
 export function handOverOf(self: number, nodes: readonly LeadingNode[]): HandOver | null {
   const led = new Map<number, readonly GroupMembers[]>();
-  // The metadata shard has little to do.
+  // The metadata shard has little load.
   for (const one of nodes)
     led.set(
       one.node,

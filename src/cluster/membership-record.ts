@@ -1,4 +1,4 @@
-/** What the folder says of this node and its cluster: changes take turns, and hold when durable. */
+/** The node's stored membership. Updates run one at a time and take effect when durable. */
 import { must, SerialQueue } from '../base/index.js';
 import type { NodeMembership } from '../metadata/index.js';
 
@@ -6,7 +6,7 @@ export class MembershipRecord {
   readonly #write: (membership: NodeMembership) => Promise<void>;
   #current: NodeMembership | null;
   readonly #updates = new SerialQueue();
-  /** Called when it has changed. */
+  /** Called after each change. */
   changed: () => void = () => undefined;
 
   constructor(
@@ -21,7 +21,7 @@ export class MembershipRecord {
     return this.#current;
   }
 
-  /** The same where the node belongs to a cluster. */
+  /** The current membership; the node must belong to a cluster. */
   get membership(): NodeMembership {
     return must(this.#current, 'the node belongs to a cluster');
   }
@@ -31,7 +31,7 @@ export class MembershipRecord {
     return this.#updates.take(async () => undefined);
   }
 
-  /** Writes what `next` makes of the newest version, if that is another one. */
+  /** Applies `next` to the newest version, and writes the result if it differs. */
   update(next: (current: NodeMembership | null) => NodeMembership | null): Promise<void> {
     return this.#updates.take(async () => {
       const membership = next(this.#current);

@@ -17,7 +17,7 @@ export class MemoryLinks {
     this.#opened = opened;
   }
 
-  /** The links of one more node. */
+  /** Creates the links of a new node. */
   add(): NodeLinks {
     let own: string | null = null;
     return {

@@ -1,4 +1,4 @@
-/** Conditions of a node's health, from what it knows. Pure. */
+/** A node's health checks, as a pure function of its state. */
 
 import type { NodeRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
@@ -6,26 +6,26 @@ import type { NodeCheck, NodePhase } from './node.js';
 
 export interface CheckedNode {
   readonly phase: NodePhase;
-  /** Why it does not serve yet. */
+  /** Why the node does not serve yet. */
   readonly waitsFor: string;
   readonly self: number | null;
   readonly nodes: readonly NodeRecord[];
   readonly groups: readonly ReplicaSummary[];
-  /** Nodes that answer. */
-  readonly met: ReadonlySet<number>;
+  /** Nodes that answer gossip. */
+  readonly reachable: ReadonlySet<number>;
   readonly findings: readonly string[];
-  /** About certificates and the audit log. */
+  /** Findings about certificates and the audit log. */
   readonly security: readonly string[];
 }
 
 export function nodeChecks(node: CheckedNode): NodeCheck[] {
-  const { phase, waitsFor, self, nodes, groups, met, findings, security } = node;
+  const { phase, waitsFor, self, nodes, groups, reachable, findings, security } = node;
   const used = groups.filter(({ role }) => role !== 'none');
   const leaderless = used.filter(({ leader }) => leader === null).map(({ group }) => group);
   const learning = used.filter(({ role }) => role === 'learner').map(({ group }) => group);
   const away = nodes.filter((record) => {
     const isExpected = record.state === 'ACTIVE' || record.state === 'DRAINING';
-    return isExpected && record.node !== self && !met.has(record.node);
+    return isExpected && record.node !== self && !reachable.has(record.node);
   });
   return [
     check('serving', phase === 'ready' ? '' : phase === 'starting' ? waitsFor : `it is ${phase}`),

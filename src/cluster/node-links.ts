@@ -1,4 +1,4 @@
-/** The surroundings of a node: its links to others, its machine and its clocks. */
+/** The dependencies of a node: its links to other nodes, its machine and its clocks. */
 
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
 import type { MetadataCalls, MetadataHandlers, NodePlaces } from '../metadata/index.js';
@@ -27,16 +27,16 @@ export interface NodeLinks {
   readonly numberNamed: number | null;
   /** Throws THEMIS_CERTIFICATE_INVALID when the certificate is not that of this node. */
   requireNumber(node: number): void;
-  /** What an operator has to do about certificates and the audit log, in sentences. */
+  /** Problems with certificates and the audit log that need an operator, as sentences. */
   findings(): readonly string[];
   /** In Prometheus' text format. */
   metricsText(): Promise<string>;
-  /** What health checks are told. */
+  /** Sets the status that health checks report. */
   setServing(isServing: boolean): void;
   close(): Promise<void>;
 }
 
-/** The server keeps the process alive: no call needs to. */
+/** The server holds the event loop, so calls need no hold of their own. */
 export const heldByServer = (): (() => void) => () => undefined;
 
 export interface NodeEnvironment {
@@ -53,10 +53,10 @@ export interface NodeEnvironment {
 
 /** The embedded cluster that a node is part of. */
 export interface NodeOwner {
-  /** In place of `NodeEngine.open`. The node announces its start when this resolves. */
+  /** Replaces `NodeEngine.open`. The node announces its start when this resolves. */
   openEngine(deps: NodeEngineDeps): Promise<NodeEngine>;
-  /** The node cannot use its data, and asks for a new name. */
+  /** Called when the node cannot use its data and requests a new incarnation. */
   rejoins(why: string): void;
-  /** The node takes part, and every group has a journal there. */
+  /** Called when the node participates and every group has a journal there. */
   started(): void;
 }

@@ -61,7 +61,7 @@ const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'snapshotSecondsMax',
 ];
 
-/** Checks what the types promise, for callers without them. */
+/** Checks the types at runtime, for JavaScript callers. */
 function checkShape(options: NodeOptions): void {
   checkNames('options', options, optionNames);
   const { certificates, engine = {}, callFailed, zone } = options;

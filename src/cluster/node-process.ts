@@ -1,4 +1,4 @@
-/** A running node: its phases, from the first answer to the last. */
+/** A running node and its phases, from listening to stopped. */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { memoryFramePorts, type Network, packageVersion, type TimerHandle } from '../io/index.js';
@@ -72,10 +72,10 @@ export class NodeProcess implements RunningNode {
   #finding: Promise<NodeEngine> | null = null;
   #engine: NodeEngine | null = null;
   #hasStarted = false;
-  /** Made for the first client that needs it. */
+  /** Created for the first client that needs it. */
   #store: NodeStore | null = null;
   #network: Network | null = null;
-  #looks: TimerHandle | null = null;
+  #pollTimer: TimerHandle | null = null;
   #ending: Promise<void> | null = null;
 
   constructor(deps: NodeProcessDeps) {
@@ -91,7 +91,7 @@ export class NodeProcess implements RunningNode {
       timers,
       openSession: (address) => links.openSession(address),
       records: () => otherNodes(record.current),
-      isHeard: (record) => this.#hears(record),
+      isHeard: (record) => this.#isReachable(record),
     });
     this.#calls = new ServedNode({
       timers,
@@ -137,7 +137,7 @@ export class NodeProcess implements RunningNode {
     return this.#phase;
   }
 
-  /** Listens, and goes on in the background. */
+  /** Listens, then continues the start in the background. */
   async begin(listen: string): Promise<void> {
     const { links } = this.#deps.environment;
     this.#address = await links.listen(listen, this.#services());
@@ -165,7 +165,7 @@ export class NodeProcess implements RunningNode {
       self: this.#record.current?.self.node ?? null,
       nodes: this.#record.current?.nodes ?? [],
       groups: this.#groups(),
-      met: new Set(introduced.flatMap(({ membership }) => membership?.self.node ?? [])),
+      reachable: new Set(introduced.flatMap(({ membership }) => membership?.self.node ?? [])),
       findings: [...(this.#engine?.findings() ?? []), ...this.#slots.findings()],
       security: this.#deps.environment.links.findings(),
     });
@@ -240,14 +240,14 @@ export class NodeProcess implements RunningNode {
     environment.owner?.started();
     this.#settle();
     this.#gossip.every(limits.gossipMs);
-    this.#looks = timers.every(limits.gossipMs, () => {
-      this.#look();
-      // A leader that was handing over when the members should have changed goes on here.
-      this.#lookAtMembers();
-      // Leaders of one process share its event loop, wherever they are.
+    this.#pollTimer = timers.every(limits.gossipMs, () => {
+      this.#poll();
+      // Resumes membership changes that a leadership transfer postponed.
+      this.#reconcileMembers();
+      // Leaders in one process share its event loop, so balancing them gains nothing.
       if (environment.owner === undefined) this.#duties.spreadLeaders();
     });
-    this.#look();
+    this.#poll();
   }
 
   #openEngine(membership: NodeMembership, { engine = {} }: NodeOptions): Promise<NodeEngine> {
@@ -276,7 +276,7 @@ export class NodeProcess implements RunningNode {
       session: (port, guard) => this.#calls.serve(port, guard),
       introduce: async (other) => {
         await this.#learn(other);
-        this.#gossip.met(other);
+        this.#gossip.receive(other);
         return this.#introduction();
       },
       join: (request) => this.#directory.join(request),
@@ -324,7 +324,7 @@ export class NodeProcess implements RunningNode {
   }
 
   /** Heartbeats pass between nodes that have a shard in common; the others answer gossip. */
-  #hears({ node, address }: NodeRecord): boolean {
+  #isReachable({ node, address }: NodeRecord): boolean {
     if (this.#engine?.hears(node) === true) return true;
     return !sharesShard(this.#record.membership, node) && this.#gossip.answers.has(address);
   }
@@ -353,7 +353,7 @@ export class NodeProcess implements RunningNode {
   }
 
   #others(): string[] {
-    // After the first start the directory has the newest addresses; the given ones may lead there.
+    // After the first start the directory has the newest addresses; the given ones are seeds.
     const given = this.#phase === 'starting' ? (this.#deps.options.peers ?? []) : [];
     const all = new Set([...addressesOf(this.#record.current), ...given]);
     return [...all].filter((address) => address !== this.#address);
@@ -364,7 +364,7 @@ export class NodeProcess implements RunningNode {
     try {
       await this.#record.update((own) => own && merged(own, membership));
     } catch (error) {
-      // It would wait for ever for answers that it cannot store.
+      // A starting node that cannot store answers would wait forever.
       if (!this.#hasStarted) this.#fail(error);
       throw error;
     }
@@ -375,30 +375,30 @@ export class NodeProcess implements RunningNode {
 
   #retire(led: readonly GroupMembers[]): void {
     this.#engine?.retire(led).catch((error: unknown) => {
-      // What is left is deleted the next time.
+      // The next call deletes the remainder.
       if (!isThemisError(error)) this.#fail(error);
     });
   }
 
-  /** The record changed. */
+  /** Called when the membership record has changed. */
   #learned(): void {
     const { current } = this.#record;
     if (this.#engine !== null && current !== null && isReplaced(current)) {
       this.#fail(replaced(current));
       return;
     }
-    this.#lookAtMembers();
+    this.#reconcileMembers();
     this.#watch.changed();
     this.#settle();
-    this.#slots.look();
+    this.#slots.poll();
   }
 
-  #lookAtMembers(): void {
-    for (const { group } of this.#groups()) this.#engine?.look(group);
+  #reconcileMembers(): void {
+    for (const { group } of this.#groups()) this.#engine?.reconcile(group);
   }
 
   #changed(group: number): void {
-    if (group === 0) this.#look();
+    if (group === 0) this.#poll();
     this.#settle();
   }
 
@@ -413,9 +413,9 @@ export class NodeProcess implements RunningNode {
     this.#ready.resolve();
   }
 
-  #look(): void {
+  #poll(): void {
     if (this.#ending !== null) return;
-    this.#slots.look();
+    this.#slots.poll();
     this.#duties.keepDirectory();
   }
 
@@ -450,13 +450,13 @@ export class NodeProcess implements RunningNode {
   async #close(why: Error | null): Promise<void> {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
-    this.#looks?.cancel();
+    this.#pollTimer?.cancel();
     this.#gossip.close();
     this.#watch.close();
     this.#calls.close();
     this.#peers.close();
     this.#ready.reject(why ?? new ThemisError('THEMIS_CLOSED', 'The node was stopped.'));
-    // Its calls end with the connections of those who made them.
+    // Its calls end when their callers' connections close.
     this.#store?.close().catch(() => undefined);
     const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
     await this.#record.settled();

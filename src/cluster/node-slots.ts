@@ -1,6 +1,6 @@
 /**
- * Shards that a cluster gets while its nodes run. Each node makes a place for them as soon as the
- * directory has them; the node that leads the metadata shard moves slots to them.
+ * Shards that are added while the nodes run. Each node hosts a new shard as soon as the directory
+ * lists it; the metadata leader moves slots to it.
  */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { systemFailure } from '../io/index.js';
@@ -15,16 +15,16 @@ export interface NodeSlotsDeps {
   readonly engine: () => NodeEngine | null;
   /** The shards of the cluster, as this node reaches them. */
   readonly store: () => Pick<RoutedStore, 'routeTo'>;
-  /** Called with what is no error of a shard or a disk. */
+  /** Called with errors that come from neither a shard nor a disk. */
   readonly failed: (error: unknown) => void;
 }
 
-/** A move that failed so often in a row is reported: fewer failures come with any new leader. */
+/** Consecutive failures before a move is reported; any change of leader can cause fewer. */
 const failuresMin = 3;
 
 export class NodeSlots {
   readonly #deps: NodeSlotsDeps;
-  /** Of the move that this node continues, in a row. */
+  /** Consecutive failures of the current move. */
   #failures = 0;
   #failure = '';
   #isAdding = false;
@@ -34,8 +34,8 @@ export class NodeSlots {
     this.#deps = deps;
   }
 
-  /** The directory may have changed, or who leads it; what fails is tried at the next call. */
-  look(): void {
+  /** Call when the directory or its leader may have changed. The next call retries a failure. */
+  poll(): void {
     const engine = this.#deps.engine();
     if (engine === null) return;
     if (!this.#isAdding) {
@@ -54,7 +54,7 @@ export class NodeSlots {
     }
   }
 
-  /** Why the slots of a shard that is split do not move, in sentences. */
+  /** Why the slots of a splitting shard do not move, as sentences. */
   findings(): string[] {
     if (this.#failures < failuresMin) return [];
     return [`Slots do not move to the new shard, and are tried again: ${this.#failure}`];
@@ -62,7 +62,7 @@ export class NodeSlots {
 
   #watch(work: Promise<void>): void {
     work.catch((error: unknown) => {
-      // A full disk has room again, some day.
+      // The next call retries: a full disk may have space by then.
       const failure = systemFailure('Taking part in a new shard', error);
       if (!isThemisError(failure)) this.#deps.failed(error);
     });
@@ -77,7 +77,7 @@ export class NodeSlots {
       await engine.addGroup(next);
     }
     const groups = engine.groupCount;
-    // Only now a start that finds no journal of them takes that for damage.
+    // From here on, a start treats a missing journal of these groups as damage.
     await record.update((own) => (own === null || own.groups >= groups ? own : { ...own, groups }));
   }
 

@@ -1,6 +1,6 @@
 /**
- * The store of the whole cluster as one node reaches it: for clients that call any node, one call
- * at a time. Its own replicas are called directly, those of other nodes over sessions.
+ * The whole cluster's store as one node reaches it, for clients that send single calls to any node.
+ * It calls local replicas directly, and those of other nodes over sessions.
  */
 import { must } from '../base/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
@@ -18,10 +18,10 @@ export interface NodeStoreDeps {
   readonly timers: Timers;
   readonly engine: NodeEngine;
   readonly membership: () => NodeMembership;
-  /** Resolves when this node has asked the others for news. */
+  /** Resolves after a round of gossip. */
   readonly refresh: () => Promise<void>;
   readonly openSession: (address: string) => FramePort;
-  /** The same with this node, which transactions call as they call others. */
+  /** A session with this node: transactions call local and remote shards in the same way. */
   readonly openOwnSession: () => FramePort;
 }
 

@@ -4,7 +4,7 @@ import type { CallFailure } from '../frames/index.js';
 import type { NodeRecord, ShardRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
 
-/** Options of the engine that a node takes; a cluster decides the others. */
+/** Engine options that a node accepts; the cluster decides the others. */
 export type NodeStoreOptions = Pick<
   ThemisOptions,
   | 'syncMode'
@@ -37,10 +37,10 @@ export interface NodeOptions {
   readonly zone?: string | undefined;
   /** Lists the node in etcd while it serves: `etcd:host:port/prefix`, as clients write it. */
   readonly announce?: string | undefined;
-  /** Shards of a cluster that is founded. Default 4. */
+  /** Number of shards when the cluster is founded. Default 4. */
   readonly shards?: number | undefined;
   readonly engine?: NodeStoreOptions | undefined;
-  /** Told of calls that failed for reasons of this node, or were not allowed; ten a second. */
+  /** Called for calls that failed because of this node, or were denied; at most ten a second. */
   readonly callFailed?: ((failure: CallFailure) => void) | undefined;
 }
 
@@ -50,7 +50,7 @@ export type NodePhase = 'starting' | 'ready' | 'draining' | 'stopped';
 export interface NodeCheck {
   readonly name: string;
   readonly isWell: boolean;
-  /** Why it is not well; empty when it is. */
+  /** Why the check fails; empty when it passes. */
   readonly why: string;
 }
 
@@ -73,14 +73,14 @@ export interface RunningNode {
   readonly phase: NodePhase;
   /** Resolves when the node serves its shards; rejects when it cannot, or is stopped before. */
   whenReady(): Promise<void>;
-  /** Resolves when the node has ended: null after `stop`, or the error that ended it. */
+  /** Resolves when the node has stopped: with null after `stop`, or with the fatal error. */
   whenStopped(): Promise<Error | null>;
   checks(): readonly NodeCheck[];
   status(): NodeStatus;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
-  /** Hands over what this node leads; new calls are sent to other nodes. */
+  /** Transfers this node's leaderships; new calls are redirected to other nodes. */
   drain(): Promise<void>;
-  /** Ends at once, as safely as a crash does. */
+  /** Stops at once, which is as safe as a crash. */
   stop(): Promise<void>;
 }

@@ -2,12 +2,12 @@
  * Recovery of stopped nodes that cannot elect leaders: a majority is lost, or damage hides how the
  * logs ended. It works on their folders, and group-verdict.ts decides.
  *
- *   1  open     the folders that are left; nothing is sent
+ *   1  open     the remaining folders; nothing is sent
  *   2  decide   a refusal leaves every node's data as it was
  *   3  fence    each remaining node stores that the missing ones may not start with their data
  *   4  force    the best log of each group gets its node as the only voter
  *
- * Afterwards the nodes start as always, and the missing ones join as new incarnations.
+ * Afterwards the nodes start normally, and the missing ones join as new incarnations.
  */
 import { messageOf, ThemisError, Undo } from '../base/index.js';
 import { MemoryNetwork, setImmediate } from '../io/index.js';
@@ -29,18 +29,18 @@ import { fenceBoot, newestStarts } from './handshake.js';
 export interface NodeRecovery {
   readonly machine: NodeMachine;
   readonly folderOf: (node: number) => string;
-  /** Of the nodes that seem to have their data; each with the newest starts that any has stored. */
+  /** Memberships of the nodes that seem to have their data, each with the newest stored starts. */
   readonly present: readonly NodeMembership[];
   readonly missing: readonly MissingNode[];
-  /** Acknowledged writes may be given up. */
+  /** Acknowledged writes may be discarded. */
   readonly isUnsafe: boolean;
-  /** An interrupted recovery found that the remaining nodes have all that was accepted. */
+  /** An interrupted recovery found that the remaining nodes hold every accepted entry. */
   readonly isTakenOver: boolean;
   /** Called before the first change, to store that finding: the fences hide its evidence. */
   readonly decided: (isTakenOver: boolean) => void;
-  /** The fences are durable in the file `node` of this node. */
+  /** Called when the fences are durable in that node's file `node`. */
   readonly stored: (node: number) => void;
-  /** Gets a sentence for each group that was forced. */
+  /** Receives a sentence for each forced group. */
   readonly notes: string[];
 }
 
@@ -128,7 +128,7 @@ async function recover(
     lostEnds,
     groups: known.groups,
   };
-  // A node that is away may come back with more.
+  // An unreachable node may return with more entries.
   const mayTakeOver = isMajorityLost && missing.every(({ kind }) => kind === 'lost');
   const isTakenOver = recovery.isTakenOver || (mayTakeOver && haveAll(found));
   if (isMajorityLost && !isTakenOver && !isUnsafe) throw majorityLost(count, missing);
@@ -152,7 +152,7 @@ async function recover(
   }
 }
 
-/** Where the logs of lost nodes ended, by node and group, as far as their folders still say it. */
+/** The log ends of lost nodes, by node and group, where their folders still record them. */
 function endsOf(
   { machine, folderOf }: NodeRecovery,
   { clusterId, starts }: NodeMembership,

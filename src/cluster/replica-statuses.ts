@@ -1,4 +1,4 @@
-/** What a node answers about its replicas when anybody asks for its status. */
+/** The status that a node reports for its replicas. */
 import type { ShardHealthReport } from '../blob/index.js';
 import type { NodeEngine, ReplicaSummary } from '../node/index.js';
 import type { NodeReport } from '../shard/index.js';
@@ -35,7 +35,7 @@ export function replicaStatuses(
     });
 }
 
-/** For clients that ask how the cluster is. `waitsFor`: why the node does not serve yet, or null. */
+/** The node's report for status requests. `waitsFor`: why it does not serve yet, or null. */
 export function reportOf(
   { node, incarnation, groups }: NodeStatus,
   engine: NodeEngine | null,

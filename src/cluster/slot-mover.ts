@@ -1,12 +1,12 @@
 /**
- * Moves half of a shard's slots to a new one while clients go on. The directory says how far it has
- * come, so that whoever leads the metadata shard ends what another one began.
+ * Moves half of a shard's slots to a new one while clients keep writing. The directory stores the
+ * progress, so that the next leader of the metadata shard can finish the move.
  *
- *   copying    entries are copied as they are read, then what the log has of them since the copy
- *              began, in its order, until little is left
+ *   copying    the mover copies the entries, then replays their changes from the log, in order,
+ *              until few remain
  *   closing    the former owner refuses all calls; the rest of its log is copied, and the new one
  *              refuses writes of earlier movers. Then the slot map gets its next version
- *   clearing   the former owner deletes what it had
+ *   clearing   the former owner deletes its copies
  */
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';
@@ -26,15 +26,15 @@ import { nameOf, readCommand } from '../transaction/index.js';
 
 export interface SlotMoverDeps {
   readonly kernel: Kernel;
-  /** Of the leader of now. */
+  /** The directory at the current metadata leader. */
   readonly directory: () => Promise<ClusterDirectory>;
   /** Whether or not the slot map names the shard. */
   readonly leaderOf: (shard: number) => ShardLeader;
 }
 
-/** Rounds over the log before the shard closes, at most. */
+/** Maximum catch-up rounds over the log before the shard closes. */
 const roundsMax = 20;
-/** So many commands are copied while nobody may write. */
+/** Commands that may remain to be copied while writes are blocked. */
 const restMax = 256;
 
 /** The new owner, as this mover writes to it. */
@@ -43,7 +43,7 @@ interface Target {
   readonly writer: SessionWriter;
 }
 
-/** A move that this mover has taken up. */
+/** A move that this mover has claimed. */
 interface Taken {
   readonly move: SlotMove;
   readonly map: SlotMap;
@@ -55,13 +55,13 @@ interface Taken {
 export class SlotMover {
   readonly #deps: SlotMoverDeps;
   /** A value on other nodes was lost before its copy was written. */
-  #isDoubtful = false;
+  #needsCompare = false;
 
   constructor(deps: SlotMoverDeps) {
     this.#deps = deps;
   }
 
-  /** Ends the move that is under way, if there is one. What it fails with may be tried again. */
+  /** Finishes the current move, if there is one. Safe to retry after a failure. */
   async run(): Promise<void> {
     const taken = await this.#take();
     if (taken === null) return;
@@ -99,7 +99,7 @@ export class SlotMover {
   }
 
   async #copyTo(to: Target, from: ShardLeader, { move, map, source, slots }: Taken): Promise<void> {
-    this.#isDoubtful = false;
+    this.#needsCompare = false;
     let { upTo } = await movesOf(from, (moves) => moves.changes(null));
     await this.#compare(from, to, slots);
     for (let round = 0; round < roundsMax; round++) {
@@ -127,7 +127,7 @@ export class SlotMover {
     });
   }
 
-  /** Copies the log up to `last`: the former owner takes no write any more. */
+  /** Copies the log up to `last`; the former owner accepts no more writes. */
   async #copyRest(
     from: ShardLeader,
     to: Target,
@@ -138,13 +138,13 @@ export class SlotMover {
       for (let at = upTo; at < last; ) at = (await this.#follow(from, to, slots, at)).version;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
-      this.#isDoubtful = true;
+      this.#needsCompare = true;
     }
-    if (this.#isDoubtful) await this.#compare(from, to, slots);
-    this.#isDoubtful = false;
+    if (this.#needsCompare) await this.#compare(from, to, slots);
+    this.#needsCompare = false;
   }
 
-  /** Makes the entries of the new owner those that the former one has, page by page. */
+  /** Makes the new owner's entries equal to the former owner's, page by page. */
   async #compare(from: ShardLeader, to: Target, slots: readonly number[]): Promise<void> {
     let after: Uint8Array | null = null;
     do {
@@ -185,7 +185,7 @@ export class SlotMover {
     }
   }
 
-  /** Copies a page of the log behind a version. */
+  /** Copies a page of the log after a version. */
   async #follow(from: ShardLeader, to: Target, slots: readonly number[], after: number) {
     const page = await movesOf(from, (moves) => moves.changes(after));
     const moved = new Set(slots);
@@ -193,9 +193,9 @@ export class SlotMover {
     let start = 0;
     for (const { end } of page.commands) {
       const command = readCommand(page.memory, start).filter(({ type, key, expiresMs }) => {
-        // Each shard ends what expires by itself.
+        // Each shard deletes its own expired entries.
         if (type === 'del' && expiresMs !== undefined) return false;
-        // A command may have records of the shard beside entries.
+        // A command may hold the shard's internal records as well as user entries.
         return !staysWithShard(key) && moved.has(slotOf(key, this.#deps.kernel));
       });
       for (const operation of command) operations.push(operation);
@@ -205,15 +205,15 @@ export class SlotMover {
     return { version: page.upTo, commands: page.commands.length };
   }
 
-  /** In order; each by itself, so that none is longer than it was. */
+  /** Writes in order and separately, so that no command exceeds its original size. */
   async #write({ writer }: Target, operations: readonly WriteOperation[]): Promise<void> {
     const written = operations.map(async (operation) => {
       try {
         await writer.write([operation]);
       } catch (error) {
         if (operation.type !== 'blob') throw error;
-        // It was replaced since, as the log says further on; otherwise the last look finds it.
-        this.#isDoubtful = true;
+        // A later command replaced the value; otherwise the final comparison finds it.
+        this.#needsCompare = true;
       }
     });
     await Promise.all(written);
@@ -238,7 +238,7 @@ function movesOf<T>(leader: ShardLeader, work: (moves: SlotMoves) => Promise<T>)
 }
 
 function targetAt(leader: ShardLeader): Target {
-  // Another mover has taken over: these writes belong nowhere.
+  // Another mover has taken over, so these writes are discarded.
   const refuse = async (): Promise<void> => {
     await writer.settled();
     for (const { reject } of writer.leave()) reject(takenOver());

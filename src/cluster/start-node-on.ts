@@ -1,11 +1,11 @@
 /**
  * The process of a node, and what it owns:
  *
- *   folder     locked; says who the node is
- *   links      serves other nodes and clients; answers `introduce` from the first moment on
+ *   folder     locked; stores the node's identity
+ *   links      serves other nodes and clients; answers `introduce` as soon as it listens
  *   place      finds the node's name and its start (find-place.ts)
- *   engine     takes part in the groups, and keeps their members
- *   gossip     newest starts and directory; the leader of the metadata shard looks after that one
+ *   engine     participates in the groups, and reconciles their members
+ *   gossip     spreads the newest starts and the directory, which the metadata leader updates
  */
 import { resolve } from 'node:path';
 import { ThemisError } from '../base/index.js';

@@ -16,7 +16,7 @@ export class TopologyWatch {
     this.#changes.wake();
   }
 
-  /** The newest version at once, and again at every change. Ends when the signal is aborted. */
+  /** Yields the newest version at once, and again at every change, until the signal aborts. */
   async *values(signal: AbortSignal): AsyncIterable<NodeMembership> {
     let revision = 0;
     signal.addEventListener('abort', () => this.#changes.wake(), { once: true });

@@ -21,7 +21,7 @@ import { type Backend, type EngineMetrics, firstGroup, type LogReport } from '..
 import type { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { Log } from '../wal/index.js';
-import { isBehind, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
+import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
 import type { ReplicaHost } from './replica/replica-host.js';
 import { ReplicaNode } from './replica/replica-node.js';
@@ -36,11 +36,11 @@ export interface ClusterNodeOptions {
   readonly options: ValidatedOptions;
   readonly self: MemberName;
   readonly directory: string;
-  /** Groups that have a journal here, or its folder has lost one: none before it took part. */
+  /** Groups that must have a journal here; a missing one is damage. 0 before the first start. */
   readonly completeGroups: number;
   readonly clusterId: Uint8Array;
   readonly groups: number;
-  /** The newest start of this node before this one. */
+  /** This node's previous start. */
   readonly lastBoot: NodeBoot;
   readonly network: Network;
   /** Fragments of large values at the other nodes of the cluster. */
@@ -48,18 +48,18 @@ export interface ClusterNodeOptions {
   /** Election timeouts for this network. Default: consensusTiming. */
   readonly timing: ConsensusTiming | undefined;
   readonly metrics: EngineMetrics;
-  /** Where `metrics` are; what the thread of the log counts is included. */
+  /** The arena of `metrics`, which includes the counters of the log thread. */
   readonly arena: MetricsArena;
   readonly consensus: ConsensusMetrics;
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** Members, the role or the service of a group changed at this node. */
   readonly changed: (host: ReplicaHost) => void;
-  /** The node takes part no more, by a failure. */
+  /** Called when a failure stops the node. */
   readonly failed: (node: ClusterNode, error: ThemisError) => void;
 }
 
-/** What opening a node's folder found and made. */
+/** The result of opening a node's folder. */
 export interface OpenedNode {
   readonly options: ClusterNodeOptions;
   readonly log: Log;
@@ -67,7 +67,7 @@ export interface OpenedNode {
   readonly report: LogReport;
   readonly largeValues: LargeValues;
   readonly hosts: readonly ReplicaHost[];
-  /** Makes the place of a further group. */
+  /** Opens the host of an additional group. */
   readonly openHost: (group: number, logStart: number) => Promise<ReplicaHost>;
   readonly recovered: ReadonlyMap<number, RecoveredGroup>;
   /** Where the logs ended when the node was closed, or null. */
@@ -121,11 +121,11 @@ export class ClusterNode {
     return made;
   }
 
-  /** Takes part in the next group, which begins with these members; resolves when it is durable. */
+  /** Joins the next group with these initial members; resolves when that is durable. */
   async addGroup(membership: Membership): Promise<void> {
     assert(this.#isStarted, 'a group is added after `start` has hosted the others');
     const group = this.#hosts.length;
-    // An earlier process may have ended before it wrote down that there is such a group.
+    // An earlier process may have exited after creating the journal, before recording the group.
     const recovered = this.#recovered.get(group) ?? firstGroup(membership);
     const host = await this.#openHost(group, recovered.baseIndex);
     try {
@@ -151,12 +151,12 @@ export class ClusterNode {
     return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.repair ?? []);
   }
 
-  /** What this node's journal says of a group; null when it never took part. */
+  /** A group as recovered from this node's journal; null when the node never participated. */
   recovered(group: number): RecoveredGroup | null {
     return this.#recovered.get(group) ?? null;
   }
 
-  /** This node never accepted an entry of the group that is behind this one. */
+  /** This node never accepted an entry of the group after this one. */
   logEnd(group: number): LogEnd {
     const replica = this.#replicaNode?.replica(group);
     const recovered = this.#recovered.get(group);
@@ -165,7 +165,7 @@ export class ClusterNode {
     else if (recovered !== undefined) last = lastOf(recovered);
     if (replica?.isEndKnown ?? recovered?.tailKnown ?? true) return last;
     const hidden = this.#ends?.[group] ?? unknownEnd;
-    return isBehind(hidden, last) ? hidden : last;
+    return endsAfter(hidden, last) ? hidden : last;
   }
 
   /** False when damage may hide entries at the end of a log. */
@@ -173,7 +173,7 @@ export class ClusterNode {
     return [...this.#recovered.values()].every(({ tailKnown }) => tailKnown);
   }
 
-  /** Writes down where the logs end: for an open that finds them damaged. */
+  /** Stores the log ends, for a later open that finds the logs damaged. */
   writeLogEnds(): void {
     const { backend, directory, clusterId } = this.#options;
     const start = { clusterId, ...this.self, boot: this.report.boot };
@@ -181,12 +181,12 @@ export class ClusterNode {
     try {
       writeLogEnds(portsOf(backend), directory, start, ends);
     } catch (error) {
-      // Without the file, a damaged log counts as one that may have held anything.
+      // Without the file, a damaged log counts as having an unknown end.
       if (!isThemisError(systemFailure('Writing the ends of the logs', error))) throw error;
     }
   }
 
-  /** Looks after the fragments here from now on. `unnamed` asks the leaders of all shards. */
+  /** Starts the upkeep of local fragments. `unnamed` queries the leaders of all shards. */
   keepFragments(unnamed: FragmentUpkeepDeps['unnamed']): void {
     const { backend, options, metrics } = this.#options;
     const { clock, timers } = backend;
@@ -206,14 +206,14 @@ export class ClusterNode {
     return this.#replicaNode?.isRunning === true;
   }
 
-  /** Why it does not run, or null. */
+  /** The failure that stopped the node, or null. */
   get failure(): ThemisError | null {
     return this.#failure;
   }
 
   /**
-   * Takes part. `membershipOf` says who a group consists of that this node does not know;
-   * `forced`, what the last ones that are left go on from (unsafe-recover.ts).
+   * Starts participating. `membershipOf` returns the initial members of a group without a journal;
+   * `forced` has the state from which the surviving nodes continue (unsafe-recover.ts).
    */
   async start(
     membershipOf: (group: number) => Membership,
@@ -255,12 +255,12 @@ export class ClusterNode {
     this.#isStarted = true;
   }
 
-  /** Resolves when every group has its journal here, whatever happens to the power. */
+  /** Resolves when every group's journal is durable here. */
   async whenJournalled(): Promise<void> {
     for (const { node, group } of this.hosts) await node.whenJournalled(group);
   }
 
-  /** Ends as if the process had been killed, as far as the others can tell; then cleans up. */
+  /** Stops like a killed process from the other nodes' view, then releases resources. */
   async stop(): Promise<void> {
     const hasRun = this.#replicaNode !== null && this.#failure === null;
     this.#replicaNode?.stop();

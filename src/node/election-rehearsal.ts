@@ -1,7 +1,7 @@
 /**
- * Tries on copies in memory whether some replicas could elect a leader, with every message
- * delivered and every record durable at once. What damage makes of phase one (holes, unknown ends)
- * is answered by the rules themselves, and no second copy of them.
+ * Simulates an election on in-memory copies of some replicas, with every message delivered and
+ * every record durable at once. The real consensus code thus decides how damage (holes, unknown
+ * ends) affects phase one, and its rules exist only once.
  */
 import {
   type ClusterView,
@@ -24,7 +24,7 @@ interface RehearsedMessage {
   readonly event: GroupEvent;
 }
 
-/** Virtual time after which nobody will lead, in milliseconds: each has stood many times. */
+/** Virtual milliseconds until the election counts as failed: each replica has tried many times. */
 const rehearsalMs = 60_000;
 
 export function canElect(

@@ -1,28 +1,28 @@
 /**
- * Which groups of an opened cluster can go on by themselves, and what becomes of the others.
+ * Decides which groups of an opened cluster can continue unaided, and how to recover the others.
  *
  *   a quorum can elect a leader        nothing to do: damage heals by consensus
- *   one node has all that was accepted it goes on as the only voter, the others learn from it
- *   a node that is away may have it    THEMIS_UNAVAILABLE, until that node is back
+ *   one node has every accepted entry  it continues as the only voter, the others as learners
+ *   an unreachable node may have them  THEMIS_UNAVAILABLE, until that node is back
  *   anything else                      THEMIS_LOG_UNKNOWN; `unsafe-recover` takes the best log
  *
- * A log, or the state behind it, has all that was accepted when too few voters to commit anything
- * may hold more. How far the others went is known from their own logs, or from what was written
- * down when they were closed (log-ends.ts).
+ * A log, or its state, has every accepted entry when the voters that may hold more are too few to
+ * commit. The other voters' log ends come from their logs, or from the file that they wrote when
+ * they closed (log-ends.ts).
  */
 import { must, ThemisError } from '../base/index.js';
 import { type MemberName, quorumsOf, votersOf } from '../consensus/index.js';
 import { type Backend, damageText } from '../store/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import { canElect } from './election-rehearsal.js';
-import { isBehind, type LogEnd, unknownEnd } from './log-ends.js';
+import { endsAfter, type LogEnd, unknownEnd } from './log-ends.js';
 import type { MissingNode } from './lost-nodes.js';
 import {
   bestLog,
   endOf,
   type ForcedGroup,
   forceGroup,
-  logBehindState,
+  logAfterState,
   newestMembership,
   type RepairedLog,
   repairedLog,
@@ -30,18 +30,18 @@ import {
 
 export interface VerdictOptions {
   readonly backend: Pick<Backend, 'kernel' | 'random'>;
-  /** Nodes that have what they knew. */
+  /** Nodes that have their data. */
   readonly nodes: readonly ClusterNode[];
   /** The others. */
   readonly missing: readonly MissingNode[];
-  /** Of other nodes: where their logs ended, by group, as far as that was written down. */
+  /** The stored log ends of the other nodes, by node and group. */
   readonly lostEnds: ReadonlyMap<number, readonly LogEnd[]>;
   readonly groups: number;
-  /** A majority of the nodes is lost, and the others go on without it. */
+  /** A majority of the nodes is lost, and the others continue without it. */
   readonly isMajorityLost: boolean;
-  /** It was decided already that the nodes have all that was accepted. */
+  /** An earlier attempt decided that the nodes hold every accepted entry. */
   readonly haveAll: boolean;
-  /** Acknowledged writes may be given up. */
+  /** Acknowledged writes may be discarded. */
   readonly isUnsafe: boolean;
   readonly notes: string[];
 }
@@ -50,7 +50,7 @@ interface NodeLog extends RepairedLog {
   readonly node: ClusterNode;
 }
 
-/** By node and group, what a node goes on from as the only voter. Throws THEMIS_LOG_UNKNOWN. */
+/** By node and group, the state from which a sole voter continues. Throws THEMIS_LOG_UNKNOWN. */
 export function forcedGroups(
   options: VerdictOptions,
 ): ReadonlyMap<ClusterNode, ReadonlyMap<number, ForcedGroup>> {
@@ -66,7 +66,7 @@ export function forcedGroups(
   return forced;
 }
 
-/** Whether the nodes that are left have, for each group, one that has all that was accepted. */
+/** Whether, for each group, a remaining node holds every accepted entry. */
 export function haveAll(options: Found & Pick<VerdictOptions, 'groups'>) {
   for (let group = 0; group < options.groups; group++) {
     const best = furthest(options, group);
@@ -93,13 +93,13 @@ function furthest(found: Found, group: number): NodeLog | null {
     ...logs.map(({ node, recovered }) => ({ node, ...repairedLog(recovered, all) })),
     ...logs.map(({ node, recovered }) => {
       const applied = must(node.hosts[group], 'a node has every group').openedEnd;
-      return { node, ...logBehindState(recovered, applied, kernel) };
+      return { node, ...logAfterState(recovered, applied, kernel) };
     }),
   ]);
 }
 
-/** Whether these nodes can elect a leader of the group, as far as they have journals of it. */
-export function canGoOn(found: Omit<Found, 'lostEnds'>, group: number): boolean {
+/** Whether those of the nodes that have a journal of the group can elect its leader. */
+export function canContinue(found: Omit<Found, 'lostEnds'>, group: number): boolean {
   const { random } = found.backend;
   const { kernel } = found.backend.kernel;
   const candidates = logsOf(found, group);
@@ -117,30 +117,30 @@ function nodeNamed({ nodes }: Pick<Found, 'nodes'>, { node, incarnation }: Membe
   return nodes.find(({ self }) => self.node === node && self.incarnation === incarnation);
 }
 
-/** The log that becomes the group's, or null when the group can go on by itself. */
+/** The log that becomes the group's, or null when the group can continue unaided. */
 function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
   const { isMajorityLost, isUnsafe, notes } = options;
-  if (!isMajorityLost && canGoOn(options, group)) return null;
+  if (!isMajorityLost && canContinue(options, group)) return null;
   const best = furthest(options, group);
   if (best === null) return null;
-  const who = `node ${best.node.self.node}`;
+  const source = `node ${best.node.self.node}`;
   const { index } = endOf(best.recovered);
   if (options.haveAll || hasAll(best, options, group)) {
-    notes.push(`Damage at other nodes was healed: ${who} has all entries of group ${group}.`);
+    notes.push(`Damage at other nodes was healed: ${source} has all entries of group ${group}.`);
     return best;
   }
-  if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, who, index);
+  if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, source, index);
   const why = isMajorityLost ? 'A majority was lost' : 'Damage hides how the logs ended';
   notes.push(
-    `${why}: group ${group} goes on from what ${who} has, up to entry ${index}. Acknowledged ` +
+    `${why}: group ${group} goes on from what ${source} has, up to entry ${index}. Acknowledged ` +
       'writes behind it may be gone.',
   );
   return best;
 }
 
 /**
- * Certainly no quorum has accepted an entry that is not in this log. A never quorum is also smaller
- * than any quorum of the membership one change before.
+ * True only if no quorum has accepted an entry that this log lacks. A `never` quorum is also
+ * smaller than any quorum of the membership one change before.
  */
 function hasAll({ recovered }: NodeLog, found: Found, group: number): boolean {
   const { lostEnds, backend } = found;
@@ -148,7 +148,7 @@ function hasAll({ recovered }: NodeLog, found: Found, group: number): boolean {
   const membership = newestMembership(recovered, backend.kernel.kernel);
   const uncertain = votersOf(membership).filter(({ node, incarnation }) => {
     const voter = nodeNamed(found, { node, incarnation });
-    return isBehind(voter?.logEnd(group) ?? lostEnds.get(node)?.[group] ?? unknownEnd, end);
+    return endsAfter(voter?.logEnd(group) ?? lostEnds.get(node)?.[group] ?? unknownEnd, end);
   });
   return uncertain.length < quorumsOf(membership).never;
 }
@@ -160,7 +160,7 @@ function lastIndexOf({ blocks, baseIndex }: RepairedLog['recovered']): number {
 function unknownLog(
   group: number,
   { nodes, missing }: VerdictOptions,
-  who: string,
+  source: string,
   index: number,
 ): ThemisError {
   const isAnyAway = missing.some(({ kind }) => kind === 'away');
@@ -176,7 +176,7 @@ function unknownLog(
   return new ThemisError(
     isAnyAway ? 'THEMIS_UNAVAILABLE' : 'THEMIS_LOG_UNKNOWN',
     `Too many logs are damaged to say how group ${group} ended (${damages.join('; ')}). The best ` +
-      `one is that of ${who}, up to entry ${index}; acknowledged writes behind it may be lost. ` +
+      `one is that of ${source}, up to entry ${index}; acknowledged writes behind it may be lost. ` +
       `${advice}go on from that log with recovery: 'unsafe-recover'.`,
   );
 }

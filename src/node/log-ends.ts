@@ -1,7 +1,6 @@
 /**
- * Where the logs of a node's groups end, written down beside them when the node is closed. A log
- * whose end is damaged cannot say what it held there; this file can say that it held nothing that
- * another log does not have (group-verdict.ts).
+ * The log ends of a node's groups, written when the node is closed. If a log's end is damaged
+ * later, this file can prove that it held no entry that another log lacks (group-verdict.ts).
  *
  *   offset  size  field
  *        0    16  magic "THEMISEN", format version 1, checksum algorithm
@@ -9,12 +8,12 @@
  *       32     4  incarnation of the node
  *       36     2  groups
  *       38     1  the node's number
- *       40     8  boot: the start of the node that this is about
+ *       40     8  boot: the start of the node that wrote the file
  *       48  16*g  for group 0, 1, ...: ballot and index of the last entry
  *     4092     4  CRC32C of bytes [0, 4092)
  *
- * All integers are little-endian. The file holds for its own start only: whatever the node accepts
- * in a later one may lie behind these ends.
+ * All integers are little-endian. The file is valid for its own start only: in a later one the node
+ * may accept entries after these ends.
  */
 import { bufferOf, readU64, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -25,13 +24,13 @@ import { type ClusterPorts, readBlock, writeBlock } from './sealed-file.js';
 
 export type LogEnd = Pick<EntryName, 'ballot' | 'index'>;
 
-/** Of a log that may have held anything: no end is behind it. */
+/** The end of a log that may have held anything; it compares after every other end. */
 export const unknownEnd: LogEnd = {
   ballot: Number.MAX_SAFE_INTEGER,
   index: Number.MAX_SAFE_INTEGER,
 };
 
-/** The start that the ends are of. */
+/** The start that wrote the ends. */
 export interface LogOwner extends NodeStart {
   readonly clusterId: Uint8Array;
 }
@@ -41,8 +40,8 @@ const name = 'ends';
 const endsOffset = 48;
 const endBytes = 16;
 
-/** Does a log that ends at `a` end behind one that ends at `b`? */
-export function isBehind(a: LogEnd, b: LogEnd): boolean {
+/** Whether a log that ends at `a` ends after one that ends at `b`. */
+export function endsAfter(a: LogEnd, b: LogEnd): boolean {
   return a.ballot > b.ballot || (a.ballot === b.ballot && a.index > b.index);
 }
 

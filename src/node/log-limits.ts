@@ -8,7 +8,7 @@ export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOpti
   return Math.max(most, segmentBytes ?? limits.segmentBytes);
 }
 
-/** Bytes of a journal's record beside its commands, with room to spare. */
+/** Upper bound on the bytes of a journal record besides its commands. */
 const blockOverheadBytes = 1024;
 
 /** Bytes of commands that one record of the journal can carry. */
@@ -24,7 +24,7 @@ export function blockBytesMaxOf(report: LogReport): number {
   return Math.min(limits.acceptBytesMax, recordBytesMaxOf(report));
 }
 
-/** Most log bytes between two snapshots of a group, on a node with so many groups. */
+/** Maximum log bytes between two snapshots of a group, on a node with `groups` groups. */
 export function groupSnapshotLogBytesMax(groups: number): number {
   return Math.max(limits.groupEntriesBytesMax / 2, limits.groupsSnapshotLogBytes / groups);
 }

@@ -1,4 +1,4 @@
-/** Node folders that cannot be used as they are: why not, and where their files go. */
+/** Unusable node folders: finds the reason, and moves their files aside. */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { readDamaged, systemFailure } from '../io/index.js';
@@ -8,17 +8,17 @@ import type { ClusterPorts } from './sealed-file.js';
 
 const staying: ReadonlySet<string> = new Set([lostName, 'lock', nodeFileName]);
 
-/** A node that does not take part with the data that it had. */
+/** A node that does not participate with its previous data. */
 export interface MissingNode {
-  /** `lost`: its data is gone, damaged or old. `away`: its drive fails, and its data may be whole. */
+  /** `lost`: its data is gone, damaged or old. `away`: its drive fails; its data may be intact. */
   readonly kind: 'lost' | 'away';
   readonly node: number;
   readonly why: string;
 }
 
 /**
- * The last start in a node's superblock, 0 for none, or why it cannot be told. Throws THEMIS_IO
- * when the drive returns no block of the file, which says nothing about its contents.
+ * The last start in a node's superblock, 0 for none, or why it is unknown. Throws THEMIS_IO when
+ * the drive returns no block of the file, which proves nothing about its contents.
  */
 export function lastBootOf(ports: ClusterPorts, directory: string): number | string {
   const path = superblockPath(directory);

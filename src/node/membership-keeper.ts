@@ -1,6 +1,6 @@
 /**
- * Brings the members of the groups that are led here to those that are wanted, one change at a
- * time. A change that is refused, or that a lost leader leaves open, is tried again.
+ * Moves the groups that this node leads to their target members, one change at a time. Retries a
+ * change that is refused, or that a lost leader leaves unfinished.
  */
 import { isThemisError } from '../base/index.js';
 import type { MemberName, MembershipChange } from '../consensus/index.js';
@@ -8,30 +8,30 @@ import type { TimerHandle, Timers } from '../io/index.js';
 import { changesTo } from './membership-plan.js';
 import type { ReplicaNode } from './replica/replica-node.js';
 
-/** How soon an unfinished change is tried again, in milliseconds. */
+/** Delay before an unfinished change is retried. */
 const changeRetryMs = 100;
 
-export interface MembershipKeeperDeps {
+export interface MembershipReconcilerDeps {
   readonly timers: Timers;
   /** The node that leads a group, if it is one of this process. */
   readonly leaderOf: (group: number) => ReplicaNode | null;
-  /** Null while that is not known. */
+  /** The target members; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
 }
 
-export class MembershipKeeper {
-  readonly #deps: MembershipKeeperDeps;
+export class MembershipReconciler {
+  readonly #deps: MembershipReconcilerDeps;
   readonly #changing = new Map<number, Promise<void>>();
   readonly #retries = new Map<number, TimerHandle>();
-  /** Changes of a group that were refused in a row: the next one is tried then. */
+  /** Consecutive refusals by group; each one advances to the next candidate change. */
   readonly #refused = new Map<number, number>();
   #isClosed = false;
 
-  constructor(deps: MembershipKeeperDeps) {
+  constructor(deps: MembershipReconcilerDeps) {
     this.#deps = deps;
   }
 
-  /** Members, the leader, or what is wanted of a group may have changed. */
+  /** Call when a group's members, leader or target members may have changed. */
   changed(group: number): void {
     if (this.#isClosed || this.#changing.has(group)) return;
     const { leaderOf, wanted } = this.#deps;
@@ -51,7 +51,7 @@ export class MembershipKeeper {
     return this.#changing.has(group);
   }
 
-  /** Begins no change any more. */
+  /** Starts no further change. */
   close(): void {
     this.#isClosed = true;
     for (const timer of this.#retries.values()) timer.cancel();
@@ -88,7 +88,7 @@ export class MembershipKeeper {
   }
 }
 
-/** Hands a group that this node leads to another voter; false when none takes it now. */
+/** Transfers a group that this node leads to another voter; false when none accepts. */
 export async function handOver(leader: ReplicaNode, group: number): Promise<boolean> {
   const members = leader.replica(group)?.membership.members ?? [];
   for (const { node, role } of members) {

@@ -1,5 +1,5 @@
 /**
- * Which changes bring the members of a group to those that are wanted. Pure.
+ * Plans the changes that move a group to its target members. Pure.
  *
  * Joining comes before leaving: new members learn, then vote, and only then the others are removed.
  * So a move never leaves a group with fewer replicas than it had.
@@ -12,7 +12,7 @@ import {
   memberOf,
 } from '../consensus/index.js';
 
-/** Changes that may be made now, the best one first; empty when the members are those wanted. */
+/** Changes that are allowed next, the best one first; empty when the target is reached. */
 export function changesTo(
   wanted: readonly MemberName[],
   membership: Membership,

@@ -1,6 +1,6 @@
 /**
- * The engine of a node: its folder, its groups and their members. The other nodes are behind the
- * network.
+ * The engine of a node: its folder, its groups and their members. It reaches other nodes through
+ * the network only.
  */
 import type { ThemisError } from '../base/index.js';
 import type { ShardHealthReport } from '../blob/index.js';
@@ -37,7 +37,7 @@ import {
 import { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { ClusterNode } from './cluster-node.js';
-import { handOver, MembershipKeeper } from './membership-keeper.js';
+import { handOver, MembershipReconciler } from './membership-keeper.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { openClusterNode } from './open-cluster-node.js';
@@ -51,12 +51,12 @@ export interface NodeEngineDeps {
   readonly directory: string;
   readonly machine: NodeMachine;
   readonly options: ThemisOptions;
-  /** What the folder says; `self.boot` is the last start. */
+  /** The membership in the folder; `self.boot` is the last start. */
   readonly membership: NodeMembership;
   readonly network: Network;
   /** See ClusterNodeOptions. */
   readonly others: () => readonly FragmentNode[];
-  /** Who should be the members of a group; null while that is not known. */
+  /** The target members of a group; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
@@ -66,7 +66,7 @@ export interface NodeEngineDeps {
   readonly telemetry?: NodeTelemetry;
   /** Members, the leader or the service of a group changed. */
   readonly changed: (group: number) => void;
-  /** The engine has ended by itself. */
+  /** Called when a failure stops the engine. */
   readonly failed: (error: ThemisError) => void;
 }
 
@@ -97,9 +97,9 @@ export interface ReplicaSummary extends GroupMembers {
 export class NodeEngine {
   readonly node: ClusterNode;
   readonly #membership: NodeMembership;
-  /** Of what callers of this node have open, whatever shard it reads. */
+  /** Leases on the snapshots that this node's callers have open, over all shards. */
   readonly leases: SnapshotLeases;
-  readonly #keeper: MembershipKeeper;
+  readonly #reconciler: MembershipReconciler;
   readonly #metrics: Metrics;
   readonly #machine: EngineMachine;
   /** Every group has its replica. */
@@ -108,7 +108,7 @@ export class NodeEngine {
   #isJournalled = false;
   #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
 
-  /** Opens the folder; nothing is sent yet. Throws what `isDamage` tells. */
+  /** Opens the folder and sends nothing yet. `isDamage` classifies its errors. */
   static async open(options: NodeEngineDeps): Promise<NodeEngine> {
     const { directory, membership } = options;
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
@@ -132,7 +132,7 @@ export class NodeEngine {
         timing: options.timing,
         peerOf: options.peerOf,
         changed: ({ group }) => {
-          engine?.look(group);
+          engine?.reconcile(group);
           options.changed(group);
         },
         failed: (_, error) => options.failed(error),
@@ -156,7 +156,7 @@ export class NodeEngine {
     this.#machine = machine;
     const { timers } = machine.own;
     this.leases = createLeases(machine.own, machine.options, metrics);
-    this.#keeper = new MembershipKeeper({
+    this.#reconciler = new MembershipReconciler({
       timers,
       leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
       wanted,
@@ -173,7 +173,7 @@ export class NodeEngine {
     this.node.keepFragments(unnamed);
   }
 
-  /** How whole the large values are of the shards that are led here. */
+  /** Redundancy of the large values of the shards that this node leads. */
   get valueReports(): ShardHealthReport[] {
     return this.node.redundancies.map(({ report }) => report);
   }
@@ -187,7 +187,7 @@ export class NodeEngine {
     return this.node.report.boot;
   }
 
-  /** Durable records that the journals of the first groups have had: a crash costs none. */
+  /** Durable records ever written to the first `groups` journals; a crash never lowers it. */
   journalled(groups: number): number {
     let records = 0;
     for (let group = 0; group < groups; group++) {
@@ -206,7 +206,7 @@ export class NodeEngine {
     return this.node.isRunning;
   }
 
-  /** Takes part. Resolves when every group has its journal here. `forced`: see ClusterNode. */
+  /** Starts participating. Resolves when every group has its journal. `forced`: see ClusterNode. */
   async start(forced?: ReadonlyMap<number, ForcedGroup>): Promise<void> {
     await this.node.start((group) => this.#firstMembers(group), forced);
     this.#isHosted = true;
@@ -214,7 +214,7 @@ export class NodeEngine {
     this.#isJournalled = true;
   }
 
-  /** Whether heartbeats of a node arrive. This one hears itself once it takes part. */
+  /** Whether a node's heartbeats arrive. True for this node once it participates. */
   hears(node: number): boolean {
     return this.#running?.hears(node) === true;
   }
@@ -244,7 +244,7 @@ export class NodeEngine {
     return this.node.serviceOf(group);
   }
 
-  /** Of every state here. */
+  /** Takes a snapshot of every local state. */
   async takeSnapshot(): Promise<void> {
     for (const { replica } of this.node.hosts) await replica?.checkpoint.take();
   }
@@ -254,14 +254,14 @@ export class NodeEngine {
     return this.#machine.own.kernel.kernel;
   }
 
-  /** Members of the groups that are led here, and that do not change now. */
+  /** Members of the groups that this node leads and that have no change in progress. */
   led(): GroupMembers[] {
     return this.groups()
-      .filter(({ group, isServing }) => isServing && !this.#keeper.isChanging(group))
+      .filter(({ group, isServing }) => isServing && !this.#reconciler.isChanging(group))
       .map(({ group, epoch, voters, learners }) => ({ group, epoch, voters, learners }));
   }
 
-  /** Deletes what is left of replicas that the leaders of their groups have removed. */
+  /** Deletes the data of replicas that their groups' leaders have removed. */
   async retire(led: readonly GroupMembers[]): Promise<void> {
     const { self } = this.node;
     const gone = led.filter(({ voters, learners }) => {
@@ -270,7 +270,7 @@ export class NodeEngine {
     await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));
   }
 
-  /** Sentences for people about replicas that are not well. */
+  /** Problems of unhealthy replicas, as sentences. */
   findings(): string[] {
     return this.#isHosted ? this.node.hosts.flatMap(({ findings }) => findings) : [];
   }
@@ -281,7 +281,7 @@ export class NodeEngine {
     if (replica === null || !this.#isServing(0)) return null;
     await replica.confirm();
     const { ballot } = replica.store;
-    // Updates of one directory take turns: it is kept as long as nobody else may lead.
+    // One instance serializes its updates, so it is reused while the ballot is unchanged.
     if (this.#directory?.ballot !== ballot) {
       this.#directory = { ballot, records: new ClusterDirectory(metadataStoreOn(replica.store)) };
     }
@@ -293,22 +293,22 @@ export class NodeEngine {
     return this.node.hosts.length;
   }
 
-  /** Takes part in the next group; resolves when it is durable. */
+  /** Joins the next group; resolves when that is durable. */
   addGroup(founders: readonly MemberName[]): Promise<void> {
     return this.node.addGroup(firstMembership(founders));
   }
 
-  /** What is wanted of a group may have changed. */
-  look(group: number): void {
-    this.#keeper.changed(group);
+  /** Call when a group's target members may have changed. */
+  reconcile(group: number): void {
+    this.#reconciler.changed(group);
   }
 
-  /** Lets another voter lead a group; false when it does not take it now. */
+  /** Transfers the leadership of a group; false when the voter does not accept. */
   async handOver(group: number, to: number): Promise<boolean> {
     return (await this.#running?.transfer(group, to)) === true;
   }
 
-  /** Hands over all groups that have another voter, and leads none of them any more. */
+  /** Transfers all groups that have another voter, and stops leading them. */
   async resign(): Promise<void> {
     const running = this.#running;
     if (running === null) return;
@@ -324,11 +324,11 @@ export class NodeEngine {
   }
 
   async stop(): Promise<void> {
-    this.#keeper.close();
+    this.#reconciler.close();
     try {
       await this.#metrics.close();
       await this.node.stop();
-      await this.#keeper.settled();
+      await this.#reconciler.settled();
     } finally {
       await this.#machine.own.close();
     }
@@ -342,7 +342,7 @@ export class NodeEngine {
     return this.node.hosts[group]?.isServing === true;
   }
 
-  /** What a group began with. This node is one of them only if it founded the cluster itself. */
+  /** A group's initial members. They include this node only if it founded the cluster. */
   #firstMembers(group: number): Membership {
     const record = this.#membership.shards.find(({ shard }) => shard === group);
     if (record?.founders !== undefined) return firstMembership(record.founders);

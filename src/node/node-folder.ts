@@ -56,7 +56,7 @@ export class NodeFolder {
   readonly #machine: NodeMachine;
   readonly #unlock: () => Promise<void>;
 
-  /** Makes the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
+  /** Creates the folder if it is missing. Throws LEVEL_LOCKED, THEMIS_FOLDER_INVALID, THEMIS_IO. */
   static async open(directory: string, machine: NodeMachine): Promise<NodeFolder> {
     try {
       prepareFolder(machine, { location: directory, createIfMissing: true, errorIfExists: false });
@@ -95,7 +95,7 @@ export class NodeFolder {
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
 
-  /** Resolves when it is durable; a failure leaves what was there, and is typed. */
+  /** Resolves when the file is durable. A failure is typed, and leaves the old file. */
   async write(membership: NodeMembership): Promise<void> {
     const { files, kernel } = this.#machine;
     try {

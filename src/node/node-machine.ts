@@ -23,7 +23,7 @@ export interface NodeMachine {
   readonly kernel: LoadedKernel;
   readonly clock: Clock;
   readonly random: Random;
-  /** Throws LEVEL_LOCKED. The returned function gives the folder back. */
+  /** Throws LEVEL_LOCKED. The returned function releases the lock. */
   lock(directory: string): Promise<() => Promise<void>>;
   /** Throws THEMIS_CONFIG_INVALID. */
   engine(directory: string, options: ThemisOptions): EngineMachine;

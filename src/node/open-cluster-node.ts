@@ -30,8 +30,8 @@ import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
 
 /**
- * Opens the folder of a node, its states and its log. Throws what tells damage (isDamage), also
- * when a journal cannot say any more what this node promised.
+ * Opens the folder of a node, its states and its log. Throws errors for which `isDamage` is true,
+ * also when a journal has lost this node's promises.
  */
 export async function openClusterNode(options: ClusterNodeOptions): Promise<ClusterNode> {
   const undo = new Undo();
@@ -62,7 +62,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   for (const [group, replica] of prepared.entries()) {
     const logStart = recovered.get(group)?.baseIndex ?? 0;
     const { appliedIndex } = replica.prepared.meta;
-    // Where the log begins behind what the state has, a snapshot has what is between.
+    // If the log begins after the state's applied index, a snapshot covers the gap.
     const whole =
       appliedIndex >= logStart
         ? replica
@@ -88,7 +88,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   });
 }
 
-/** The groups as their journals have them. Throws THEMIS_LOG_CORRUPT when one is lost. */
+/** Recovers the groups from their journals. Throws THEMIS_LOG_CORRUPT when one is lost. */
 function recoveredGroups(
   { directory, completeGroups }: ClusterNodeOptions,
   { journals, damages }: LogReport,
@@ -118,7 +118,7 @@ async function openValues(
   const deps = { backend, node, identity, directory, kernelName, hasSnapshot };
   const fragments = new LocalFragments(deps);
   undo.add(() => fragments.close());
-  // The node serves without them; whoever needs them is told.
+  // The node serves without fragments; calls that need them receive the error.
   await fragments.openIfUsed().catch(() => null);
   const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
   const values = new ClusterValues({ backend, options, clusterId, node, nodes });
@@ -179,7 +179,7 @@ function startLog(
   prepared: readonly PreparedReplica[],
 ) {
   const ring = new Uint8Array(new SharedArrayBuffer(options.ringBytes));
-  // The logs of several nodes in one process may have threads of their own, and a lane has one.
+  // A lane has one writer, and the logs of several nodes may each have their own thread.
   const metrics = new MetricsArena();
   defineMetrics(metrics);
   arena.include(metrics);

@@ -1,4 +1,4 @@
-/** Gauges of what nodes of this process know; they are set before somebody reads the metrics. */
+/** Gauges of the nodes in this process, sampled before each read of the metrics. */
 import { showRedundancy, sumOfReports } from '../blob/index.js';
 import type { SnapshotLeases } from '../shard/index.js';
 import type { EngineMetrics } from '../store/index.js';
@@ -11,7 +11,7 @@ export function sampleNodes(
 ): void {
   metrics.showLeases(leases);
   metrics.applyLagOperations.set(nodes.reduce((sum, { applyLag }) => sum + applyLag, 0));
-  // A leader of a moment ago has nothing to say yet.
+  // A leader that was just elected has no report yet.
   const shards = nodes
     .flatMap(({ redundancies }) => redundancies)
     .filter(({ report }) => report.lastScan !== null);

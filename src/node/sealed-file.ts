@@ -1,4 +1,4 @@
-/** Files of one sealed block, which are replaced whole or not at all. */
+/** Files of one sealed block, which are replaced atomically. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type FileSystem, readDamaged, writeWhole } from '../io/index.js';
@@ -35,7 +35,7 @@ export function readBlock(
   }
 }
 
-/** Seals a block and puts it in the place of the file, whole or not at all. */
+/** Seals a block and atomically replaces the file with it. */
 export function writeBlock(
   { fileSystem: fs, kernel }: ClusterPorts,
   directory: string,

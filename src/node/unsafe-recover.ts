@@ -1,8 +1,8 @@
 /**
- * When a majority of a group's voters is lost for good, or damage hides what they held, no quorum
- * can say any more what was committed. This makes the best log that is left the log: its node
- * writes, in the place of the quorum, an entry with a membership of which it is the only voter.
- * Entries that only the other nodes had are lost.
+ * When a majority of a group's voters is lost permanently, or damage hides their entries, no quorum
+ * can determine the committed ones. Unsafe recovery adopts the best remaining log: its node
+ * appends, without a quorum, a membership in which it is the only voter. Entries that only the
+ * other nodes had are lost.
  */
 import {
   ballotAbove,
@@ -19,23 +19,23 @@ import {
   type RecoveredGroup,
 } from '../consensus/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { isBehind, type LogEnd } from './log-ends.js';
+import { endsAfter, type LogEnd } from './log-ends.js';
 
 export interface ForcedGroup {
   readonly recovered: RecoveredGroup;
-  /** To be journalled before the group is hosted, in order, behind `recovered.sequence`. */
+  /** To be journalled before the group is hosted, in order, after `recovered.sequence`. */
   readonly records: readonly JournalRecord[];
-  /** Everything up to here is kept; what was behind it anywhere else is gone. */
+  /** Entries up to this index are kept; later ones on any other node are lost. */
   readonly keptIndex: number;
 }
 
-/** The one of some logs that goes furthest: by its last ballot, then by its length. */
+/** The most advanced log: by its last ballot, then by its length. */
 export function bestLog<T extends { readonly recovered: RecoveredGroup }>(
   logs: readonly T[],
 ): T | null {
   let best: T | null = null;
   for (const log of logs) {
-    if (best === null || isBehind(endOf(log.recovered), endOf(best.recovered))) best = log;
+    if (best === null || endsAfter(endOf(log.recovered), endOf(best.recovered))) best = log;
   }
   return best;
 }
@@ -46,7 +46,7 @@ export interface RepairedLog {
   readonly repairs: readonly JournalRecord[];
 }
 
-/** Fills the holes of a log from others: the entry behind a hole names what was in it. */
+/** Fills the holes of a log from other logs: the entry after a hole identifies its contents. */
 export function repairedLog(
   recovered: RecoveredGroup,
   others: readonly RecoveredGroup[],
@@ -55,7 +55,7 @@ export function repairedLog(
   const log = new GroupLog({ index, ballot, chain }, recovered.blocks);
   const repairs: JournalRecord[] = [];
   for (const other of others) {
-    // From the end on: each block that is put back names the one before it.
+    // Backwards: each restored block identifies the one before it.
     for (const block of [...other.blocks].reverse()) {
       for (const hole of [...log.holes]) {
         const part = log.fillBack(hole, block);
@@ -67,10 +67,10 @@ export function repairedLog(
 }
 
 /**
- * A log that goes on behind what the state has applied, which was committed. Nobody else has a log
- * up to there, so its chain of checksums begins anew.
+ * A log that continues after the state's applied index, which was committed. No other node has a
+ * log up to there, so its chain of checksums restarts.
  */
-export function logBehindState(
+export function logAfterState(
   recovered: RecoveredGroup,
   { index, ballot }: LogEnd,
   kernel: Kernel,
@@ -85,7 +85,7 @@ export function logBehindState(
   };
 }
 
-/** Forces `self` to be the only voter; `others`, who are left too, learn from it. */
+/** Forces `self` to be the only voter; the surviving `others` become learners. */
 export function forceGroup(
   { recovered, repairs }: RepairedLog,
   self: MemberName,

@@ -1,4 +1,4 @@
-/** Lists a node in etcd from the moment when it serves until it stops, for clients that look there. */
+/** Registers a node in etcd while it serves, for clients that discover nodes there. */
 
 import type { RunningNode } from '../cluster/index.js';
 import { type EtcdAddress, EtcdAnnouncement } from '../discovery/index.js';
@@ -6,7 +6,7 @@ import type { JsonCalls, Timers } from '../io/index.js';
 
 type Announced = Pick<RunningNode, 'address' | 'status' | 'whenReady' | 'whenStopped'>;
 
-/** Resolves when the node has ended and etcd was told; the node never waits for etcd. */
+/** Resolves when the node has stopped and is deregistered; the node never waits for etcd. */
 export async function announceNode(
   node: Announced,
   givenZone: string | undefined,
@@ -17,7 +17,7 @@ export async function announceNode(
   try {
     await node.whenReady();
   } catch {
-    return; // Whoever started the node sees why.
+    return; // `whenReady` gives the error to the node's owner.
   }
   const { node: number, nodes } = node.status();
   const zone = givenZone ?? nodes.find((one) => one.node === number)?.zone ?? null;

@@ -1,8 +1,8 @@
 /**
- * server: the process of a node, from its first start to its last.
- * Invariants: a node takes part only under a name that nobody else uses, and only with all that it
- * promised under it.
- * May import: everything below it (base to rpc).
+ * server: a node as a process: its sockets, certificates, gRPC handlers and HTTP pages.
+ *
+ * Invariants: a node participates only under a name that no other node uses, and only if it holds
+ * every promise that it made under that name. May import: everything below it (base to engine).
  */
 export { nodePages, readinessOf } from './node-pages.js';
 export { startNode } from './start-node.js';

@@ -1,9 +1,9 @@
 /**
- * What a node shows over HTTP to probes and Prometheus.
+ * A node's HTTP pages for probes and Prometheus.
  *
- *   /livez              200 while the process answers, whatever the cluster does
+ *   /livez              200 while the process answers, in any state of the cluster
  *   /readyz             503 with the reasons while clients should use other nodes; ?verbose
- *   /metrics            everything that is counted
+ *   /metrics            all metrics
  *   /metrics/sharding   consensus and redundancy alone
  */
 
@@ -15,13 +15,13 @@ type Observed = Pick<RunningNode, 'checks' | 'metrics'>;
 export interface Readiness {
   /** Why clients should use other nodes; empty when the node serves. */
   readonly reasons: readonly string[];
-  /** What else is not as it should be: another node is away, for example. */
+  /** Problems that do not affect readiness, such as another node being unreachable. */
   readonly notes: readonly string[];
 }
 
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 const shardingFamily = /^# HELP themis_(?:paxos|shard)_/;
-/** Checks that decide. One node that is away must not take the others out of service. */
+/** Checks that decide readiness. One unreachable node must not take the others out of service. */
 const decisive: ReadonlySet<string> = new Set(['serving', 'leaders']);
 const opening: NodeCheck = { name: 'serving', isWell: false, why: 'its folder is being opened' };
 
@@ -42,12 +42,12 @@ export function nodePages(node: () => Observed | null): HttpPages {
 }
 
 export function readinessOf(checks: readonly NodeCheck[]): Readiness {
-  const ill = checks.filter(({ isWell }) => !isWell);
+  const failing = checks.filter(({ isWell }) => !isWell);
   const isDecisive = ({ name }: NodeCheck): boolean => decisive.has(name);
   const why = (check: NodeCheck): string => check.why;
   return {
-    reasons: ill.filter(isDecisive).map(why),
-    notes: ill.filter((check) => !isDecisive(check)).map(why),
+    reasons: failing.filter(isDecisive).map(why),
+    notes: failing.filter((check) => !isDecisive(check)).map(why),
   };
 }
 

@@ -1,4 +1,4 @@
-/** Keys and writes of gRPC clients, as the store takes them. */
+/** Converts the keys and writes of gRPC clients to the store's types. */
 import { ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
 import { checkKey } from '../shard/index.js';
@@ -30,7 +30,7 @@ export function writesOf(
   });
 }
 
-/** 0 stands for a value that stays. */
+/** 0 means no expiry. */
 export function expiryOf(ttlMs: number, clock: Clock): { readonly expiresMs?: number } {
   return ttlMs === 0 ? {} : { expiresMs: clock.wallMs() + ttlMs };
 }

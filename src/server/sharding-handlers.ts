@@ -1,4 +1,4 @@
-/** ShardingService over the store of a cluster: one call, one answer, from whichever node is asked. */
+/** ShardingService over the store of a cluster; any node answers any call. */
 import { bufferOf } from '../base/index.js';
 import type { Clock } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
@@ -9,11 +9,11 @@ import { checkedKey, expiryOf, writesOf } from './requested-writes.js';
 
 export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
 
-/** Entries and bytes of one message of a scan, at most; one entry may be longer. */
+/** Maximum entries and bytes in one message of a scan; a single entry may be longer. */
 const pageEntries = 256;
 const pageBytes = 256 * 1024;
 
-/** `store` is asked for each call. Throws what the store throws, and THEMIS_MESSAGE_INVALID. */
+/** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function dataHandlers(store: () => RoutedStore, clock: Clock): DataHandlers {
   return {
     put: ({ key, value, ttlMs }) => {

@@ -8,10 +8,10 @@ import type { TransactionHandlers } from '../rpc/index.js';
 import { type Attempt, defaultBudget } from '../transaction/index.js';
 import { checkedKey, invalid, writesOf } from './requested-writes.js';
 
-/** Keys that a call reads, or has conditions on. */
+/** Maximum keys that a call reads or has conditions on. */
 const keysMax = 1_000;
 
-/** `store` is asked for each call. Throws what the store throws, and THEMIS_MESSAGE_INVALID. */
+/** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function transactionHandlers(store: () => RoutedStore, clock: Clock): TransactionHandlers {
   return {
     read: async ({ keys }) => {

@@ -45,7 +45,7 @@ test('the reason is among the findings until the move goes on', async () => {
   });
   const look = async (): Promise<void> => {
     const { move } = await directory.read();
-    slots.look();
+    slots.poll();
     while ((await directory.read()).move?.attempt === move?.attempt) await null;
     await new Promise((resolve) => setImmediate(resolve));
   };
@@ -55,7 +55,7 @@ test('the reason is among the findings until the move goes on', async () => {
   await look();
   assert.match(slots.findings().join(), /do not move .* A record is damaged/);
   await directory.update(({ move }) => (move ? { move: { ...move, phase: 'done' } } : {}));
-  slots.look();
+  slots.poll();
   while (slots.findings().length > 0) await new Promise((resolve) => setImmediate(resolve));
   await store.close();
 });

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
-import { isBehind, readLogEnds, writeLogEnds } from '../../src/node/log-ends.js';
+import { endsAfter, readLogEnds, writeLogEnds } from '../../src/node/log-ends.js';
 import { MemoryFileSystem } from '../doubles/index.js';
 
 const start = { clusterId: new Uint8Array(16).fill(9), node: 2, incarnation: 3, boot: 70 };
@@ -24,9 +24,9 @@ test('they are read for the start that they are about, and for none that is not'
 });
 
 test('the ballot decides before the index', () => {
-  assert.ok(isBehind({ ballot: 2, index: 1 }, { ballot: 1, index: 9 }));
-  assert.ok(isBehind({ ballot: 2, index: 2 }, { ballot: 2, index: 1 }));
-  assert.not(isBehind({ ballot: 2, index: 2 }, { ballot: 2, index: 2 }));
+  assert.ok(endsAfter({ ballot: 2, index: 1 }, { ballot: 1, index: 9 }));
+  assert.ok(endsAfter({ ballot: 2, index: 2 }, { ballot: 2, index: 1 }));
+  assert.not(endsAfter({ ballot: 2, index: 2 }, { ballot: 2, index: 2 }));
 });
 
 test.run();

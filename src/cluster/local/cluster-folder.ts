@@ -17,7 +17,7 @@
  *     4092     4  CRC32C of bytes [0, 4092)
  *
  * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
- * keeps releases away that would look for `member`.
+ * locks out releases that would read `member`.
  */
 import { bufferOf, readU64, viewOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -44,13 +44,13 @@ export interface ClusterShape {
 
 export interface ClusterManifest extends ClusterShape {
   readonly state: keyof typeof states;
-  /** Of node 1, 2, ...: files of an older incarnation are not used. */
+  /** By node, from node 1. Files of an older incarnation are not used. */
   readonly incarnations: readonly number[];
   /** See NodeRecovery. True until every group has a leader. */
   readonly isTakenOver: boolean;
 }
 
-/** Its address, too. */
+/** Also the node's address. */
 export function nodeName(node: number): string {
   return `node-${node}`;
 }
@@ -63,7 +63,7 @@ export function isNodeName(name: string): boolean {
   return /^node-\d$/.test(name);
 }
 
-/** Whether a cluster lies in this folder, as far as names tell. */
+/** Whether the folder holds a cluster, judging by file names. */
 export function holdsCluster(fileSystem: FileSystem, location: string): boolean {
   if (fileSystem.stat(location)?.kind !== 'directory') return false;
   const isUsed = (path: string): boolean => {
@@ -132,7 +132,7 @@ export function readMember(ports: ClusterPorts, directory: string): NodeMembersh
   return { ...foundingMembership(shape, self.node), phase: 'member', self, starts: stored };
 }
 
-/** The membership that a node of a new cluster begins with: the owner of all founds it for them. */
+/** The initial membership of a node in a new cluster, which the embedding process founds. */
 export function foundingMembership(
   { clusterId, nodes, groups }: ClusterShape,
   node: number,

@@ -1,4 +1,4 @@
-/** The folder that a cluster is opened in: what is there, what may be created, and its manifest. */
+/** The folder of an embedded cluster: checks whether it may be created, and finds its manifest. */
 import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { portsOf } from '../../node/index.js';
@@ -7,7 +7,7 @@ import { identityBytes } from '../../wal/index.js';
 import { holdsCluster, isNodeName } from './cluster-folder.js';
 import { type FoundCluster, findCluster } from './found-cluster.js';
 
-/** Checks that a cluster is there, or may be created; makes the folder if it is missing. */
+/** Checks that a cluster exists or may be created; creates the folder if it is missing. */
 export function prepareLocation(
   { fileSystem }: Pick<Backend, 'fileSystem'>,
   options: ValidatedOptions,
@@ -45,7 +45,7 @@ function makeWithParents(fileSystem: Backend['fileSystem'], path: string): void 
   fileSystem.syncDirectory(parent);
 }
 
-/** The existing cluster, or a new one as the options say. Writes nothing. */
+/** The existing cluster, or a new one built from the options. Writes nothing. */
 export function findOrCreate(backend: Backend, options: ValidatedOptions): FoundCluster {
   const { location, replicas, shards } = options;
   const found =

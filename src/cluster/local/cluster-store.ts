@@ -13,16 +13,16 @@ export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;
   readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel'>;
   readonly cluster: Cluster;
-  /** Its shards keep their slots: nodes of several processes alone split them. */
+  /** Constant: only clusters of separate processes split shards. */
   readonly slots: SlotMap;
   readonly leases: SnapshotLeases;
   readonly sagaMeter: SagaMeter;
   readonly conflicted: () => void;
   readonly metrics: Metrics;
   readonly recovery: RecoveryReport;
-  /** Problems that the open met at its nodes, in sentences. */
+  /** Problems that the open found at the nodes, as sentences. */
   readonly notes: readonly string[];
-  /** Closes the nodes, and all that belongs to the cluster as a whole. */
+  /** Closes the nodes and their shared resources. */
   readonly shutDown: () => Promise<void>;
 }
 
@@ -70,7 +70,7 @@ export class ClusterStore extends RoutedStore {
       openWriters: sum(({ openWriters }) => openWriters),
       ringUsedBytes: sum(({ log }) => log.usedBytes),
       ringBytes: options.ringBytes,
-      // One that is read at several shards is held at each.
+      // A snapshot that is read at several shards is held at each.
       liveSnapshots: Math.max(0, ...leaders.map(({ liveSnapshots }) => liveSnapshots)),
       oldestSnapshot: this.leases.oldest,
       snapshotIndex: Math.min(...leaders.map(({ checkpoint }) => checkpoint.index), Infinity),

@@ -9,10 +9,10 @@ import type { ClusterShape } from './cluster-folder.js';
 import type { LocalNode } from './local-node.js';
 
 export class Cluster {
-  /** The way to each group's leader, by number; 0 is the metadata shard. */
+  /** The route to each group's leader, by number; 0 is the metadata shard. */
   readonly leaders: readonly ShardLeader[];
   readonly #backend: Pick<Backend, 'clock' | 'hold'>;
-  /** Of node 1, 2, ...; null for one that was not started. */
+  /** By node, from node 1; null for one that was not started. */
   readonly #members: (LocalNode | null)[];
 
   constructor(
@@ -33,7 +33,7 @@ export class Cluster {
     this.#members[node.number - 1] = node;
   }
 
-  /** Of node 1, 2, ...; null for one whose log is not open. */
+  /** By node, from node 1; null for one whose log is not open. */
   get nodes(): (ClusterNode | null)[] {
     return this.#members.map((member) => member?.storage ?? null);
   }
@@ -59,7 +59,7 @@ export class Cluster {
     return this.nodes.flatMap((node) => node?.serviceOf(shard) ?? []);
   }
 
-  /** Fragments of large values at the nodes that run, but for one. */
+  /** The fragment stores of all running nodes except `node`. */
   fragmentsBeside(node: number): FragmentNode[] {
     return this.nodes.flatMap((other) => {
       return other?.isRunning === true && other.self.node !== node
@@ -73,7 +73,7 @@ export class Cluster {
     return this.hostsOf(group).find(({ isServing }) => isServing)?.replica ?? null;
   }
 
-  /** The same, now or soon. Rejects with THEMIS_UNAVAILABLE. */
+  /** Waits for the replica that serves a group. Rejects with THEMIS_UNAVAILABLE. */
   async whenServed(group: number): Promise<ShardReplica> {
     const leader = must(this.leaders[group], 'there is such a group');
     for (;;) {
@@ -83,12 +83,12 @@ export class Cluster {
     }
   }
 
-  /** Stops a node as a crash would; the others go on. */
+  /** Stops a node as a crash would; the others continue. */
   async stopNode(node: number): Promise<void> {
     await this.#members[node - 1]?.stop();
   }
 
-  /** Hands the leadership of a group to another node; resolves with whether that came about. */
+  /** Transfers the leadership of a group; resolves with whether that succeeded. */
   async transfer(group: number, to: number): Promise<boolean> {
     const leader = this.leaderOf(group);
     if (leader === null) return false;
@@ -144,7 +144,7 @@ export class Cluster {
     return findings;
   }
 
-  /** Stops all nodes in one tick, so that none stands for election. */
+  /** Stops all nodes in one tick, so that none starts an election. */
   async stopNodes(): Promise<void> {
     const release = this.#backend.hold();
     const stopped = await Promise.allSettled(this.#members.map((member) => member?.stop()));

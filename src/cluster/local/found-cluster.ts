@@ -1,6 +1,6 @@
 /**
- * The files of an embedded cluster before any node starts. Nodes apply the same rules in their
- * handshake, but they write while they do, and a refused open must leave the folders usable.
+ * Inspects the files of an embedded cluster before any node starts. The handshake applies the same
+ * rules, but it writes, and a refused open must leave the folders usable.
  */
 import { messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
@@ -25,7 +25,7 @@ import {
 
 export interface FoundCluster {
   readonly manifest: ClusterManifest;
-  /** The file `cluster` is gone, and the nodes' files say what was in it. */
+  /** The file `cluster` is missing, and was reconstructed from the nodes' files. */
   readonly isManifestLost: boolean;
 }
 
@@ -36,8 +36,8 @@ export interface FoundNodes {
 }
 
 /**
- * Null when there is none yet. Throws THEMIS_FOLDER_INVALID when there are nodes and no file says
- * of which cluster, and THEMIS_FORMAT_NEWER.
+ * Null when there is no cluster yet. Throws THEMIS_FOLDER_INVALID when there are nodes but no file
+ * identifies their cluster, and THEMIS_FORMAT_NEWER.
  */
 export function findCluster(ports: ClusterPorts, location: string): FoundCluster | null {
   const written = readCluster(ports, location);

@@ -1,4 +1,4 @@
-/** One node of an embedded cluster: the node of `themis node`, and how far its start has come. */
+/** One node of an embedded cluster: the node of `themis node`, and the stage of its start. */
 import { type ConsensusTiming, consensusTiming } from '../../consensus/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../node/index.js';
 import { Deferred } from '../deferred.js';
@@ -27,7 +27,7 @@ export interface LocalNodeDeps {
   readonly changed: () => void;
 }
 
-/** Nodes of one process answer within a tick or two, so that two candidates seldom meet. */
+/** Nodes of one process answer within a tick or two, so candidates seldom collide. */
 const timing: ConsensusTiming = { ...consensusTiming, electionMinMs: 5, electionMaxMs: 60 };
 
 export class LocalNode implements NodeOwner {
@@ -35,7 +35,7 @@ export class LocalNode implements NodeOwner {
   stage: StartStage = { kind: 'opening' };
   /** Null until its log is open. */
   storage: ClusterNode | null = null;
-  /** Why it gave up its data, or null. */
+  /** Why the node discarded its data, or null. */
   lostBecause: string | null = null;
   readonly #deps: LocalNodeDeps;
   readonly #stopping = new Deferred<void>();

@@ -1,4 +1,4 @@
-/** Opens an embedded cluster: locks its folder, starts its nodes, and puts a router before them. */
+/** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 import { ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import { backgroundFilesOver, systemFailure } from '../../io/index.js';
@@ -17,7 +17,7 @@ export async function openClusterOn(
 ): Promise<ClusterStore> {
   const undo = new Undo();
   undo.add(() => backends.own.close());
-  // Nodes wait by timers, which keep no process alive.
+  // Nodes wait on timers that do not hold the event loop.
   const release = backends.own.hold();
   try {
     checkOptions(options);

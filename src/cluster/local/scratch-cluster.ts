@@ -1,7 +1,7 @@
 /**
- * A cluster that is only read. A majority of its nodes must promise what is read, which they write
- * down. So the nodes start in a copy: a temporary folder with links to files that nobody ever
- * changes, and to the volumes of devices, which take no writes.
+ * A read-only cluster. Reads need a leader, and an election writes promises. So the nodes start in
+ * a temporary folder with links to the immutable files, and to the volumes of devices, which are
+ * opened read-only.
  */
 import { codeOf, isThemisError, ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';

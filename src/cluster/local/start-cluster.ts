@@ -1,17 +1,17 @@
 /**
- * Starts the nodes of an embedded cluster, and does for them what an operator does for processes:
- * it founds them, empties the folders of lost ones, and recovers them when they cannot elect.
+ * Starts the nodes of an embedded cluster, and acts as their operator: it founds the cluster,
+ * empties the folders of lost nodes, and recovers groups that cannot elect a leader.
  *
  *   1  open     nodes that have their data open their logs, and wait
  *   2  recover  only if they cannot elect a leader of every group; then step 1 again
- *   3  admit    they announce their starts and take part; lost nodes join as new incarnations
+ *   3  admit    they announce their starts and participate; lost nodes join as new incarnations
  */
 import { messageOf, Waiters } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import { type Network, RunDeadline } from '../../io/index.js';
 import type { NodeMembership } from '../../metadata/index.js';
 import {
-  canGoOn,
+  canContinue,
   isAway,
   isDamage,
   type MissingNode,
@@ -38,7 +38,7 @@ export interface ClusterStartDeps {
   readonly telemetry: NodeTelemetry;
   readonly cluster: Cluster;
   readonly manifest: ClusterManifest;
-  /** Gets a sentence for each problem that the start met. */
+  /** Receives a sentence for each problem that the start found. */
   readonly notes: string[];
 }
 
@@ -96,7 +96,7 @@ export class ClusterStart {
     writeCluster(portsOf(backend), options.location, this.#manifest);
   }
 
-  /** Step 1. It ends early when no majority of so many `voters` is left. */
+  /** Step 1. Ends early when no majority of `voters` nodes remains. */
   async #open({ present }: FoundNodes, voters: number): Promise<StartAttempt> {
     const { backend, network } = this.#deps;
     this.#write({});
@@ -121,7 +121,7 @@ export class ClusterStart {
       ({ stage, storage }) => (stage.kind === 'opened' && storage) || [],
     );
     if (2 * opened.length <= this.#manifest.nodes) return false;
-    return cluster.numbers.every((group) => canGoOn({ backend, nodes: opened }, group));
+    return cluster.numbers.every((group) => canContinue({ backend, nodes: opened }, group));
   }
 
   async #recover(found: FoundNodes) {
@@ -160,7 +160,7 @@ export class ClusterStart {
   #add({ links, admitted }: Omit<StartAttempt, 'nodes'>, number: number): LocalNode {
     const { options, backend, machine, telemetry, cluster } = this.#deps;
     const { clock, timers, random } = backend;
-    // Its replicas have no other node to move to.
+    // There is no spare node to move a lost node's replicas to.
     const nodeLostMs = Number.POSITIVE_INFINITY;
     const node = new LocalNode(number, {
       location: options.location,
@@ -211,7 +211,7 @@ export class ClusterStart {
     while (this.#hasMajority(nodes, voters) && nodes.some(isBusy)) await this.#changes.wait();
   }
 
-  /** Throws the error of a node that the others may not go on without. */
+  /** Throws the error of a node that the others cannot continue without. */
   #hasMajority(nodes: readonly LocalNode[], voters: number): boolean {
     this.#checkErrors(nodes);
     return 2 * nodes.filter((node) => missingOf(node).length === 0).length > voters;
@@ -225,7 +225,7 @@ export class ClusterStart {
     }
   }
 
-  /** A node that takes longer goes on in the background. */
+  /** A node that takes longer keeps joining in the background. */
   async #untilJoined(nodes: readonly LocalNode[]): Promise<void> {
     const isBusy = ({ stage }: LocalNode) => stage.kind !== 'started' && stage.kind !== 'stopped';
     const { timers } = this.#deps.backend;
