@@ -37,7 +37,7 @@ import {
 import { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { ClusterNode } from './cluster-node.js';
-import { handOver, MembershipReconciler } from './membership-keeper.js';
+import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { openClusterNode } from './open-cluster-node.js';
