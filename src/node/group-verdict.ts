@@ -123,16 +123,16 @@ function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
   if (!isMajorityLost && canContinue(options, group)) return null;
   const best = furthest(options, group);
   if (best === null) return null;
-  const source = `node ${best.node.self.node}`;
+  const owner = `node ${best.node.self.node}`;
   const { index } = endOf(best.recovered);
   if (options.haveAll || hasAll(best, options, group)) {
-    notes.push(`Damage at other nodes was healed: ${source} has all entries of group ${group}.`);
+    notes.push(`Damage at other nodes was healed: ${owner} has all entries of group ${group}.`);
     return best;
   }
-  if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, source, index);
+  if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, owner, index);
   const why = isMajorityLost ? 'A majority was lost' : 'Damage hides how the logs ended';
   notes.push(
-    `${why}: group ${group} goes on from what ${source} has, up to entry ${index}. Acknowledged ` +
+    `${why}: group ${group} goes on from what ${owner} has, up to entry ${index}. Acknowledged ` +
       'writes behind it may be gone.',
   );
   return best;
@@ -160,7 +160,7 @@ function lastIndexOf({ blocks, baseIndex }: RepairedLog['recovered']): number {
 function unknownLog(
   group: number,
   { nodes, missing }: VerdictOptions,
-  source: string,
+  owner: string,
   index: number,
 ): ThemisError {
   const isAnyAway = missing.some(({ kind }) => kind === 'away');
@@ -176,7 +176,7 @@ function unknownLog(
   return new ThemisError(
     isAnyAway ? 'THEMIS_UNAVAILABLE' : 'THEMIS_LOG_UNKNOWN',
     `Too many logs are damaged to say how group ${group} ended (${damages.join('; ')}). The best ` +
-      `one is that of ${source}, up to entry ${index}; acknowledged writes behind it may be lost. ` +
+      `one is that of ${owner}, up to entry ${index}; acknowledged writes behind it may be lost. ` +
       `${advice}go on from that log with recovery: 'unsafe-recover'.`,
   );
 }
