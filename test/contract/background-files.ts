@@ -1,4 +1,4 @@
-/** What all BackgroundFiles promise, as a suite to be called once per implementation. */
+/** The contract of BackgroundFiles, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
 import type { BackgroundFiles } from '../../src/io/index.js';
 import type { Register } from './register.js';

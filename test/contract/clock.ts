@@ -1,4 +1,4 @@
-/** What every Clock promises, as a suite to be called once per implementation. */
+/** The contract of Clock, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
 import type { Clock } from '../../src/io/index.js';

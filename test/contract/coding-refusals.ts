@@ -1,4 +1,4 @@
-/** What every coding kernel refuses, with the same codes; a part of the coding contract. */
+/** Inputs that every coding kernel refuses, with the same codes; a part of the coding contract. */
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
 import { Coder, type CodingKernel, Slab } from '../../src/kernel/index.js';
@@ -6,7 +6,7 @@ import { hasCode } from '../fixtures/failures.js';
 import { guard, maskOf, opening } from './coding-sample.js';
 import type { Register } from './register.js';
 
-/** What is wrong, and offset, stride, length in a slab of 1 KiB that would have 4+2 shards. */
+/** The defect, and offset, stride, length in a slab of 1 KiB that would have 4+2 shards. */
 const refusedStripes: readonly (readonly [string, readonly unknown[]])[] = [
   ['offset missing', [undefined, 100, 100]],
   ['offset a string', ['0', 100, 100]],

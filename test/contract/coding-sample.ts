@@ -30,7 +30,7 @@ export function maskOf(shards: readonly number[]): bigint {
   return shards.reduce((mask, shard) => mask | (1n << BigInt(shard)), 0n);
 }
 
-/** What the running test opened. */
+/** Resources that the running test opened. */
 const opened: { close(): void }[] = [];
 
 export function opening<T extends { close(): void }>(thing: T): T {

@@ -1,6 +1,6 @@
 /**
- * What every coding kernel promises, as a suite to be called once per tier, through Coder. The
- * oracle is naive-coding.ts; what it says is computed once for all tiers.
+ * The contract of coding kernels, as a suite to be called once per tier, through Coder. The oracle
+ * is naive-coding.ts; its results are computed once for all tiers.
  */
 import { createHash } from 'node:crypto';
 import * as assert from 'uvu/assert';

@@ -1,4 +1,4 @@
-/** What every FileSystem promises, as a suite to be called once per implementation. */
+/** The contract of FileSystem, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
 import { alignedBytes, type FileHandle, type FileSystem } from '../../src/io/index.js';
@@ -10,7 +10,7 @@ export interface FileSystemHarness {
   readonly root: string;
   /** False where the machine's file system does not know O_DIRECT. */
   readonly direct: boolean;
-  /** What a power cut now would leave at least, or null where that cannot be asked. */
+  /** The least that would survive a power cut now, or null where that cannot be simulated. */
   afterPowerCut(): FileSystem | null;
 }
 

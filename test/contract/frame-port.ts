@@ -1,9 +1,9 @@
-/** What all connections of frames promise, as a suite to be called once per implementation. */
+/** The contract of FramePort, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
 import type { FramePort } from '../../src/io/index.js';
 import type { Register } from './register.js';
 
-/** What arrived at one end, and a way to wait for it. */
+/** Collects the frames that arrive at one end, and waits for them. */
 class Reader {
   readonly frames: string[] = [];
   drains = 0;

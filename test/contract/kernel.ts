@@ -1,4 +1,4 @@
-/** What every Kernel promises, as a suite to be called once per tier. The oracle is naive.ts. */
+/** The contract of Kernel, as a suite to be called once per tier. The oracle is naive.ts. */
 
 import * as fc from 'fast-check';
 import * as assert from 'uvu/assert';

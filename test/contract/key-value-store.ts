@@ -1,4 +1,4 @@
-/** What every KeyValueStore promises, as a suite to be called once per implementation. */
+/** The contract of KeyValueStore, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError } from '../../src/base/index.js';

@@ -1,4 +1,4 @@
-/** What every Random promises, as a suite to be called once per implementation. */
+/** The contract of Random, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
 import type { Random } from '../../src/io/index.js';

@@ -40,7 +40,7 @@ const shardProducts: fc.Arbitrary<ProductCase> = fc
     };
   });
 
-/** What a kernel does with such a product is what the oracle does, byte for byte. */
+/** Asserts that the kernel computes each product as the oracle does, byte for byte. */
 export function assertProducts(kernel: CodingKernel): void {
   fc.assert(
     fc.property(shardProducts, ({ product, content, length }) => {

@@ -1,4 +1,4 @@
-/** What all Timers promise, as a suite to be called once per implementation. */
+/** The contract of Timers, as a suite to be called once per implementation. */
 
 import * as assert from 'uvu/assert';
 import type { Clock, Timers } from '../../src/io/index.js';

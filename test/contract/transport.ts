@@ -1,4 +1,4 @@
-/** What all transports promise, as a suite to be called once per implementation. */
+/** The contract of transports, as a suite to be called once per implementation. */
 import * as assert from 'uvu/assert';
 import type { Transport } from '../../src/io/index.js';
 import type { Register } from './register.js';

@@ -77,7 +77,7 @@ export class BankClients {
     while (this.#children.size > 0) await this.kill();
   }
 
-  /** Whatever was killed: all transactions end by themselves, and the money is there. */
+  /** After any kill, all transactions end by themselves and the total balance is unchanged. */
   async verify(db: Client): Promise<void> {
     await this.close();
     assert.is(this.#failed, 0, 'clients run until they are killed');

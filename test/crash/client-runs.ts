@@ -79,7 +79,7 @@ function pause(child: ChildProcess, ms: number): void {
   child.once('exit', () => clearTimeout(timer));
 }
 
-/** What this process finds after the last kill. */
+/** Reads the store in this process after the last kill. */
 export async function readAll(folder: string, options: ThemisOptions): Promise<KeyValueHistory> {
   const recorder = new HistoryRecorder<KeyValueInput, KeyValueOutput>(() =>
     Number(process.hrtime.bigint()),

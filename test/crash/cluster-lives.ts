@@ -1,10 +1,10 @@
 /**
- * A cluster in one process after another: each is killed, and before the next one opens the
- * folders, something befalls them. What clients of all processes did and saw is one history.
+ * Runs an embedded cluster in a series of processes: each is killed, and its folders are damaged
+ * before the next one opens them. The operations of all clients form one history.
  *
- * Only as much befalls a cluster as leaves every entry intact somewhere: one node at a time, until
- * a process had all nodes whole again; or all nodes at once, each in entries of its own. What is
- * worse than that must be refused, and is put back then.
+ * The damage leaves every entry intact somewhere: it hits one node at a time, until a process has
+ * recovered all nodes; or all nodes at once, each in different entries. Worse damage must be
+ * refused, and is then undone.
  */
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ import {
 } from './client-runs.js';
 import { type DamageName, damageNames, damageShare, damages, hasSameLog } from './folder-damage.js';
 
-/** What befalls the folders before a process opens them. */
+/** The fault that hits the folders before a process opens them. */
 export type Misfortune = 'nothing' | DamageName | 'every node' | 'two nodes';
 
 export interface Life {
@@ -43,7 +43,9 @@ export interface ClusterRun {
   readonly tell?: (what: string) => void;
 }
 
-/** What an open may say of a cluster that has lost a majority, or the ends of its logs. */
+/**
+ * Errors with which an open may refuse a cluster that has lost a majority, or the ends of its logs.
+ */
 const refusals = ['THEMIS_UNAVAILABLE', 'THEMIS_FOLDER_FOREIGN', 'THEMIS_LOG_UNKNOWN'];
 
 export async function runCluster(run: ClusterRun): Promise<KeyValueOperation[]> {
@@ -79,7 +81,7 @@ class World {
     this.#yesterday = join(run.parent, 'yesterday');
   }
 
-  /** What was read, if the folders were opened to see what comes of it. */
+  /** Applies a fault. Returns the reads, if it opened the folders to check the result. */
   async befall(misfortune: Misfortune): Promise<KeyValueHistory> {
     const { replicas } = this.#run.options;
     const chosen = 1 + this.#random.below(replicas);

@@ -212,7 +212,7 @@ export async function sweepLostState(size: SweepSize): Promise<SweepResult> {
   return tally.result();
 }
 
-/** What can befall the state alone; it is always rebuilt from snapshot and log. */
+/** Damage to the state alone; it is always rebuilt from snapshot and log. */
 const stateDamages: Readonly<Record<string, (machine: Machine) => void>> = {
   gone: ({ stores }) => stores.remove(statePath),
   unreadable: ({ stores }) => {

@@ -1,6 +1,7 @@
 /**
- * What a store does with its devices, decided by a seed: appends in groups, deletes, compactions
- * that follow from them, a device that is emptied and replaced. It notes what was promised.
+ * A store's workload on its devices, decided by a seed: appends in groups, deletes, compactions
+ * that follow from them, a device that is emptied and replaced. It records the acknowledged
+ * fragments.
  */
 import { must } from '../../src/base/index.js';
 import type { DeviceSession, FragmentName } from '../../src/device/index.js';
@@ -40,12 +41,12 @@ export class DeviceWorkload {
     this.#random = seededRandom(options.seed).stream('devices');
   }
 
-  /** What must be readable after a power cut now. */
+  /** Fragments that must be readable after a power cut now. */
   promised(): PromisedFragment[] {
     return [...this.#promised.values()];
   }
 
-  /** What the run went through: bytes copied by compaction, devices replaced. */
+  /** Totals of the run: bytes copied by compaction, devices replaced. */
   history(): { readonly copiedBytes: number; readonly replaced: number } {
     return { copiedBytes: this.#copiedBytes, replaced: this.#replaced };
   }

@@ -82,7 +82,7 @@ async function judgeCrash(machine: Machine, promised: Promised, size: SweepSize)
   const found = await contentsOf(opened.store);
   const taken = assertPromised(found, promised);
   const { recovery } = opened.store.status();
-  // What was found has been seen: another power cut must not take it back.
+  // Recovered data has been read, so another power cut must not lose it.
   await opened.store.put(bytesOf('after'), bytesOf('it goes on'));
   const again = await openOn(powerCut(machine, 'drop-unsynced'), size.store);
   const expected = new Map(found).set('after', 'it goes on');

@@ -1,4 +1,4 @@
-/** What can befall the folder of a node, on a real disk, while no process uses it. */
+/** Kinds of damage to the folder of a node, on a real disk, while no process uses it. */
 import {
   closeSync,
   cpSync,
@@ -76,7 +76,7 @@ export const damages = {
   },
 } as const satisfies Readonly<Record<string, (damage: Damage) => string>>;
 
-/** What a node cannot do without: its name and its log. The rest is made again from the log. */
+/** A node needs its identity and its log. The rest is rebuilt from the log. */
 const needed = /\/(identity|member|superblock|log\/[^/]+\.wal)$/;
 
 /** Whether a node has the same name and log as in a copy of its folder. */

@@ -80,7 +80,7 @@ async function fillUp(scene: Scene, ticks: boolean): Promise<Promise<string>[]> 
   assert(false, 'the disk fills up');
 }
 
-/** What happens after the disk was full. */
+/** Ways to continue after the disk was full. */
 export const fullDiskEndings = ['freed', 'closed', 'reopened', 'power cut', 'snapshot'] as const;
 
 async function playOn(

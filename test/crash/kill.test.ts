@@ -26,9 +26,9 @@ interface Scenario {
   readonly snapshots?: boolean;
   /** Writes of one lane in flight. */
   readonly inFlight?: number;
-  /** What is done to the folder before a round. */
+  /** Changes the folder before a round. */
   readonly before?: (folder: string, round: number) => void;
-  /** What the reports must show, so that the scenario is what its name says. */
+  /** Checks that the reports show the scenario that the name describes. */
   readonly check?: (reports: readonly WriterReport[]) => void;
 }
 

@@ -1,5 +1,5 @@
 /**
- * What the writing processes of the crash tests write, and what may be found after their death.
+ * The writes of the crash tests' processes, and the states that are valid after a kill.
  *
  * A folder is written by lanes. Each lane owns a few keys, numbers its writes, and has at most
  * `depth` of them in flight; write `n` of a lane is a function of seed, lane and `n`. As writes
@@ -23,7 +23,7 @@ export const roundStride = 1_000_000;
 
 const headerBytes = 8;
 const valueBytesMax = 200 * 1024;
-/** What an absent slot counts as. */
+/** The write number of an absent slot. */
 const absent = 0;
 
 /** One key of a write; `n` 0 deletes. */
@@ -87,10 +87,10 @@ export function writeOf(seed: number, lane: number, slot: number, value: Buffer)
   return value.equals(laneValue(seed, lane, slot, n)) ? n : -1;
 }
 
-/** What a lane's slots hold: numbers of writes, 0 for absent. */
+/** The contents of a lane's slots: numbers of writes, 0 for absent. */
 export type LaneState = readonly number[];
 
-/** What all lanes were found to hold. */
+/** The last observed contents of all lanes. */
 export class FolderModel {
   readonly #seed: number;
   #states: LaneState[] = Array.from({ length: lanes }, () => new Array<number>(slots).fill(absent));

@@ -64,7 +64,7 @@ export function newMachine(capacityBytes?: number): Machine {
   return { files, stores: new MemoryStores(), opens: 0 };
 }
 
-/** What a power cut now may leave of both. */
+/** A possible state of the files and the stores after a power cut now. */
 export function powerCut({ files, stores, opens }: Machine, choice: CrashChoice): Machine {
   const kept = (_path: string, unsynced: number): number => {
     if (choice === 'keep-all') return unsynced;

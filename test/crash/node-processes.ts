@@ -1,6 +1,6 @@
 /**
  * Clusters of real processes that are killed, paused and emptied, with clients that write all the
- * time. What was acknowledged has to be there in the end, and the cluster whole.
+ * time. In the end every acknowledged write must be present, and the cluster healthy.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';

@@ -1,6 +1,7 @@
 /**
- * Sweeps over repair: a power cut at every call while a store heals. Whatever is left reads right,
- * and heals in the end. Each throws at the first violation, with what is needed to repeat it.
+ * Sweeps over repair: a power cut at every call while a store heals. The remaining data must read
+ * correctly, and be repaired in the end. Each throws at the first violation, with the parameters to
+ * repeat it.
  */
 import { assert, KiB, messageOf } from '../../src/base/index.js';
 import { seededRandom } from '../../src/io/index.js';
@@ -27,7 +28,7 @@ import {
 } from './repair-world.js';
 import type { SweepResult } from './wal-sweeps.js';
 
-/** What is done to the devices, and what must then happen by itself. */
+/** The damage to the devices, which the store must then repair by itself. */
 export type RepairCase = 'replaced' | 'rotten' | 'replaced-while-open' | 'spare';
 
 export interface RepairSweepOptions {

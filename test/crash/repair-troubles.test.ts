@@ -1,6 +1,6 @@
 /**
- * What goes wrong around repair, and what the first system got wrong: nothing that is missing is
- * called healthy, nothing is let go before its copy was read back, and nothing stops the rest.
+ * Faults around repair: missing data is never reported as healthy, no fragment is released before
+ * its copy was read back, and one failure does not stop other repairs.
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -57,7 +57,7 @@ export interface NamedValue extends BlobEntry {
   readonly value: Uint8Array;
 }
 
-/** What is named, in the order of blobs; outlives the store. */
+/** The referenced values, in the order of blobs; outlives the store. */
 export type Named = Map<number, NamedValue>;
 
 export interface OpenedWorld {

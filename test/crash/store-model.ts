@@ -1,7 +1,7 @@
 /**
- * What a store must hold after anything that happened to it. Writes take effect in the order in
- * which they were called, so what is there after a crash is what a prefix of all writes leaves, and
- * that prefix contains every acknowledged one: newest values, whole batches, and nothing else.
+ * The valid contents of a store after any fault. Writes take effect in the order of their calls, so
+ * the contents after a crash are the result of a prefix of all writes, and that prefix contains
+ * every acknowledged one: newest values, whole batches, and nothing else.
  */
 import { assert } from '../../src/base/index.js';
 
@@ -16,9 +16,9 @@ export interface Change {
 
 type Command = readonly Change[];
 
-/** What is promised at one moment. */
+/** The store's guarantees at one moment. */
 export interface Promised {
-  /** What every acknowledged write leaves. */
+  /** The result of all acknowledged writes. */
   readonly acknowledged: Contents;
   /** Writes that were called and not answered, in order. */
   readonly open: readonly Command[];

@@ -23,7 +23,7 @@ import { type Change, type Contents, StoreModel, sameContents } from './store-mo
 const keyCount = 40;
 const valueBytesMax = 1400;
 
-/** What a write is refused with before the log hears of it. */
+/** Errors that refuse a write before it reaches the log. */
 const refusals: ReadonlySet<string> = new Set([
   'THEMIS_DISK_FULL',
   'THEMIS_DEVICES_TOO_FEW',

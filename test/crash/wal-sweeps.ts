@@ -177,7 +177,7 @@ export function sweepCrashes(options: CrashSweepOptions): SweepResult {
       const opened = recover(state, { syncMode: options.syncMode });
       assertKept(opened, promises);
       count(opened.recovered.torn === null ? 'clean' : 'torn');
-      // What recovery found is durable from now on.
+      // Recovered records must be durable.
       const again = recover(state.crash('drop-unsynced'), { syncMode: options.syncMode });
       assert(again.found.length === opened.found.length, 'a second crash loses nothing');
       assert(again.recovered.torn === null, 'the repair was durable');

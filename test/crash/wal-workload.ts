@@ -16,7 +16,7 @@ import {
 
 const streamCount = 3;
 
-/** What must be there now, and what may be there. */
+/** The records that must be present now, and those that may be. */
 export interface Promises {
   /** Last index of each stream that was reported durable. */
   readonly durable: readonly number[];

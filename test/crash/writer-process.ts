@@ -21,10 +21,10 @@ export interface Answer {
   readonly message: string;
 }
 
-/** What a child said before it ended. */
+/** A child's output before it exited. */
 export interface WriterReport {
   readonly recovery: RecoveryReport | null;
-  /** What it found; null when it was killed before it could tell. */
+  /** The contents that it read; null when it was killed before it reported them. */
   readonly found: readonly LaneState[] | null;
   /** Whether it went on to write. */
   readonly ready: boolean;

@@ -62,7 +62,7 @@ export function findCycles(
 
 interface Knot {
   readonly graph: Graph;
-  /** What its nodes are called outside. */
+  /** The ids of its nodes in the outer graph. */
   readonly nodes: readonly number[];
 }
 

@@ -1,4 +1,4 @@
-/** What a workload needs of a database, and clients that use it at the same time. */
+/** The database interface of workloads, and clients that use it at the same time. */
 import { errorCodes, isThemisError } from '../../src/base/index.js';
 import type { RandomStream } from '../../src/io/index.js';
 

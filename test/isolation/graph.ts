@@ -9,7 +9,7 @@ export interface Edge {
   readonly to: number;
   /** One bit. */
   readonly kind: number;
-  /** What the edge is about, for the caller. */
+  /** The caller's label for the edge. */
   readonly label: number;
 }
 

@@ -15,7 +15,7 @@ import {
 interface Invariant {
   readonly start: readonly (readonly [key: string, value: string])[];
   readonly change: (tx: WorkloadTransaction, random: () => number) => Promise<void>;
-  /** What is wrong with the data, or null. */
+  /** Describes a violation in the data, or returns null. */
   readonly look: (tx: WorkloadTransaction) => Promise<string | null>;
 }
 

@@ -1,4 +1,4 @@
-/** What the reads of one key prove by themselves, without the other keys. */
+/** Anomalies that the reads of one key prove without the other keys. */
 import { must } from '../../src/base/index.js';
 import { type Anomaly, type AnomalyName, anomaly } from './anomaly.js';
 import type { KeyHistory, Read } from './key-history.js';

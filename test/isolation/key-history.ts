@@ -1,13 +1,13 @@
 /**
- * What transactions did to one key: who appended a value, and which lists were read. The longest
- * list is the order of the versions; every other one must be a beginning of it.
+ * The history of one key: which transaction appended each value, and which lists were read. The
+ * longest list is the order of the versions; every other one must be a prefix of it.
  */
 import { assert } from '../../src/base/index.js';
 import type { Step, Steps, Transaction } from './transactions.js';
 
 export interface Writer {
   readonly transaction: number;
-  /** What the transaction had appended to the key before. */
+  /** The transaction's previous append to the key. */
   readonly before: number | undefined;
   /** False when it appended to the key again. */
   isLast: boolean;

@@ -7,9 +7,9 @@ import type { RandomStream } from '../../src/io/index.js';
 import type { WorkloadDatabase, WorkloadTransaction } from './database.js';
 
 export type Isolation =
-  /** What was read or written is unchanged at the commit. */
+  /** Keys that were read or written are unchanged at the commit. */
   | 'serializable'
-  /** What was written is unchanged. */
+  /** Written keys are unchanged. */
   | 'snapshot'
   /** The same, but the snapshot may be an old one. */
   | 'old-snapshot'

@@ -1,6 +1,6 @@
 /**
- * Is a history linearizable? Each partition is searched on its own, and the orders that were
- * found are joined into one. What a limit kept from being decided is unknown, never a pass.
+ * Is a history linearizable? Each partition is searched on its own, and the orders that were found
+ * are joined into one. A search that reaches a limit is unknown, never a pass.
  */
 import { assert } from '../../src/base/index.js';
 import type { Clock } from '../../src/io/index.js';

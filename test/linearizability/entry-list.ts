@@ -54,14 +54,14 @@ export class EntryList<Input, Output> {
     });
   }
 
-  /** What may be placed next, before anything else was tried; 0 if there is nothing. */
+  /** The first candidate to place next; 0 if there is none. */
   first(): number {
     return this.after(0);
   }
 
   /**
-   * What else may be placed next: a call that no return precedes. Answered ones come first, so
-   * that those which may never have happened are only used when they are needed.
+   * The next candidate: a call that no return precedes. Answered ones come first, so that those
+   * which may never have happened are only used when they are needed.
    */
   after(entry: number): number {
     const next = this.#next[entry] as number;

@@ -6,7 +6,7 @@ import { type Model, type Refused, refused } from './model.js';
 /** How many of the placed operations are shown. */
 const shownMax = 12;
 
-/** What real time allows to come next after those that are placed, all of it answered. */
+/** The answered operations that real time allows after the placed ones. */
 export function stuckAfter<Input, Output>(
   operations: readonly Operation<Input, Output>[],
   placed: readonly Operation<Input, Output>[],

@@ -1,6 +1,6 @@
 /**
- * What clients did and saw, in the order of real time. An event list is what is recorded; an
- * operation is its invocation joined with its completion, if it has one.
+ * The calls and results of clients, in the order of real time. The recorder stores a list of
+ * events; an operation is its invocation joined with its completion, if it has one.
  */
 import { assert, must } from '../../src/base/index.js';
 

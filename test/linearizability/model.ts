@@ -1,11 +1,11 @@
 /**
- * What an object may answer, as a pure function over states that are never changed. A model
- * describes one partition: by locality (Herlihy and Wing 1990) a history is linearizable exactly
- * when the part of each partition is.
+ * The valid answers of an object, as a pure function over immutable states. A model describes one
+ * partition: by locality (Herlihy and Wing 1990) a history is linearizable exactly when the part of
+ * each partition is.
  */
 import type { Outcome } from './history.js';
 
-/** What `step` gives where the object could not have answered that. */
+/** The result of `step` for an answer that the object could not have given. */
 export const refused: unique symbol = Symbol('refused');
 export type Refused = typeof refused;
 

@@ -1,4 +1,4 @@
-/** What each model accepts, case by case, and that its hashes agree with its equality. */
+/** Checks the histories that each model accepts, and that its hashes agree with its equality. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Outcome } from './history.js';

@@ -35,7 +35,7 @@ export class RandomHistory {
   readonly #shape: HistoryShape;
   readonly #store = new PlainStore();
   readonly #recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
-  /** What each client waits for. */
+  /** Each client's pending call. */
   readonly #calls: (Call | null)[];
   readonly #processes: number[];
   /** Calls that nobody waits for any more and that may still happen. */

@@ -51,7 +51,7 @@ export function search<State, Input, Output>(
   return { kind: 'found', order: orderOf(path.entries()) };
 }
 
-/** What is placed so far, and the longest that ever was. */
+/** The operations placed so far, and the longest such sequence. */
 class Path<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #list: EntryList<Input, Output>;

@@ -4,7 +4,7 @@
  */
 import type { SimulatedBug } from './find-by-seeds.js';
 
-/** What is found, what takes its place, and the file below src if it is not the bug's own. */
+/** The text to find, its replacement, and the file below src if it is not the bug's own. */
 type Change = readonly [find: string, replace: string, file?: string];
 
 /** `file`: compiled, below src. */

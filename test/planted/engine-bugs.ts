@@ -4,7 +4,7 @@
  */
 import type { SimulatedBug } from './find-by-seeds.js';
 
-/** What is found, and what takes its place. `file` is a compiled one. */
+/** Replaces `find` with `replace` in the compiled `file`. */
 function bug(name: string, file: string, find: string, replace: string): SimulatedBug {
   return { name, profile: 'engine', edits: [{ file, find, replace }] };
 }

@@ -28,7 +28,7 @@ export interface Finding {
   readonly bug: SimulatedBug;
   /** Null when all seeds of the budget passed. */
   readonly seeds: number | null;
-  /** What the failing seed said, or why nothing could be run. */
+  /** The failing seed's message, or why nothing could be run. */
   readonly oracle: string;
   readonly seconds: number;
 }

@@ -1,4 +1,4 @@
-/** What clients of a simulation saw must have an order. */
+/** Checks that the history of a simulation's clients is linearizable. */
 import { checkLinearizability } from '../linearizability/check.js';
 import { operationsOf } from '../linearizability/history.js';
 import type { HistoryRecorder } from '../linearizability/history-recorder.js';

@@ -106,7 +106,7 @@ export class Cluster {
     }
   }
 
-  /** What was not synced stays or not, sector by sector. */
+  /** Each unsynced sector survives or is lost at random. */
   crash(place: Place): void {
     const { life } = place;
     if (life === null) return;

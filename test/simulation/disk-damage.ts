@@ -1,10 +1,9 @@
 /**
- * What a disk does to bytes that were written and synced: flipped bits, sectors of rubbish, blocks
- * that were written elsewhere, and blocks that hold what they held before.
+ * Damage to bytes that were written and synced: flipped bits, sectors of garbage, misdirected
+ * writes, and stale blocks.
  *
- * Fair is only what can be noticed. A block of a log that comes back as it was before its last
- * write looks like one that was never written; what lies behind it tells that it was. So such a
- * block is taken from before the last one of a file.
+ * Only detectable damage is fair. A log block that reverts to its earlier contents looks unwritten,
+ * and only the blocks after it prove otherwise. So a stale block is never the last one of a file.
  */
 
 import { isZero } from '../../src/base/index.js';

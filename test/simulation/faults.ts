@@ -127,7 +127,7 @@ export class Faults {
     });
   }
 
-  /** What an operator or the engine does to a cluster that is well. */
+  /** Plans the operations of an operator or the engine on a healthy cluster. */
   #planOperations(plan: FaultPlan): void {
     const { transferMs, compactionMs, groups } = this.#swarm;
     plan.every('transfer', transferMs, (draw) => {
@@ -163,7 +163,7 @@ export class Faults {
     this.#cluster.note(`the quorum shifts from ${left} over ${pivot.node} to ${right}`);
     this.#scheduler.after(this.#span(draw, 20, 800), () => {
       this.#crashAt(pivot, moment, downMs, () => {
-        // What was said last may still arrive.
+        // The last messages may still arrive.
         this.#scheduler.after(lateMs, () => {
           if (this.#isOver) return;
           network.heal();

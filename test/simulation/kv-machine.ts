@@ -104,7 +104,7 @@ export class KvMachine implements GroupListener {
     return this.#index;
   }
 
-  /** What the newest snapshot says of the entry that it ends with. */
+  /** The newest snapshot's record of its last entry. */
   get base(): BaseRecord | null {
     if (this.#newest === null) return null;
     const { index, ballot, chain, membership, sessions } = this.#newest;

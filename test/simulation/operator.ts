@@ -1,4 +1,4 @@
-/** Who looks after the cluster: new nodes join, and so do those that lost their disk. */
+/** The cluster's operator: adds new nodes, and those that lost their disk. */
 import type { Cluster } from './cluster.js';
 import type { Scheduler } from './scheduler.js';
 import type { Swarm } from './swarm.js';

@@ -1,6 +1,7 @@
 /**
- * What must hold at every moment of a simulation, whoever is down. Each throws a sentence that
- * begins with its name and says what was broken. Time here is the true one, which no node knows.
+ * Invariants that hold at every moment of a simulation, whichever nodes are down. Each throws a
+ * sentence that begins with its name and describes the violation. Time here is the true one, which
+ * no node can read.
  */
 import type { Entry, GroupRole, MemberName } from '../../src/consensus/index.js';
 
@@ -35,7 +36,7 @@ export class Oracles {
     }));
   }
 
-  /** What is committed of a group, as far as anybody knows. */
+  /** The highest commit index of a group that any node has seen. */
   committed(group: number): number {
     return this.#of(group).committed;
   }

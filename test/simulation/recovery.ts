@@ -1,4 +1,4 @@
-/** What must be true once all is healed. */
+/** Invariants after all faults are healed. */
 import type { Cluster } from './cluster.js';
 import type { Swarm } from './swarm.js';
 
@@ -30,7 +30,7 @@ const windowBytes = 64 * 1024;
 /** A quick log fills a hundred segments until somebody looks which of them are needed. */
 const segmentsMax = 250;
 
-/** What has grown over its limit although all is settled, or null. */
+/** Describes a structure that exceeds its limit in a settled cluster, or returns null. */
 export function excessOf({ places }: Cluster, { groups, keptBytes }: Swarm): string | null {
   for (const { node, life, fileSystem } of places) {
     if (life === null) continue;

@@ -1,4 +1,4 @@
-/** What is left of a failing run's faults is what it needs, and little else is tried. */
+/** Shrinking keeps only the faults that a failure needs, and takes few runs. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { seededRandom } from '../../src/io/index.js';

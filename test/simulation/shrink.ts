@@ -1,6 +1,6 @@
 /**
  * Delta debugging (Zeller and Hildebrandt, ddmin, 2002): of the things that made a run fail, finds
- * few that still do. What is left is minimal in that leaving out any one of them makes it pass, as
+ * few that still do. The result is minimal in that leaving out any one of them makes it pass, as
  * long as the runs last.
  */
 export interface Shrunk {

@@ -142,7 +142,7 @@ export class SimNode {
     }
   }
 
-  /** What lies on its disk stays as a power cut leaves it; nothing of this life acts any more. */
+  /** Its disk is left as after a power cut; no callback of this run fires any more. */
   end(): void {
     this.isAlive = false;
     this.replica.stop();

@@ -1,4 +1,4 @@
-/** What a simulation is told, and what it tells. */
+/** The options and the result of a simulation. */
 import type { EngineSwarm } from './engine/engine-swarm.js';
 import type { NodesSwarm } from './nodes/nodes-swarm.js';
 import type { Profile, Swarm } from './swarm.js';
@@ -14,7 +14,7 @@ export interface SimulationOptions {
 
 export interface SimulationResult {
   readonly seed: number;
-  /** What the seed decided. */
+  /** The parameters that the seed chose. */
   readonly swarm: Swarm | EngineSwarm | NodesSwarm | ValuesSwarm;
   readonly events: number;
   readonly operations: number;

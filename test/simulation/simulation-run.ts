@@ -1,4 +1,4 @@
-/** What every simulation has: a scheduler, a trace, a plan of faults, and what failed first. */
+/** The common parts of simulations: a scheduler, a trace, a plan of faults, the first failure. */
 import { type Random, seededRandom } from '../../src/io/index.js';
 import { FaultPlan } from './fault-plan.js';
 import { Scheduler } from './scheduler.js';
@@ -32,7 +32,7 @@ export class SimulationRun {
     this.trace.note(this.scheduler.nowMs, what);
   };
 
-  /** What is thrown is the failure. */
+  /** Records an exception as the failure. */
   guard(work: () => void): void {
     try {
       work();

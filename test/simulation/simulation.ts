@@ -106,7 +106,7 @@ export class Simulation {
     return whyUnsettled(this.#cluster, this.#swarm.groups);
   }
 
-  /** What clients saw has an order; what was acknowledged is there in the end. */
+  /** The history is linearizable, and every acknowledged write is present at the end. */
   #checkEnd(): void {
     const excess = excessOf(this.#cluster, this.#swarm);
     if (excess !== null) throw new Error(`limits: ${excess}`);

@@ -1,7 +1,7 @@
 /**
- * What a seed decides: how large the cluster is, how much is done, and which faults there are, each
- * class in or out (Groce et al., Swarm Testing, ISSTA '12). Limits are tiny, so that wrap-around,
- * truncation and snapshots happen all the time.
+ * The parameters that a seed chooses: how large the cluster is, how much is done, and which faults
+ * there are, each class in or out (Groce et al., Swarm Testing, ISSTA '12). Limits are tiny, so
+ * that wrap-around, truncation and snapshots happen all the time.
  */
 import type { RandomStream } from '../../src/io/index.js';
 import type { NetworkFaults } from './sim-network.js';

@@ -1,6 +1,6 @@
 /**
- * What happened, as one number, so that two runs of a seed can be compared; or as text. Two lanes
- * of FNV-1a over whole 32-bit words: it is fed with everything, so it must be quick.
+ * A run's events as one hash, so that two runs of a seed can be compared; or as text. Two lanes of
+ * FNV-1a over whole 32-bit words: it is fed with everything, so it must be quick.
  */
 const offset = 0x811c9dc5;
 const prime = 0x01000193;
@@ -20,7 +20,7 @@ export class Trace {
     this.#tell(nowMs, what);
   }
 
-  /** What happens so often that it gets words only when somebody reads them. */
+  /** Records a frequent event; its text is built only when the trace is printed. */
   count(nowMs: number, numbers: readonly number[], text: () => string): void {
     this.#mixTime(nowMs);
     for (const number of numbers) {

@@ -59,7 +59,7 @@ export function checkFormats(tree: Tree): string[] {
   return problems;
 }
 
-/** What an installed package needs; each must be below an entry of `files`. */
+/** Paths that an installed package needs; each must be below an entry of `files`. */
 const needed = ['dist/bundle', 'prebuilds', 'docs', 'CHANGELOG.md'];
 /** Made by a build, or by a release; not in the repository. */
 const built = /^(?:dist|prebuilds)(?:\/|$)/;

@@ -17,7 +17,7 @@ import type { Exception, Rule } from './exceptions.js';
 import type { Tree } from './tree.js';
 
 export interface Check {
-  /** What the rule says, as the name of its test. */
+  /** The rule as a sentence, which names its test. */
   readonly says: string;
   readonly run: (tree: Tree) => string[];
   /** The rule under which an exception may be written, if the rule knows exceptions. */

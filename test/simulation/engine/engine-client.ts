@@ -1,5 +1,5 @@
 /**
- * A client of the store: one operation after the other, of all kinds. What it wrote and saw is
+ * A client of the store: one operation after the other, of all kinds. Its writes and reads are
  * recorded key by key. Two keys, the twins, are only ever written together.
  */
 import { codeOf, messageOf } from '../../../src/base/index.js';
@@ -44,7 +44,7 @@ const refusals: ReadonlySet<string> = new Set([
 const doubts: ReadonlySet<string> = new Set(['THEMIS_OUTCOME_UNKNOWN', 'THEMIS_CLOSED']);
 /** Nothing was done, and never will be. */
 export const isRefusal = (code: string): boolean => refusals.has(code);
-/** What was asked may happen or not. */
+/** Whether the error leaves the outcome unknown. */
 export const isDoubt = (code: string): boolean => doubts.has(code);
 const scanMax = 100;
 /** Shards keep records of their own. */
@@ -112,7 +112,7 @@ export class EngineClient {
     if (life === this.#life) this.#think();
   }
 
-  /** What it does, for messages. */
+  /** Its current operation, for messages. */
   get #task(): string {
     if (this.#isScanning) return 'a scan';
     if (this.#isCommitting) return 'a write of several keys';
@@ -171,7 +171,7 @@ export class EngineClient {
     });
   }
 
-  /** What a snapshot has does not change, whoever writes or leads meanwhile. */
+  /** A snapshot's contents do not change, despite writes and changes of leader. */
   async #lookTwice(store: RoutedStore): Promise<void> {
     const { scheduler, random } = this.#around;
     const snapshot = store.acquireSnapshot();

@@ -1,4 +1,7 @@
-/** What outlives a process: the files of all nodes, and the states, whose files LevelDB would have. */
+/**
+ * The data that outlives a process: the files of all nodes, and the states, whose files LevelDB
+ * would have.
+ */
 import type { ThemisError } from '../../../src/base/index.js';
 import { type RandomStream, SystemError } from '../../../src/io/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
@@ -35,7 +38,7 @@ export class EngineDisk {
     this.#fullDrives = new Set(fullDrives);
   }
 
-  /** What is left when the process was killed, or the power was cut. */
+  /** The disk after a kill or a power cut. */
   crashed(how: 'killed' | 'power', random: RandomStream): EngineDisk {
     const choice: CrashChoice = how === 'killed' ? 'keep-all' : { random };
     return new EngineDisk(

@@ -1,4 +1,4 @@
-/** What happens to a process and to what it stands on, while it runs. */
+/** Faults of a running process and its machine. */
 
 import { nodeFolder } from '../../../src/cluster/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
@@ -106,8 +106,8 @@ export class EngineFaults {
   }
 
   /**
-   * One quorum works, then another one that has only node 1 in common with it, and that node has
-   * forgotten everything in between. Whatever was acknowledged is held by those that are cut off.
+   * One quorum works, then another one that has only node 1 in common with it, and that node loses
+   * its memory in between. The nodes that are cut off hold the acknowledged writes.
    */
   #shift(draw: RandomStream): void {
     const host = this.#host;

@@ -29,7 +29,7 @@ export interface HostAround {
   readonly fail: (error: unknown) => void;
 }
 
-/** What an open may be refused with while faults happen. */
+/** Errors with which an open may fail during faults. */
 const refusals: ReadonlySet<string> = new Set([
   'THEMIS_UNAVAILABLE',
   'THEMIS_OVERLOADED',
@@ -148,7 +148,7 @@ export class EngineHost {
     const node = onlyNode === 0 ? weak : onlyNode;
     if (node === null) return;
     this.#weak = node;
-    // What befalls a folder needs space of its own.
+    // Damaging a folder needs free space.
     this.disk.unfill();
     this.#healing[node]?.suffered('files');
     const befallen = { disk: this.disk, older, node, nodes: replicas, groups: shards + 1 };

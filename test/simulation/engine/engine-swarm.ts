@@ -1,6 +1,6 @@
 /**
- * What a seed decides about a simulated process with a cluster in it: sizes, how long things take,
- * and which faults there are, each class in or out (swarm.ts).
+ * The parameters that a seed chooses for a simulated process with a cluster in it: sizes, how long
+ * things take, and which faults there are, each class in or out (swarm.ts).
  */
 import { KiB } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';

@@ -27,7 +27,7 @@ export type TaskCall = {
 /** A replica moved away, a state waits for the snapshot that just came, or a build was interrupted. */
 const usual = /The replica moved to another node|the log starts after|it was left unfinished/;
 
-/** What a compute task has mended, or null. */
+/** The repair that a compute task made, or null. */
 export function repairOfTask(call: TaskCall): Repair | null {
   let why: string | null = null;
   if (call.task === 'mark-corrupt') why = call.argument.why;
@@ -36,7 +36,7 @@ export function repairOfTask(call: TaskCall): Repair | null {
   return { needs: 'state', what: `${call.argument.directory} is built anew: ${why}` };
 }
 
-/** What an open log could not read, or null. */
+/** The damage that an open log reported, or null. */
 export function repairOfLog({ damages, journals }: LogReport): Repair | null {
   const [damage] = damages;
   const lost = journals.find((journal) => journal.lost !== null)?.lost ?? damage?.what;

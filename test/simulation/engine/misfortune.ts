@@ -1,4 +1,4 @@
-/** What befalls the folder of a node while no process runs. */
+/** Faults of a node's folder while no process runs. */
 import { ThemisError } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import { damage } from '../disk-damage.js';

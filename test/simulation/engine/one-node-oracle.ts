@@ -1,7 +1,7 @@
 /**
- * Whatever fails on one node costs that node its part, never the cluster, and health names it.
- * Looks at a store whose faults are all at one node: every group has a leader again soon, health
- * blames nobody else, and it is not silent about a node that lags.
+ * A failure on one node costs only that node, and health names it. Checks a store whose faults are
+ * all at one node: every group soon has a leader again, health blames no other node, and it reports
+ * a node that lags.
  */
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import type { Scheduler } from '../scheduler.js';
@@ -17,7 +17,7 @@ export interface OneNodeAround {
 
 const lookMs = 100;
 const silent = 'health is silent';
-/** What befalls a node's folder may befall this file beside it, and health says so until the next open. */
+/** A fault of a node's folder may also hit this file; health reports that until the next open. */
 const manifestLost = 'The file cluster was lost and was written again.';
 /** How long something may last that ends by itself, as an election does. */
 const passingMs = 3_000;

@@ -15,7 +15,7 @@ import { EngineHost } from './engine-host.js';
 import { type EngineSwarm, engineSwarmOf } from './engine-swarm.js';
 
 export interface StoreUser {
-  /** What it has done so far. */
+  /** Operations so far. */
   readonly operations: number;
   readonly isBusy: boolean;
   /** How long each part of the recovery may take once all is healed. */

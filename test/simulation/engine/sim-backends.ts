@@ -1,4 +1,7 @@
-/** What engines of one life of a process stand on: logs, states and compute threads, all late. */
+/**
+ * The backends of the engines in one run of a process: logs, states and compute threads, all with
+ * delays.
+ */
 import { MiB, ThemisError } from '../../../src/base/index.js';
 import { type RandomStream, seededRandom } from '../../../src/io/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';

@@ -1,4 +1,4 @@
-/** What must be true of a cluster once all is healed and it was opened anew. */
+/** Invariants of a cluster after all faults are healed and it was reopened. */
 import { isThemisError } from '../../../src/base/index.js';
 import { nodeFolder } from '../../../src/cluster/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';

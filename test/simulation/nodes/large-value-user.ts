@@ -29,7 +29,7 @@ const unreadMax = 5;
 
 export class LargeValueUser {
   readonly #deps: LargeValueUserDeps;
-  /** What is under way, in the recorder, and whether it writes. */
+  /** The open operation's id in the recorder, and whether it writes. */
   #open: { readonly id: number; readonly isWrite: boolean } | null = null;
   #unread: AsyncGenerator<Buffer>[] = [];
   #isStopped = false;

@@ -60,7 +60,7 @@ export class NodeTwin {
     return true;
   }
 
-  /** An operator ends the copy. What it did as the node is lost with it. */
+  /** An operator stops the copy. Its work as the node is lost with it. */
   stop(): void {
     const original = this.#original;
     if (original === null) return;

@@ -1,4 +1,4 @@
-/** What happens to machines, to the links between them, and to clients. */
+/** Faults of machines, of the links between them, and of clients. */
 import type { RandomStream } from '../../../src/io/index.js';
 import { damage } from '../disk-damage.js';
 import { type EngineDisk, location } from '../engine/engine-disk.js';
@@ -47,7 +47,7 @@ export class NodesFaults {
     this.#planClients();
   }
 
-  /** What was begun is not undone any more: all was healed. */
+  /** Skips the remaining steps of running faults: everything was healed. */
   end(): void {
     this.#isOver = true;
     this.#deps.twin.stop();
@@ -187,7 +187,7 @@ export class NodesFaults {
     const copy = machine.disk.crashed('killed', draw);
     note(`the folder of node ${machine.number} is copied`);
     this.#later(sayingMs + draw.below(2_000), () => {
-      // Who heard it before has to be there, or nobody could know.
+      // A node that received the original's messages must be running, or none could detect it.
       if (twin.isKnown || machines.some(({ clock }, at) => clock !== lives[at])) return;
       machine.end('killed');
       machine.healing.suffered('files');

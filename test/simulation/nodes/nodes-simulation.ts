@@ -25,7 +25,7 @@ import { whyNotVoters, whyNotWhole } from './whole-nodes.js';
 
 const livenessMs = 60_000;
 const restartMs = 200;
-/** What a node may end with while its machine fails. */
+/** Errors with which a node may exit while its machine fails. */
 const endings: ReadonlySet<string> = new Set([
   'THEMIS_TASK_FAILED',
   'THEMIS_DISK_FULL',
@@ -167,7 +167,7 @@ export class NodesSimulation {
     this.#land.heal();
     for (const machine of this.#machines) {
       machine.heal();
-      // Whoever drains a node ends it.
+      // The operator who drains a node also stops it.
       if (machine.node?.phase === 'draining') machine.end('killed');
       machine.restart();
     }
@@ -185,7 +185,7 @@ export class NodesSimulation {
     if (!run.hasFailed) run.note(checkHistory(this.#recorder));
   }
 
-  /** What clients read in the end is what the history says. */
+  /** The final reads must agree with the history. */
   async #checkEnd(): Promise<void> {
     for (const { store } of this.#clients) {
       if (store === null) throw new Error('liveness: a client is not connected');

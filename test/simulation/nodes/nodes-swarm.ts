@@ -1,4 +1,7 @@
-/** What a seed decides about nodes and clients that are processes of their own (swarm.ts). */
+/**
+ * The parameters that a seed chooses for nodes and clients that are processes of their own
+ * (swarm.ts).
+ */
 import { KiB } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { ProtocolName } from '../../../src/transaction/index.js';

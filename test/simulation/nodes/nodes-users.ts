@@ -1,4 +1,4 @@
-/** Who uses the stores of client processes, and what they must have seen in the end. */
+/** The workloads of client processes, and their final checks. */
 
 import type { Random } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';

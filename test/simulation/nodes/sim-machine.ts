@@ -40,7 +40,7 @@ export class SimMachine {
   readonly number: number;
   disk = new EngineDisk();
   readonly #deps: MachineDeps;
-  /** What fails on its disk. */
+  /** The faults of its disk. */
   readonly drive: NodeDrive;
   readonly healing: HealingOracle;
   #running: Running | null = null;

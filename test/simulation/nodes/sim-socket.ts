@@ -1,7 +1,6 @@
 /**
- * One end of a connection as TCP makes them: bytes come in order, late, and cut anywhere. Behind a
- * cut link they wait, and come when it is mended. What a process wrote arrives although it was
- * killed, up to what its machine had taken.
+ * One end of a connection like TCP's: bytes come in order, late, and cut anywhere. They wait while
+ * the link is cut. Bytes of a killed process still arrive if its machine had accepted them.
  */
 import { EventEmitter } from 'node:events';
 import type { ByteSocket } from '../../../src/io/index.js';
@@ -11,7 +10,7 @@ import type { SimLife } from './sim-life.js';
 const retryMinMs = 50;
 const retryMaxMs = 800;
 
-/** What connections run over. */
+/** The links that carry connections. */
 export interface SocketLinks {
   readonly nowMs: number;
   /** Bytes that machines take before the other end has them. */

@@ -54,7 +54,7 @@ export class WatchUser {
     this.#begin();
   }
 
-  /** What was acknowledged last comes, too. */
+  /** The watch must also deliver the last acknowledged write. */
   async check(store: RoutedStore): Promise<void> {
     this.#life++;
     const isOwed = (): boolean => this.#owed.size > 0 && this.#position !== null;

@@ -1,4 +1,4 @@
-/** What must be true of nodes once all is healed. */
+/** Invariants of the nodes after all faults are healed. */
 
 import type { NodeStatus, RunningNode } from '../../../src/cluster/index.js';
 import { nextPlacement } from '../../../src/metadata/index.js';

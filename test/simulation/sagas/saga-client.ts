@@ -1,6 +1,6 @@
 /**
- * Whoever begins sagas: one after the other, and again with the same id when the process died
- * before it answered. So each saga ends, and its caller knows how.
+ * A client that starts sagas one after the other, and again with the same id when the process
+ * exited before it answered. So each saga ends, and its caller receives the outcome.
  */
 import { codeOf, messageOf } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';

@@ -1,7 +1,7 @@
 /**
- * Sagas that move money: out of one account, by a service of somebody else, into another one. A
- * third of them fail at the service or behind it. Whatever happens to the process, the sum of all
- * accounts stays, and the service has what the sagas say.
+ * Sagas that move money: out of one account, through an external service, into another one. A third
+ * of them fail at the service or after it. Under any fault of the process, the sum of all accounts
+ * is constant, and the service's records match the sagas.
  */
 import { assert, bufferOf } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';

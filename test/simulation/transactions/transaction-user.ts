@@ -16,7 +16,7 @@ import type { Scheduler } from '../scheduler.js';
 const protocols: readonly ProtocolName[] = ['three-phase', 'three-phase', 'two-phase'];
 const clients = 12;
 const budget = { timeoutMs: 10_000, attemptsMax: 100 };
-/** What stands in braces puts them into as many shards as there are, up to three. */
+/** The tags in braces put them into as many shards as there are, up to three. */
 const places = ['{twin d}', '{twin b}', '{twin 3}'];
 /** Transactions of one set of marks meet each other. */
 const markSets = 3;
