@@ -249,7 +249,11 @@ export const isolation: Topic = {
     for (const right of trial.keys.slice(0, 3)) {
       const [left, report] = trial.keys.filter((key) => key !== right && late.areApart(key, right));
       if (left === undefined || report === undefined) continue;
-      const move = (from: string, to: string) => db.batch([del(from), put(to)]);
+      const move = async (from: string, to: string) => {
+        await db.batch([del(from), put(to)]);
+        // This waits until both shards have released their locks.
+        await db.getMany([from, to]);
+      };
       await move(left, right);
       const [held, dodge] = [gate(), once(() => move(right, left))];
       let release = (): void => undefined;

@@ -18,6 +18,16 @@ const encodings = ['keyEncoding', 'valueEncoding'] as const;
 
 export const knownFailures: readonly KnownFailure[] = [
   {
+    promises: [
+      'watch: a watch begins at its call',
+      'reads: an iterator does not show writes after its call',
+    ],
+    forms: clustered,
+    wrong: 'Called during a change of leader, it begins at a later version.',
+    isRace: true,
+  },
+
+  {
     promises: ['transactions: a refused call of keys leaves the database closable'],
     forms: ['plain'],
     wrong: 'The half-built iterator of keys() or values() stays attached, and every close fails.',
