@@ -54,7 +54,6 @@ export {
   type TransientCode,
   type TransientFailure,
 } from './system-failure.js';
-export { timerMsMax } from './timer-delay.js';
 export { holdProcess, nodeTimers } from './timers-node.js';
 export {
   readDamaged,

@@ -2,7 +2,7 @@
 import { assert } from '../base/index.js';
 
 /** Node fires longer timers at once (after 1 ms), so they are refused: about 24.8 days. */
-export const timerMsMax = 2 ** 31 - 1;
+const timerMsMax = 2 ** 31 - 1;
 
 export function checkDelay(delayMs: number): void {
   assert(delayMs >= 0 && delayMs <= timerMsMax, 'a delay is from 0 to timerMsMax');

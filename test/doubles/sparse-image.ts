@@ -11,7 +11,7 @@
 export const pageBytes = 4_096;
 export const pageSectorBytes = 512;
 /** The sectors of a whole page, one bit each. */
-export const allSectors = 0xff;
+const allSectors = 0xff;
 
 const zeroPage = Buffer.alloc(pageBytes);
 /** Pages that are allocated at once: one allocation by itself costs more than filling a page. */
