@@ -20,3 +20,18 @@ export function checkTypeNames(tree: Tree): string[] {
   }
   return problems;
 }
+
+const headless = /(?:\/\/|\/\*+)[\s*]*(What|Who|Whoever)\b/g;
+
+/** "What waits is sent" hides the actor and the thing; "Sends the queued frames" names both. */
+export function checkCommentOpenings(tree: Tree): string[] {
+  const problems: string[] = [];
+  for (const { path, text, comments } of tree.values()) {
+    if (!/^(?:src|workers|native)\//.test(path)) continue;
+    for (const match of comments.matchAll(headless)) {
+      const line = lineAt(text, match.index);
+      problems.push(`${path}:${line}: a comment begins with ${match[1]}; name the thing or actor`);
+    }
+  }
+  return problems;
+}

@@ -14,7 +14,7 @@ import {
 import { checkLock } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkHeaders, checkIndexes } from './check-text.js';
-import { checkTypeNames } from './check-words.js';
+import { checkCommentOpenings, checkTypeNames } from './check-words.js';
 import { applyExceptions, type Check, checks } from './checks.js';
 import { functionsIn } from './functions.js';
 import { printLayerMap } from './layers.js';
@@ -361,6 +361,22 @@ accepts(checkTypeNames, 'the name of a type in an import, a comment and a test',
   'src/wal/a.ts': 'export type Entry = number;',
   'src/wal/b.ts': "import {\n  type Entry,\n} from './a.js';\n/*\ntype Entry\n*/",
   'test/wal/a.ts': 'type Entry = string;',
+});
+
+rejects(
+  checkCommentOpenings,
+  'a comment that begins with a pronoun',
+  {
+    'src/wal/a.ts': '/**\n * What waits.\n */\nrun(); // Whoever asks gets it.',
+    'native/a.cc': '/* Who leads. */',
+  },
+  'src/wal/a.ts:1: a comment begins with What; name the thing or actor',
+  'src/wal/a.ts:4: a comment begins with Whoever; name the thing or actor',
+  'native/a.cc:1: a comment begins with Who; name the thing or actor',
+);
+accepts(checkCommentOpenings, 'such a word in a string, a longer word or a test', {
+  'src/wal/a.ts': "// Whole blocks.\nconst text = '// What';",
+  'test/wal/a.ts': '// What waits.',
 });
 
 test('the mask keeps code and lines, and blanks comments, strings, templates and patterns', () => {

@@ -12,7 +12,7 @@ import {
 import { checkLock } from './check-lock.js';
 import { checkKernelIncludes, checkNativeSources } from './check-native.js';
 import { checkBanned, checkHeaders, checkIndexes } from './check-text.js';
-import { checkTypeNames } from './check-words.js';
+import { checkCommentOpenings, checkTypeNames } from './check-words.js';
 import type { Exception, Rule } from './exceptions.js';
 import type { Tree } from './tree.js';
 
@@ -40,6 +40,7 @@ export const checks: readonly Check[] = [
   { says: 'files, functions and lines keep their size', run: checkSizes, rule: 'size' },
   { says: 'no banned words', run: checkBanned, rule: 'banned' },
   { says: 'no two types in src have one name', run: checkTypeNames },
+  { says: 'no comment begins with What, Who or Whoever', run: checkCommentOpenings },
   { says: 'every folder has tests of its contract', run: checkContracts },
   { says: 'thread entries stay under 60 lines', run: checkWorkers },
   { says: 'binding.gyp and CMakeLists.txt list the same sources', run: checkNativeSources },
