@@ -53,7 +53,7 @@ function shared({ location }: ValidatedOptions, store: PublicStore): PublicStore
   return store;
 }
 
-/** What a cluster of these options stands on in production. */
+/** The production backends of a cluster with these options. */
 export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}): ClusterBackends {
   const { kernel, coder, computeThreads, deviceThreads } = options;
   const cacheBytes = Math.max(cacheBytesMin, Math.floor(options.cacheBytes / statesOf(options)));

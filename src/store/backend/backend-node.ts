@@ -151,7 +151,7 @@ async function startStateIn(
   return driver;
 }
 
-/** What a cluster in one process stands on: its own backend, and one for each node. */
+/** The backends of a cluster in one process: its own, and one for each node. */
 export function createClusterBackends(
   options: Omit<NodeBackendOptions, 'shared'>,
 ): ClusterBackends {

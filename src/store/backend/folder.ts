@@ -55,7 +55,7 @@ const copies = 2;
 
 const subfolders = ['log', 'snapshots', 'state', 'aside', 'lock'] as const;
 const identityName = 'identity';
-/** What a node of a cluster had before it came back without it (lost-nodes.ts). */
+/** Holds the former files of a node that rejoined without them (lost-nodes.ts). */
 export const lostName = 'lost';
 /** A node's name, and its copy of the cluster's directory (node-folder.ts). */
 export const nodeFileName = 'node';
@@ -229,7 +229,7 @@ function create(
     }
     fileSystem.rename(partial, `${location}/${identityName}`);
     fileSystem.syncDirectory(location);
-    // Whoever made the folder may have been killed before this.
+    // The process that made the folder may have been killed before this sync.
     fileSystem.syncDirectory(parentOf(location));
   });
   return { ...identity, isNew: true, repaired: 0 };
