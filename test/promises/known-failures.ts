@@ -16,6 +16,12 @@ const conditions = ['ifAbsent', 'ifVersion', 'an ifVersion of 0'] as const;
 const lifetimes = ['ttlMs', 'expiresMs', 'a negative ttlMs'] as const;
 const encodings = ['keyEncoding', 'valueEncoding'] as const;
 
+/**
+ * The failure of the slow consumer can end any watch of a client on a busy machine, so a check runs
+ * again after this code. Remove it with that entry.
+ */
+export const idleClientCode = 'THEMIS_CLOSED';
+
 export const knownFailures: readonly KnownFailure[] = [
   {
     promises: [

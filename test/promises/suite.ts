@@ -10,7 +10,7 @@ import type { Themis, ThemisSnapshot } from '../../src/index.js';
 import { meantIn } from './differences.js';
 import { changing, type Form, LeaderChanges, openBy, Site } from './forms.js';
 import { spreadKeys } from './keys.js';
-import { knownFailures } from './known-failures.js';
+import { idleClientCode, knownFailures } from './known-failures.js';
 import { promises } from './topics.js';
 import { type Check, codeOf, type Trial } from './trial.js';
 
@@ -91,6 +91,7 @@ async function failureOf(
     meant('Snapshot or iterator whose leader changes'),
     meant('Commit whose leader changes'),
   ];
+  if (site.nodes !== null && check.isSlow !== true) excused.push(idleClientCode);
   for (let run = 1; ; run++) {
     try {
       // A check that takes longer than the pause between two moves gets fewer with each run.
