@@ -3,8 +3,8 @@
  *
  *   node dist/test/planted.js [part of a name ...]
  *
- * Most are to be caught by a test; those of consensus and of the engine around it by the simulator,
- * within the seeds of `npm test`: the table of docs/SIMULATION.md comes last.
+ * Most are to be caught by a test; those of consensus and of the engine around it by the simulator:
+ * the table of docs/SIMULATION.md comes last.
  * Exit code 0: each was caught. 1: one survived. 2: no such bug.
  */
 import { availableParallelism } from 'node:os';

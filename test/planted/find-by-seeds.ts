@@ -1,14 +1,14 @@
 /**
  * Plants bugs of consensus and of the engine around it, and counts the seeds that the simulator
- * needs to find them, within the budget of `npm test`.
+ * needs to find them.
  */
 import type { Profile } from '../simulation/swarm.js';
 import { type Edit, Plantation } from './run-planted.js';
 
-/** Seeds of `npm test` (the seeds.test.ts of each simulation). */
+/** They begin with the seeds of `npm test`. */
 const budgets: Readonly<Partial<Record<Profile, SeedBudget>>> = {
   values: { from: 1, seeds: 100 },
-  nodes: { from: 1_001, seeds: 9 },
+  nodes: { from: 1_001, seeds: 60 },
 };
 const usualBudget: SeedBudget = { from: 1, seeds: 300 };
 

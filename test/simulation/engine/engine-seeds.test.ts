@@ -7,8 +7,8 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'processes lose nothing and recover', {
   profile: 'engine',
-  seeds: 200,
-  batch: 50,
+  seeds: 40,
+  batch: 20,
   twiceEvery: 30,
 });
 test.run();

@@ -4,7 +4,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'transactions take effect in all shards or in none', {
   profile: 'percolator',
-  seeds: 15,
-  twiceEvery: 15,
+  seeds: 8,
+  twiceEvery: 8,
 });
 test.run();

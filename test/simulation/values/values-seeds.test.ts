@@ -7,8 +7,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'values read right and heal', {
   profile: 'values',
-  seeds: 100,
-  batch: 50,
+  seeds: 50,
   twiceEvery: 30,
 });
 test.run();

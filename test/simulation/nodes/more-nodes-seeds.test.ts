@@ -1,0 +1,12 @@
+/** The second half of the seeds of nodes-seeds.test.ts: two files run side by side. */
+import { test } from 'uvu';
+import { testSeeds } from '../seed-tests.js';
+
+testSeeds(test, 'clusters of nodes lose nothing, and recover', {
+  profile: 'nodes',
+  from: 1_031,
+  seeds: 30,
+  batch: 10,
+  twiceEvery: 1_033,
+});
+test.run();
