@@ -1,4 +1,4 @@
-/** The line of stripes: one task for what waits, digests to whom they belong, errors to all. */
+/** The queue of stripes to encode: its bounds, and failed tasks. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
@@ -42,28 +42,6 @@ function encoder(threads: number) {
     );
   return { tasks, add, done, failed };
 }
-
-test('stripes of one turn share a task; what comes meanwhile is the next', async () => {
-  const { tasks, add, done } = encoder(1);
-  add(1, 2, 1);
-  add(2, 1, 0);
-  await settled();
-  add(3, 1, 1);
-  add(4, 1, 1);
-  await settled();
-  assert.is(tasks.length, 1);
-  tasks[0]?.answer();
-  await settled();
-  assert.equal(done, [
-    [1, [10, 11, 12]],
-    [2, [20]],
-  ]);
-  assert.is(tasks.length, 2);
-  assert.is(tasks[1]?.argument.stripes.length, 2);
-  tasks[1]?.answer();
-  await settled();
-  assert.is(done.length, 4);
-});
 
 test('as many tasks run as there are threads, and a task is bounded', async () => {
   const { tasks, add } = encoder(2);

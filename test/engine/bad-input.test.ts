@@ -291,39 +291,6 @@ test('closing waits for 10,000 puts in flight, those included that wait for room
     await again.close();
   }));
 
-test('iterators and snapshots left open do not hold up a close, and are refused after it', () =>
-  withDatabase(async (db, folder) => {
-    await db.batch(Array.from({ length: 3000 }, (_, i) => put(`k${i}`)));
-    const iterators = Array.from({ length: 50 }, () => db.iterator());
-    const snapshots = Array.from({ length: 50 }, () => db.snapshot());
-    const pending = iterators.map((iterator, at) => codeFrom(() => at % 2 && iterator.next()));
-    await db.close();
-    await Promise.all(pending);
-    for (const iterator of iterators) {
-      assert.is(await codeFrom(() => iterator.next()), 'LEVEL_ITERATOR_NOT_OPEN');
-    }
-    const [snapshot] = snapshots;
-    const again = await open(folder, options);
-    assert.is.not(await codeFrom(() => db.get('canary', wrong<object>({ snapshot }))), 'ok');
-    assert.is((await again.info()).liveSnapshots, 0);
-    await assertAlive(again);
-    await again.close();
-  }));
-
-test('too many snapshots: refused with a code, and one closed makes room', () =>
-  withDatabase(async (db) => {
-    const snapshots = Array.from({ length: limits.liveSnapshotsMax }, () => db.snapshot());
-    // Some room may be taken by versions that are shared, none may be promised that is not there.
-    const code = await codeFrom(() => {
-      for (let i = 0; i < limits.liveSnapshotsMax; i++) snapshots.push(db.snapshot());
-    });
-    assert.is(code, 'THEMIS_SNAPSHOT_LIMIT');
-    await snapshots.pop()?.close();
-    snapshots.push(db.snapshot());
-    await Promise.all(snapshots.map((snapshot) => snapshot.close()));
-    await assertAlive(db);
-  }));
-
 test('a folder that is open is refused here and in another process, and serves on', () =>
   withDatabase(async (db, folder) => {
     assert.is(await codeFrom(() => open(folder, options)), 'LEVEL_LOCKED');

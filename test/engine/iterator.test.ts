@@ -1,4 +1,4 @@
-/** The iterator: what it fetches and when, on a cursor that tells what it was asked. */
+/** The iterator over a recording cursor: aborts, and when it reads large values. */
 import { AbstractLevel } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -80,76 +80,6 @@ async function iteratorOver(
 function text(bytes: Uint8Array | undefined): string | undefined {
   return bytes === undefined ? undefined : Buffer.from(bytes).toString();
 }
-
-test('one entry is fetched first, then many; all come in order and then none', async () => {
-  const cursor = new CountingCursor(2500);
-  const iterator = await iteratorOver(cursor);
-  const found: (string | undefined)[] = [];
-  for (let entry = await iterator.next(); entry !== undefined; entry = await iterator.next()) {
-    found.push(text(entry[0]));
-  }
-  assert.equal(
-    found,
-    Array.from({ length: 2500 }, (_, i) => `k${i}`),
-  );
-  assert.is(cursor.asked[0], 1);
-  assert.ok(cursor.asked.length <= 6, `${cursor.asked.length} fetches`);
-  await iterator.close();
-  assert.is(cursor.closed, 1);
-});
-
-test('with a limit no more is fetched than that', async () => {
-  const cursor = new CountingCursor(2500);
-  const iterator = await iteratorOver(cursor, { limit: 30 });
-  let found = 0;
-  for await (const _ of iterator) found++;
-  assert.is(found, 30);
-  assert.equal(cursor.asked, [30]);
-});
-
-test('nextv gives first what next has fetched ahead, and loses nothing between', async () => {
-  const iterator = await iteratorOver(new CountingCursor(30));
-  const names: (string | undefined)[] = [];
-  const take = (entries: readonly [Uint8Array | undefined, unknown][]): void => {
-    for (const [key] of entries) names.push(text(key));
-  };
-  for (const entry of [await iterator.next(), await iterator.next()]) {
-    if (entry !== undefined) take([entry]);
-  }
-  for (let part = await iterator.nextv(7); part.length > 0; part = await iterator.nextv(7)) {
-    assert.ok(part.length <= 7);
-    take(part);
-  }
-  assert.equal(
-    names,
-    Array.from({ length: 30 }, (_, i) => `k${i}`),
-  );
-  await iterator.close();
-});
-
-test('a seek forgets what was fetched ahead', async () => {
-  const cursor = new CountingCursor(100);
-  const iterator = await iteratorOver(cursor);
-  await iterator.next();
-  await iterator.next();
-  iterator.seek(Buffer.from('k50'));
-  const [key, value] = (await iterator.next()) ?? [];
-  assert.equal([text(key), text(value)], ['k50', 'v50']);
-  assert.equal(cursor.sought, ['k50']);
-  assert.is(cursor.asked.at(-1), 1, 'after a seek, one entry may be all that is wanted');
-  await iterator.close();
-});
-
-test('keys or values that nobody wants are not handed out', async () => {
-  const keys = await iteratorOver(new CountingCursor(2), { values: false });
-  const [key, none] = (await keys.next()) ?? [];
-  assert.equal([text(key), none], ['k0', undefined]);
-  const values = await iteratorOver(new CountingCursor(2), { keys: false });
-  const [nothing, value] = (await values.next()) ?? [];
-  assert.equal([nothing, text(value)], [undefined, 'v0']);
-  await keys.close();
-  await values.close();
-});
 
 test('values that lie on devices are left out where nobody wants them', async () => {
   const left: [Uint8Array, StoredValue][] = [

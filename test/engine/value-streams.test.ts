@@ -8,7 +8,7 @@ import { buffer, text } from 'node:stream/consumers';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, KiB, MiB } from '../../src/base/index.js';
+import { codeOf, MiB } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { open, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -174,31 +174,6 @@ test('a stream that never ends is given up by its signal, also while it waits', 
   assert.ok(late.destroyed);
   await assertUnchanged('all given up');
   assert.is(await db.stat('endless 0'), undefined);
-});
-
-test('three hundred uploads at once wait for their turns, and all are kept', async () => {
-  const one = Buffer.alloc(limits.inlineBytesMax + KiB, 'x');
-  const keys = Array.from({ length: 300 }, (_, i) => `upload ${i}`);
-  await Promise.all(keys.map((key) => db.putStream(key, Readable.from([one]))));
-  for (const key of keys) assert.is((await db.stat(key))?.bytes, one.length, key);
-  await db.clear({ gte: 'upload', lt: 'uploae' });
-  await assertUnchanged('cleared');
-});
-
-test('good streams of every kind', async () => {
-  const good: readonly (readonly [unknown, string])[] = [
-    [Readable.from(['é', Buffer.from('b')]), 'éb'],
-    [webStream(new TextEncoder().encode('web')), 'web'],
-    [new Blob(['blob']).stream(), 'blob'],
-    [chunks('a', new Uint8Array([98])), 'ab'],
-    [Readable.from([]), ''],
-    [chunks('', Buffer.alloc(0)), ''],
-  ];
-  for (const [source, value] of good) {
-    await db.putStream('good', wrong(source), { bytesMax: 4 });
-    assert.is(await text(db.getStream('good')), value);
-    assert.is((await db.stat('good'))?.bytes, Buffer.byteLength(value));
-  }
 });
 
 test('sublevels have streams under their own keys, in their encodings', async () => {

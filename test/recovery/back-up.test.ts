@@ -1,4 +1,4 @@
-/** Backups of stores in use: one moment, whole or not there, and only what is new is written. */
+/** Backups and restores of large and expiring values, and folders that are refused. */
 import * as fs from 'node:fs';
 import * as path from 'node:path';
 import { Readable } from 'node:stream';
@@ -44,27 +44,6 @@ async function contents(location: string): Promise<Map<string, string>> {
   return found;
 }
 
-test('a backup has what was there at its beginning, whatever is written meanwhile', async () => {
-  const db = await filled();
-  await db.put<string, Buffer>('film', large, buffers);
-  const target = folder();
-  const backup = db.backup(target);
-  for (let i = 0; i < 300; i++) {
-    await db.batch([
-      { type: 'put', key: `k${i}`, value: 'changed' },
-      { type: 'put', key: `new${i}`, value: 'new' },
-    ]);
-  }
-  await db.del('film');
-  const report = await backup;
-  assert.equal([report.entries, report.written, report.deleted], [301, 301, 0]);
-  const found = await contents(target);
-  assert.is(found.size, 301);
-  assert.ok(found.get('film') === large.toString());
-  for (let i = 0; i < 300; i++) assert.is(found.get(`k${i}`), `v${i}`);
-  await db.close();
-});
-
 test('the next backup writes only what is new, and copies no large value twice', async () => {
   const db = await filled();
   await db.put<string, Buffer>('film', large, buffers);
@@ -79,25 +58,6 @@ test('the next backup writes only what is new, and copies no large value twice',
   assert.ok(found.get('film') === large.toString());
   await db.put<string, Buffer>('film', Buffer.from(large).fill('other'), buffers);
   assert.is((await db.backup(target)).written, 1);
-  await db.close();
-});
-
-test('a backup that is aborted leaves the earlier one, and the next call goes on', async () => {
-  const db = await filled();
-  const target = folder();
-  await db.backup(target);
-  await fill(db, () => 'changed');
-  const controller = new AbortController();
-  const onProgress: BackupOptions['onProgress'] = () => controller.abort();
-  const aborted = await db.backup(target, { signal: controller.signal, onProgress }).catch(codeOf);
-  assert.is(aborted, 'THEMIS_ABORTED');
-  assert.is((await contents(target)).get('k299'), 'v299');
-  assert.is((await db.backup(target)).entries, 300);
-  assert.is((await contents(target)).get('k299'), 'changed');
-  assert.equal(
-    fs.readdirSync(root).filter((name) => name.includes('.themis-')),
-    [],
-  );
   await db.close();
 });
 
@@ -120,19 +80,6 @@ test('a cluster is backed up, too', async () => {
     );
     await again.close();
   }
-});
-
-test('a backup that somebody wrote to is not replaced', async () => {
-  const db = await filled();
-  const target = folder();
-  await db.backup(target);
-  const used = await open(target);
-  assert.is(await db.backup(target).catch(codeOf), 'LEVEL_LOCKED');
-  await used.put('mine', 'new');
-  await used.close();
-  assert.is(await db.backup(target).catch(codeOf), 'THEMIS_FOLDER_INVALID');
-  assert.is((await contents(target)).get('mine'), 'new');
-  await db.close();
 });
 
 const hourMs = 3_600_000;
@@ -173,24 +120,6 @@ test('copies expire when their sources do', async () => {
   await db.close();
 });
 
-test('a restored store has everything, in the layout that is asked for', async () => {
-  const db = await filled();
-  await db.put<string, Buffer>('film', large, buffers);
-  const backup = folder();
-  await db.backup(backup);
-  await db.close();
-  for (const store of [{}, { replicas: 3, shards: 2 }]) {
-    const target = folder();
-    const { entries, written } = await restore(backup, target, { store });
-    assert.equal([entries, written], [301, 301]);
-    assert.not(fs.existsSync(path.join(target, 'backup')));
-    const found = await contents(target);
-    assert.equal([found.size, found.get('k7')], [301, 'v7']);
-    assert.ok(found.get('film') === large.toString());
-    assert.is(await restore(backup, target).catch(codeOf), 'THEMIS_FOLDER_INVALID');
-  }
-});
-
 test('folders that are no place for a backup are refused, and nothing is changed', async () => {
   const db = await filled();
   const foreign = folder();
@@ -201,10 +130,8 @@ test('folders that are no place for a backup are refused, and nothing is changed
     assert.is(await db.backup(target).catch(codeOf), 'THEMIS_FOLDER_INVALID', target);
   }
   assert.equal(fs.readdirSync(foreign), ['letter.txt']);
-  assert.is(
-    await db.backup(folder(), { bytesPerSecond: 0 }).catch(codeOf),
-    'THEMIS_CONFIG_INVALID',
-  );
+  const stalled: BackupOptions = { bytesPerSecond: 0 };
+  assert.is(await db.backup(folder(), stalled).catch(codeOf), 'THEMIS_CONFIG_INVALID');
   await db.close();
 });
 

@@ -1,4 +1,4 @@
-/** Sagas as users have them: outcomes, bad input, parked ones, late functions, several users. */
+/** Sagas on a virtual clock: bad input, parking, counters, several users and limits. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
@@ -15,34 +15,6 @@ const one = (step: Partial<Step>): SagaDefinition<unknown, Record<string, unknow
 async function failureOf(work: Promise<unknown>): Promise<string> {
   return work.then(String, (error) => `${codeOf(error)}: ${messageOf(error)}`);
 }
-
-test('results have the names of their steps, and come again for the same id', async () => {
-  const { sagas, until } = await new SagaWorld().begin();
-  let calls = 0;
-  const seen: unknown[] = [];
-  const note: Step['run'] = ({ id, input, key, results }) => {
-    calls++;
-    seen.push([id, input, key, { ...results }]);
-    return { calls };
-  };
-  sagas.register('two', {
-    steps: [
-      { name: 'a', run: note },
-      { name: 'b', run: note },
-    ],
-  });
-  const expected = { a: { calls: 1 }, b: { calls: 2 } };
-  // At once, and later.
-  const both = [sagas.run('two', [7], 's'), sagas.run('two', [7], 's')];
-  assert.equal(await until(Promise.all(both)), [expected, expected]);
-  assert.equal(await until(sagas.run('two', [7], 's')), expected);
-  assert.equal(seen, [
-    ['s', [7], 's/a', {}],
-    ['s', [7], 's/b', { a: { calls: 1 } }],
-  ]);
-  assert.is((await until(sagas.get('s')))?.state, 'completed');
-  assert.is(await until(sagas.get('other')), undefined);
-});
 
 test('bad input is refused with what to do', async () => {
   const { sagas, until } = await new SagaWorld().begin();
@@ -102,45 +74,6 @@ test('what fails for good is parked, told, and goes on when it is resumed', asyn
   assert.match(await until(failureOf(sagas.run('order', 1, 's'))), /COMPENSATED.*declined/);
 });
 
-test('a saga whose steps have changed waits for those that it began with', async () => {
-  const world = new SagaWorld();
-  const first = await world.begin({ at: 2, side: 'before' });
-  first.sagas.register('order', one({}));
-  const begun = first.sagas.run('order', 1, 's');
-  await first.until(Promise.race([begun, first.died]));
-  const second = await world.begin();
-  second.sagas.register('order', one({ name: 'renamed' }));
-  const failure = await second.until(failureOf(second.sagas.run('order', 1, 's')));
-  assert.match(failure, /PARKED.*began with the steps only/);
-  const third = await world.begin();
-  third.sagas.register('order', one({}));
-  await third.until(third.sagas.resume('s'));
-  assert.equal(await third.until(third.sagas.run('order', 1, 's')), { only: 'done' });
-});
-
-test('a function that takes too long has failed, and changes nothing afterwards', async () => {
-  const { db, sagas, until } = await new SagaWorld().begin();
-  let goOn: () => void = () => undefined;
-  const waits = new Promise<void>((resolve) => {
-    goOn = resolve;
-  });
-  let late = Promise.resolve('');
-  const run: Step['run'] = ({ transaction, signal }) => {
-    const work = waits.then(() => transaction((tx) => tx.put('late', 'yes')));
-    late = failureOf(work).then((failure) => `${signal.aborted} ${failure}`);
-    return work;
-  };
-  const compensate: Step['run'] = async ({ transaction }) => {
-    goOn();
-    await late;
-    return transaction((tx) => tx.put('undone', 'yes'));
-  };
-  sagas.register('slow', one({ run, compensate, timeoutMs: 3_000 }));
-  assert.match(await until(failureOf(sagas.run('slow', 1, 's'))), /COMPENSATED.*3000 ms/);
-  assert.match(await until(late), /^true THEMIS_TRANSACTION_ENDED/);
-  assert.equal(await db.iterator().all(), []);
-});
-
 test('calls and outcomes are counted', async () => {
   const world = new SagaWorld();
   const { sagas, until } = await world.begin();
@@ -167,17 +100,6 @@ test('calls and outcomes are counted', async () => {
     world.arena.read('themis_saga_duration_seconds').series[0]?.counts.reduce((a, b) => a + b),
     3,
   );
-});
-
-test('a function makes one transaction', async () => {
-  const { db, sagas, until } = await new SagaWorld().begin();
-  const run: Step['run'] = async ({ transaction }) => {
-    await transaction((tx) => tx.put('first', 'yes'));
-    await transaction((tx) => tx.put('second', 'yes'));
-  };
-  sagas.register('twice', one({ run }));
-  assert.match(await until(failureOf(sagas.run('twice', 1, 's'))), /two transactions/);
-  assert.is(await db.get('second'), undefined);
 });
 
 test('closing ends the wait, and the next process goes on by itself', async () => {

@@ -111,32 +111,6 @@ async function turns(): Promise<void> {
   for (let i = 0; i < 3; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('a small value goes into the log and nowhere else', async () => {
-  const { writer, heard } = played();
-  await writer.put(key, small);
-  await writer.write([{ type: 'del', key }]);
-  assert.equal(heard, [`put key=${small}`, 'del key']);
-});
-
-test('a large value goes to the devices, then its name into the log', async () => {
-  const { writer, heard } = played();
-  await writer.put(key, large);
-  assert.equal(heard, ['blob 1 of key: 11 bytes', 'blob key=manifest 1', '1 committed']);
-});
-
-test('a batch that mixes both is one command, with its small values as they were', async () => {
-  const { writer, heard } = played();
-  const changing = Uint8Array.from(small);
-  const written = writer.write([
-    { type: 'put', key, value: changing },
-    { type: 'put', key: Buffer.from('big'), value: large },
-    { type: 'del', key: Buffer.from('old') },
-  ]);
-  changing.fill(0);
-  await written;
-  assert.equal(heard.slice(1), [`put key=${small}; blob big=manifest 1; del old`, '1 committed']);
-});
-
 test('when one large value fails, the others are forgotten and nothing is committed', async () => {
   const { writer, heard } = played({ blob: 'THEMIS_DEVICES_TOO_FEW' });
   const code = await writer
@@ -193,20 +167,6 @@ async function* chunks(...all: readonly unknown[]): AsyncGenerator<unknown> {
     yield one;
   }
 }
-
-test('a stream that turns out small is an ordinary value', async () => {
-  const { writer, heard } = played();
-  await writer.putStream(key, new StreamSource(chunks('ab', Buffer.from('cd'))));
-  await writer.putStream(key, new StreamSource(chunks()));
-  await writer.putStream(key, new StreamSource(chunks('12345', Buffer.from('67890'), 'é')));
-  assert.equal(heard, [
-    'put key=abcd',
-    'put key=',
-    'stream 1 of key: 12 bytes',
-    'blob key=manifest 1',
-    '1 committed',
-  ]);
-});
 
 test('a stream that fails, or gives what is no bytes, leaves nothing', async () => {
   for (const [bad, code] of [

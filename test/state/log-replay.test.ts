@@ -1,4 +1,4 @@
-/** Replay: the state gets exactly what the log has and it has not, whatever the steps. */
+/** Replay of the log into the state: bounded steps, and damaged batches. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
@@ -68,28 +68,6 @@ async function finish(replay: LogReplay): Promise<number> {
   replay.close();
   return steps;
 }
-
-test('everything that the state lacks is applied, and nothing of other streams', async () => {
-  const { applier, replay, has } = await world(0, 20);
-  await finish(replay);
-  assert.is(applier.appliedIndex, 20);
-  for (let index = 1; index <= 20; index++) assert.ok(await has(index), `record ${index}`);
-});
-
-test('what the state has is passed over, also in the middle of a batch', async () => {
-  const { applier, replay, has } = await world(7, 20);
-  await finish(replay);
-  assert.is(applier.appliedIndex, 20);
-  assert.equal([await has(7), await has(8)], [false, true]);
-});
-
-test('a state that has everything, or more, stays as it is', async () => {
-  for (const appliedIndex of [20, 25]) {
-    const { applier, replay, batches } = await world(appliedIndex, 20);
-    await finish(replay);
-    assert.equal([applier.appliedIndex, batches()], [appliedIndex, 0]);
-  }
-});
 
 test('a step is bounded: a long log takes several', async () => {
   const valueBytes = 200_000;

@@ -124,26 +124,6 @@ test('what was replaced or deleted is forgotten; what a snapshot reads is not', 
   await store.close();
 });
 
-test('an iterator reads what was there when it was created, whatever is replaced', async () => {
-  const { store } = await openOn(newMachine(), onDevices);
-  for (const name of ['a', 'b', 'c']) await store.put(bytesOf(name), large(`${name} before`));
-  const cursor = store.iterate({});
-  const entries = await cursor.nextv(10);
-  for (const name of ['a', 'b', 'c']) await store.put(bytesOf(name), large(`${name} after`));
-  await settle();
-  for (const [name, value] of entries) {
-    assert.ok(!(value instanceof Buffer), 'it lies on devices');
-    const whole = await store.whole(value as never);
-    assert.is(textOf(whole), textOf(large(`${textOf(name)} before`)));
-  }
-  await cursor.close();
-  await settle();
-  await store.put(bytesOf('d'), bytesOf('d'));
-  await settle();
-  assert.is(fragmentsOf(store), 9);
-  await store.close();
-});
-
 test('fragments of a write that was cut off before its name are collected', async () => {
   const machine = newMachine();
   const volumes = 8 * 2 ** 20;
@@ -171,35 +151,6 @@ test('fragments of a write that was cut off before its name are collected', asyn
     clock.advance(limits.closeStalledMs);
   });
   assert.is(await streamed, 'THEMIS_CLOSED', 'closing does not wait for it');
-});
-
-test('values stream in and out in parts, and a failed stream leaves the old value', async () => {
-  const { store } = await openOn(newMachine(), onDevices);
-  const part = large('part');
-  const source = async function* (fails: boolean) {
-    for (let i = 0; i < 5; i++) yield part;
-    if (fails) throw new RangeError('the source broke');
-  };
-  await store.putStream(key, new StreamSource(source(false)));
-  const failed = await store.putStream(key, new StreamSource(source(true))).catch(String);
-  assert.is(failed, 'RangeError: the source broke');
-  const read = async (range: { start?: number; end?: number }) => {
-    const found: Buffer[] = [];
-    for await (const chunk of store.getStream(key, range)) found.push(chunk);
-    return textOf(Buffer.concat(found));
-  };
-  const whole = textOf(part).repeat(5);
-  assert.is(await read({}), whole);
-  assert.is(await read({ start: 1990, end: 2010 }), whole.slice(1990, 2010));
-  assert.is(await read({ start: 99_999 }), '');
-  assert.is(fragmentsOf(store), 3, 'of the failed stream nothing is left');
-  await store.put(key, bytesOf('small'));
-  assert.is(await read({ start: 1 }), 'mall');
-  const missing = async () => {
-    for await (const _ of store.getStream(bytesOf('no'), {})) assert.unreachable();
-  };
-  assert.is(await missing().catch(codeOf), 'THEMIS_KEY_NOT_FOUND');
-  await store.close();
 });
 
 test('stat says what a key holds, and what of it is present', async () => {

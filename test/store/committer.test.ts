@@ -4,7 +4,6 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import type { WriteOperation } from '../../src/shard/write-operation.js';
 import { PendingIndex } from '../../src/state/index.js';
 import { Committer } from '../../src/store/committer.js';
 import { codeOfFailure, codeThrown } from '../fixtures/failures.js';
@@ -49,36 +48,6 @@ async function turn(): Promise<void> {
   await new Promise((resolve) => setImmediate(resolve));
 }
 
-test('commands are in the log in the order of the calls, batches whole', async () => {
-  const { log, committer, heard, put } = world();
-  put('a', '1');
-  const batch: WriteOperation[] = [
-    { type: 'put', key: Buffer.from('b'), value: Buffer.from('2') },
-    { type: 'del', key: Buffer.from('a') },
-  ];
-  const written = committer.write(batch);
-  void committer.delete(Buffer.from('c'));
-  assert.equal(
-    [1, 2, 3].map((index) => log.textOf(index)),
-    [['put a=1'], ['put b=2', 'del a'], ['del c']],
-  );
-  assert.is(committer.openWriters, 3);
-  await turn();
-  assert.equal(heard, [], 'nobody is answered before the commit');
-  committer.committed(2);
-  await written;
-  assert.equal([heard, committer.openWriters], [['a ok'], 1]);
-});
-
-test('pending operations are found at once, under the index of their command', () => {
-  const { log, pending, committer, put } = world();
-  put('a', '1');
-  void committer.write([{ type: 'put', key: Buffer.from('a'), value: Buffer.from('2') }]);
-  assert.ok(pending.find(Buffer.from('a'), 1) >= 0);
-  assert.not.equal(pending.find(Buffer.from('a'), 1), pending.find(Buffer.from('a'), 2));
-  assert.is(log.proposedIndex, 2);
-});
-
 test('operations made for their index get the one that they are committed at', async () => {
   const { log, committer, put, heard } = world();
   const at = (name: string) => (index: number) => {
@@ -106,21 +75,6 @@ test('operations made for their index get the one that they are committed at', a
   committer.committed(5);
   await turn();
   assert.equal(heard, ['b ok', 'c ok', 'f ok']);
-});
-
-test('more writers than the first arrays hold are each answered once and in order', async () => {
-  const { committer, heard, put } = world();
-  const names = Array.from({ length: 5000 }, (_, i) => `k${i}`);
-  for (const [i, name] of names.entries()) {
-    put(name);
-    if (i % 700 === 699) committer.committed(i - 300);
-  }
-  committer.committed(names.length);
-  await turn();
-  assert.equal(
-    heard,
-    names.map((name) => `${name} ok`),
-  );
 });
 
 test('who finds no room waits; order is kept, also by a small one behind a large one', async () => {

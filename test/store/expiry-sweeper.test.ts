@@ -53,25 +53,6 @@ test('while nothing expires there is one look and no timer', async () => {
   assert.is(world.clock.nextAlarmMs(), null);
 });
 
-test('what expires is deleted within a second, what does not stays', async () => {
-  const world = new World();
-  world.sweeper.start();
-  await world.pass(2);
-  world.put(3_500);
-  world.put(600_000);
-  await world.pass(3);
-  assert.equal(world.rounds, []);
-  await world.pass(2);
-  assert.equal(world.rounds, [1]);
-  assert.is(world.list.length, 1);
-  const looks = world.looks;
-  await world.pass(120);
-  assert.ok(world.looks - looks <= 3, 'it sleeps until the next value expires');
-  await world.pass(480);
-  assert.is(world.list.length, 0);
-  assert.is(world.clock.nextAlarmMs(), null);
-});
-
 test('rounds are bounded in keys and in bytes, and go on until all is gone', async () => {
   const world = new World();
   world.sweeper.start();

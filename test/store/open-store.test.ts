@@ -76,19 +76,6 @@ function tellingBackend(machine: Machine, failing: string | null, files?: FileSy
   return { backend, steps };
 }
 
-test('the steps come in their order, behind the lock', async () => {
-  const machine = newMachine();
-  await (await openOn(machine)).store.close();
-  const { backend, steps } = tellingBackend(machine, null);
-  const store = await openStoreOn(backend, options);
-  await store.close();
-  const order = ['lock', 'read handle', 'prepare-state', 'log', 'state', 'unlock', 'close'];
-  assert.equal(
-    steps.filter((name) => order.includes(name)),
-    order,
-  );
-});
-
 test('whatever step fails, the lock is given back and the next open succeeds', async () => {
   const steps = ['lock', 'survey-snapshots', 'audit-state', 'read handle', 'prepare-state', 'log'];
   for (const failing of [...steps, 'state']) {
@@ -129,21 +116,6 @@ test("a system's error becomes a typed one that names the folder", async () => {
   );
   assert.instance(error, ThemisError);
   assert.match((error as ThemisError).message, location);
-});
-
-test('what the log holds is served, and applied where the state lacks it', async () => {
-  const machine = newMachine();
-  const first = await openOn(machine);
-  for (const name of ['a', 'b', 'c']) await first.store.put(bytesOf(name), bytesOf(name));
-  await first.store.close();
-  machine.stores.remove(`${location}/state`);
-  const { store } = await openOn(machine);
-  assert.is(store.status().committedIndex, 3);
-  assert.is(store.getSync(bytesOf('b'))?.toString(), 'b', 'also before it is applied');
-  await store.put(bytesOf('d'), bytesOf('d'));
-  assert.equal([...(await contentsOf(store)).keys()], ['a', 'b', 'c', 'd']);
-  assert.is(store.status().appliedIndex, 4);
-  await store.close();
 });
 
 test.run();

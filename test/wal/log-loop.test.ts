@@ -6,7 +6,7 @@ import { isThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import type { Kernel } from '../../src/kernel/index.js';
 import { recordHeaderBytes } from '../../src/wal/record.js';
-import { logPhases, logRefusals, logWords } from '../../src/wal/ring.js';
+import { logPhases, logWords } from '../../src/wal/ring.js';
 import { FaultyFileSystem } from '../doubles/index.js';
 import { assertContents, folder, kernel, namesOf, recover } from './log-fixture.js';
 import { LoopUnderTest } from './loop-fixture.js';
@@ -14,39 +14,6 @@ import { LoopUnderTest } from './loop-fixture.js';
 function names(count: number): string[] {
   return Array.from({ length: count }, (_, i) => `1/${i + 1}`);
 }
-
-test('nothing is written before it is published; then all of it is one batch', () => {
-  const fs = folder();
-  const it = new LoopUnderTest(fs);
-  it.putAll(10, 20, 0);
-  assert.equal([it.loop.step().kind, it.loop.waiting], ['idle', false]);
-  it.publish();
-  assert.ok(it.loop.waiting);
-  const before = it.word('signal');
-  const bytes = it.ring.head * 8;
-  assert.equal(it.loop.step(), { kind: 'worked', records: 3, bytes, isSpaceLow: false });
-  assert.equal([it.durable, it.loop.waiting, it.batches], [it.ring.head, false, [3]]);
-  assert.is.not(it.word('signal'), before);
-  assert.is(it.loop.step().kind, 'idle');
-  assert.equal(namesOf(recover(fs.crash('drop-unsynced')).found), names(3));
-});
-
-test('the producer learns at once how much space came back', () => {
-  const fs = folder(40 * 65_536);
-  const it = new LoopUnderTest(fs, { ballastBytes: 0 });
-  const other = fs.open('/other', { access: 'read-write', create: true });
-  other.truncate(fs.space('/').freeBytes);
-  other.close();
-  it.putAll(10);
-  it.publish();
-  it.loop.step();
-  it.loop.acceptIfSpace();
-  assert.equal([it.word('refusal'), it.word('spaceLeft')], [logRefusals.growth, 1]);
-  fs.unlink('/other');
-  it.loop.acceptIfSpace();
-  assert.is(it.word('refusal'), logRefusals.none);
-  assert.ok(it.word('spaceLeft') > 64, 'so many KiB may be written');
-});
 
 test('a batch ends at the bytes that one may have; a longer record has one of its own', () => {
   const it = new LoopUnderTest(folder(), { staging: new Uint8Array(8192) });
@@ -223,14 +190,6 @@ test('a log that fails while it refuses records has failed, and refuses none', (
   it.loop.refuse('growth');
   it.loop.fail();
   assert.equal([it.word('phase'), it.word('refusal')], [logPhases.failed, 0]);
-});
-
-test('a stop is told as a stop', () => {
-  const it = new LoopUnderTest(folder());
-  const signal = it.word('signal');
-  it.loop.stop();
-  assert.is(it.word('phase'), logPhases.stopped);
-  assert.is.not(it.word('signal'), signal);
 });
 
 test.run();

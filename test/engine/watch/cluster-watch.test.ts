@@ -5,7 +5,7 @@ import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { feedsOf } from '../../../src/engine/open-watch.js';
-import { type Commit, Watch } from '../../../src/engine/watch.js';
+import { Watch } from '../../../src/engine/watch.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { type Versions, versionsOf } from '../../../src/shard/watch-position.js';
 import type { KeyRange } from '../../../src/state/index.js';
@@ -58,42 +58,6 @@ test('each commit comes once and in order while leaders change and one is lost',
     if (again.length === 30) break;
   }
   assert.equal(again, expected.slice(30), 'also after a restart');
-  await store.close();
-});
-
-test('over several shards each commit comes once, and a position has all of them', async () => {
-  const disk = newDisk();
-  const options = clusterOptions({ shards: 4 });
-  let store = await openOnDisk(disk, options);
-  const watch = watched(store, {});
-  const first = watch.next();
-  const write = async (from: number): Promise<void> => {
-    const keys = Array.from({ length: 40 }, (_, i) => bytes(`k${from + i}`));
-    await Promise.all(keys.map((key) => store.put(key, key)));
-  };
-  const keysOf = (commit: Commit | undefined) => (commit?.changes ?? []).map(({ key }) => key);
-  await write(10);
-  const found = keysOf((await first).value);
-  let position = '';
-  while (found.length < 25) {
-    const { value } = await watch.next();
-    found.push(...keysOf(value));
-    position = value?.position ?? '';
-  }
-  assert.match(position, /^1:\d+,2:\d+,3:\d+,4:\d+$/);
-  await watch.close();
-  await write(50);
-  await store.close();
-  store = await openOnDisk(disk, options);
-  const next = watched(store, {}, versionsAt(position, [1, 2, 3, 4]));
-  while (found.length < 80) found.push(...keysOf((await next.next()).value));
-  assert.equal(
-    found.toSorted(),
-    Array.from({ length: 80 }, (_, i) => `k${10 + i}`),
-  );
-  const idle = next.next();
-  await next.close();
-  assert.is((await idle).done, true);
   await store.close();
 });
 

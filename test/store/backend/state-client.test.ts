@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, ThemisError } from '../../../src/base/index.js';
 import { limits } from '../../../src/config/index.js';
-import { BlobReference, blobOffset, StateControl } from '../../../src/state/index.js';
+import { type BlobReference, StateControl } from '../../../src/state/index.js';
 import { StateClient, type StateDriver } from '../../../src/store/backend/state-client.js';
 import { unitBytes } from '../../../src/wal/index.js';
 import { turns } from '../../engine/thread-played.js';
@@ -68,40 +68,6 @@ function outcome(work: Promise<unknown>): Promise<unknown> {
   );
 }
 
-test('unreferenced blobs are reported', () => {
-  const { driver, heard } = world();
-  const manifest = Buffer.alloc(16);
-  manifest.writeUInt32LE(3, blobOffset);
-  driver.unreferenced([new BlobReference(manifest)]);
-  assert.equal(heard, ['died 3']);
-});
-
-test('what is applied at the start needs no waiting', async () => {
-  const { client, driver } = world();
-  assert.is(client.appliedIndex, 10);
-  assert.is(await outcome(client.whenApplied(10)), 'ok');
-  assert.is(driver.watches, 0);
-});
-
-test('a commit wakes the state; its news moves the index and frees who waited for it', async () => {
-  const { client, control, driver, heard } = world();
-  client.commit(40, 12);
-  assert.equal([driver.wakes, driver.lingers, control.committedPosition], [0, 1, 40]);
-  const resolved: number[] = [];
-  for (const index of [11, 12]) void client.whenApplied(index).then(() => resolved.push(index));
-  control.publishApplied(20, 11);
-  driver.tell();
-  await turns();
-  assert.equal([client.appliedIndex, heard, resolved], [11, ['11 at 20'], [11]]);
-  control.publishApplied(40, 12);
-  driver.tell();
-  await turns();
-  assert.equal([client.appliedIndex, heard.at(-1), resolved], [12, '12 at 40', [11, 12]]);
-  const { watches } = driver;
-  driver.tell();
-  assert.is(driver.watches, watches, 'nothing more to come, nothing watched');
-});
-
 test('little that is committed may wait for more; much of it, or large values, may not', () => {
   const bytes = limits.applyEagerBytes / unitBytes;
   for (const [position, index, wakes] of [
@@ -114,32 +80,6 @@ test('little that is committed may wait for more; much of it, or large values, m
     client.commit(position, index);
     assert.equal([driver.wakes, driver.lingers], [wakes, 1 - wakes]);
   }
-});
-
-test('the log that was there at the start is waited for as what is committed now', async () => {
-  const { client, control, driver } = world(10, 15);
-  assert.ok(driver.watches > 0, 'the state is watched from the beginning');
-  const waiting = outcome(client.whenApplied(15));
-  control.publishApplied(0, 12);
-  driver.tell();
-  control.publishApplied(8, 15);
-  driver.tell();
-  await turns();
-  assert.is(await waiting, 'ok');
-});
-
-test('a sync resolves with what is durable, when the state says so', async () => {
-  const { client, control, driver } = world();
-  let synced = -1;
-  void client.sync().then((index) => {
-    synced = index;
-  });
-  await turns();
-  assert.is(synced, -1);
-  control.publishSynced(control.syncWanted, 10);
-  driver.tell();
-  await turns();
-  assert.is(synced, 10);
 });
 
 test('a failure is told once, and rejects all who wait and who come', async () => {

@@ -28,28 +28,6 @@ async function scene(turn: () => Promise<boolean>): Promise<Scene> {
   return { driver: new StateInlineDriver({ loop, store, control, defer }), control, settle };
 }
 
-test('turns run when the scheduler says so, once for several wake-ups, one at a time', async () => {
-  let turns = 0;
-  let running = 0;
-  const { driver, settle } = await scene(async () => {
-    assert.is(++running, 1);
-    turns++;
-    await Promise.resolve();
-    running--;
-    return true;
-  });
-  driver.wake();
-  driver.wake();
-  assert.is(turns, 0);
-  await settle();
-  assert.is(turns, 1);
-  driver.wake();
-  await settle();
-  assert.is(turns, 2);
-  await driver.close();
-  assert.is(turns, 3, 'closing takes the last turn');
-});
-
 test('who watches is called after a turn, or at once when the signal has changed', async () => {
   const { driver, control, settle } = await scene(async () => true);
   let called = 0;

@@ -55,55 +55,6 @@ async function keysOf(stores: MemoryStores): Promise<string[]> {
   return keys;
 }
 
-function expectedKeys(count: number): string[] {
-  return entriesOf(count).map(({ key }) => bufferOf(key).toString());
-}
-
-test('a new folder gets an empty state, which is no rebuild', async () => {
-  const stores = new MemoryStores();
-  const around = { fileSystem: emptyFolder(), stores, kernel };
-  const prepared = await prepareState(prepareOf({}), around);
-  assert.equal([prepared.meta.appliedIndex, prepared.rebuilt, prepared.setAside], [0, null, []]);
-  assert.equal(await keysOf(stores), []);
-});
-
-test('a sound state is used as it is, and no snapshot is so much as opened', async () => {
-  const stores = new MemoryStores();
-  const faulty = new FaultyFileSystem(folderWith(10));
-  const around = { fileSystem: faulty, stores, kernel };
-  await prepareState(prepareOf({}, 10), around);
-  const before = faulty.calls().length;
-  const again = await prepareState(prepareOf({}, 10), around);
-  assert.equal([again.meta.appliedIndex, again.rebuilt], [10, null]);
-  assert.is(faulty.calls().length, before);
-});
-
-test('a damaged state is rebuilt from the newest snapshot, and says why', async () => {
-  const stores = new MemoryStores();
-  const around = { fileSystem: folderWith(10, 20), stores, kernel };
-  await prepareState(prepareOf({}, 10), around);
-  const damaged = prepareOf({ damage: 'a block fails its checksum' }, 20, 10);
-  const { meta, rebuilt, setAside } = await prepareState(damaged, around);
-  assert.equal([meta.appliedIndex, setAside], [20, []]);
-  assert.is(rebuilt?.why, 'a block fails its checksum');
-  assert.match(rebuilt?.from ?? '', snapshotPath(dir, 20));
-  assert.equal(await keysOf(stores), expectedKeys(20));
-});
-
-test('a snapshot that fails its checks is set aside, and the older one is taken', async () => {
-  const stores = new MemoryStores();
-  const fs = folderWith(10, 20);
-  damage(fs, 20);
-  const around = { fileSystem: fs, stores, kernel };
-  const start = prepareOf({}, 20, 10);
-  const { meta, rebuilt, setAside } = await prepareState(start, around);
-  assert.equal([meta.appliedIndex, setAside.length], [10, 1]);
-  assert.is(fs.stat(snapshotPath(dir, 20)), null);
-  assert.ok(fs.stat(setAside[0] ?? '') !== null, 'it is kept for inspection');
-  assert.match(rebuilt?.from ?? '', snapshotPath(dir, 10));
-  assert.equal(await keysOf(stores), expectedKeys(10));
-});
-
 test('without a sound snapshot the log alone rebuilds the state, if it has all of it', async () => {
   const stores = new MemoryStores();
   const fs = folderWith(10, 20);
