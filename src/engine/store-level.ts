@@ -3,7 +3,11 @@
  * open and events are abstract-level's.
  */
 
-import { AbstractLevel } from 'abstract-level';
+import {
+  type AbstractKeyIteratorOptions,
+  AbstractLevel,
+  type AbstractValueIteratorOptions,
+} from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ThemisOptions } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -20,6 +24,7 @@ import {
 import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
+import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { ThemisSnapshot } from './snapshot.js';
 
 /** Keys of protected members. Symbols cannot collide with the names of an application's subclass. */
@@ -145,6 +150,24 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const store = this.#opened();
     const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
     return new ThemisIterator(this, options, cursor, store);
+  }
+
+  _keys(options: AbstractKeyIteratorOptions<Uint8Array>): object {
+    const entries = this.iterator<Uint8Array, Uint8Array>({
+      ...options,
+      values: false,
+      keys: true,
+    });
+    return new KeyIterator(this, options, entries);
+  }
+
+  _values(options: AbstractValueIteratorOptions<Uint8Array, Uint8Array>): object {
+    const entries = this.iterator<Uint8Array, Uint8Array>({
+      ...options,
+      keys: false,
+      values: true,
+    });
+    return new ValueIterator(this, options, entries);
   }
 
   _snapshot(options: { owner: unknown }): ThemisSnapshot {

@@ -34,12 +34,6 @@ export const knownFailures: readonly KnownFailure[] = [
   },
 
   {
-    promises: ['transactions: a refused call of keys leaves the database closable'],
-    forms: ['plain'],
-    wrong: 'The half-built iterator of keys() or values() stays attached, and every close fails.',
-  },
-
-  {
     promises: [
       'durability: close waits for the writes that were called before it',
       'durability: close waits for a put while a transaction is under way',

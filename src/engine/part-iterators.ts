@@ -1,0 +1,48 @@
+/**
+ * Iterators of keys and of values, over one of entries that is open already. abstract-level's own
+ * attach themselves to the database before they open it: if that throws, every `close` fails.
+ */
+import { AbstractKeyIterator, AbstractValueIterator } from 'abstract-level';
+
+type Part = Uint8Array | undefined;
+
+export interface Entries {
+  next(): Promise<readonly Part[] | undefined>;
+  nextv(size: number): Promise<(readonly Part[])[]>;
+  seek(target: Uint8Array): void;
+  close(): Promise<void>;
+}
+
+type IteratorClass = new (db: object, options: object) => object;
+
+function partIterator(Base: IteratorClass, at: 0 | 1) {
+  return class extends Base {
+    readonly #entries: Entries;
+
+    constructor(db: object, options: object, entries: Entries) {
+      super(db, options);
+      this.#entries = entries;
+    }
+
+    async _next(): Promise<Part> {
+      return (await this.#entries.next())?.[at];
+    }
+
+    async _nextv(size: number): Promise<Part[]> {
+      return (await this.#entries.nextv(size)).map((entry) => entry[at]);
+    }
+
+    _seek(target: Uint8Array): void {
+      this.#entries.seek(target);
+    }
+
+    _close(): Promise<void> {
+      return this.#entries.close();
+    }
+  };
+}
+
+type PartIteratorClass = new (db: object, options: object, entries: Entries) => object;
+
+export const KeyIterator: PartIteratorClass = partIterator(AbstractKeyIterator, 0);
+export const ValueIterator: PartIteratorClass = partIterator(AbstractValueIterator, 1);
