@@ -4,11 +4,11 @@
  */
 import { AbstractKeyIterator, AbstractValueIterator } from 'abstract-level';
 
-type Part = Uint8Array | undefined;
+type KeyOrValue = Uint8Array | undefined;
 
-export interface Entries {
-  next(): Promise<readonly Part[] | undefined>;
-  nextv(size: number): Promise<(readonly Part[])[]>;
+export interface EntrySource {
+  next(): Promise<readonly KeyOrValue[] | undefined>;
+  nextv(size: number): Promise<(readonly KeyOrValue[])[]>;
   seek(target: Uint8Array): void;
   close(): Promise<void>;
 }
@@ -17,18 +17,18 @@ type IteratorClass = new (db: object, options: object) => object;
 
 function partIterator(Base: IteratorClass, at: 0 | 1) {
   return class extends Base {
-    readonly #entries: Entries;
+    readonly #entries: EntrySource;
 
-    constructor(db: object, options: object, entries: Entries) {
+    constructor(db: object, options: object, entries: EntrySource) {
       super(db, options);
       this.#entries = entries;
     }
 
-    async _next(): Promise<Part> {
+    async _next(): Promise<KeyOrValue> {
       return (await this.#entries.next())?.[at];
     }
 
-    async _nextv(size: number): Promise<Part[]> {
+    async _nextv(size: number): Promise<KeyOrValue[]> {
       return (await this.#entries.nextv(size)).map((entry) => entry[at]);
     }
 
@@ -42,7 +42,7 @@ function partIterator(Base: IteratorClass, at: 0 | 1) {
   };
 }
 
-type PartIteratorClass = new (db: object, options: object, entries: Entries) => object;
+type PartIteratorClass = new (db: object, options: object, entries: EntrySource) => object;
 
 export const KeyIterator: PartIteratorClass = partIterator(AbstractKeyIterator, 0);
 export const ValueIterator: PartIteratorClass = partIterator(AbstractValueIterator, 1);
