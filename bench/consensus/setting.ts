@@ -1,7 +1,7 @@
 /** The store under measurement: one voter, or three replicas in this process, healthy or not. */
 import { must } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
-import { openClusterOn } from '../../src/cluster/local/open-cluster.js';
+import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/embedded/open-cluster.js';
 import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
 import { clusterBackendsFor } from '../../src/engine/open-any-store.js';
 import { nodeTimers } from '../../src/io/index.js';

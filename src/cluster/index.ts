@@ -11,10 +11,10 @@ export {
   memberName,
   nodeFolder,
   readCluster,
-} from './local/cluster-folder.js';
-export { findCluster, findNodes } from './local/found-cluster.js';
-export { openClusterOn } from './local/open-cluster.js';
-export { openScratchCluster } from './local/scratch-cluster.js';
+} from './embedded/cluster-folder.js';
+export { findCluster, findNodes } from './embedded/found-cluster.js';
+export { openClusterOn } from './embedded/open-cluster.js';
+export { openScratchCluster } from './embedded/scratch-cluster.js';
 export type {
   NodeCheck,
   NodeOptions,

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError, must } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
-import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import { limits } from '../../src/config/index.js';
 import { holdProcess, seededRandom } from '../../src/io/index.js';
 import { routedCommits } from '../../src/router/routed-commits.js';

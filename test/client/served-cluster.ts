@@ -3,7 +3,7 @@
 import { must } from '../../src/base/index.js';
 import { ClientStore } from '../../src/client/client-store.js';
 import { type ClusterDescription, ClusterTracker } from '../../src/client/cluster-tracker.js';
-import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import type { ValidatedOptions } from '../../src/config/index.js';
 import {
   type FramePort,

@@ -1,7 +1,7 @@
 /** Clusters over memory twins in real time: no threads and no files, the same steps otherwise. */
 import { MiB } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
-import { openClusterOn } from '../../src/cluster/local/open-cluster.js';
+import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
+import { openClusterOn } from '../../src/cluster/embedded/open-cluster.js';
 import {
   type ThemisOptions,
   type ValidatedOptions,

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, KiB, messageOf } from '../../src/base/index.js';
-import type { ClusterStore } from '../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import { type FileHandle, holdProcess, readWhole } from '../../src/io/index.js';
 import { FaultyFileSystem } from '../doubles/index.js';
 import {

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { feedsOf } from '../../../src/engine/open-watch.js';
 import { Watch } from '../../../src/engine/watch.js';
 import { holdProcess } from '../../../src/io/index.js';

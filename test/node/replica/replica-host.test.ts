@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { isDamage, type ReplicaHost } from '../../../src/node/replica/replica-host.js';
 import { FaultyFileSystem } from '../../doubles/index.js';

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, MiB, must, ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
 import { holdProcess } from '../../../src/io/index.js';
 import type { KeyValueStore } from '../../../src/state/index.js';

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { unnamedAt } from '../../../src/router/routed-values.js';
 import { serveCluster } from '../../client/served-cluster.js';

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';
 import type { RepairJob } from '../../../src/blob/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { limits } from '../../../src/config/index.js';
 import { holdProcess } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/routed-store.js';

@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess, seededRandom } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/routed-store.js';
 import { StreamSource } from '../../../src/shard/stream-source.js';

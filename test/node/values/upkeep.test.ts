@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../../src/base/index.js';
 import { defineRepairMetrics } from '../../../src/blob/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { limits } from '../../../src/config/index.js';
 import { type Clock, holdProcess, nodeClock, nodeTimers } from '../../../src/io/index.js';
 import { FragmentUpkeep } from '../../../src/node/values/fragment-upkeep.js';

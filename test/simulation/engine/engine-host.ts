@@ -3,7 +3,7 @@
  * befalls their disk in between.
  */
 import { codeOf, messageOf } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { Random, RandomStream } from '../../../src/io/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import type { Scheduler } from '../scheduler.js';

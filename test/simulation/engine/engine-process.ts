@@ -3,8 +3,8 @@
  * on simulated clocks, disks, network and compute threads.
  */
 
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
-import { openClusterOn } from '../../../src/cluster/local/open-cluster.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
+import { openClusterOn } from '../../../src/cluster/embedded/open-cluster.js';
 import { validateOptions } from '../../../src/config/index.js';
 import type { Transport } from '../../../src/io/index.js';
 import type { FaultyFileSystem } from '../../doubles/index.js';

@@ -1,5 +1,5 @@
 /** Clients of all kinds over a process with a whole cluster in it: everything must be there. */
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import type { ProtocolName } from '../../../src/transaction/index.js';
 import { HistoryRecorder } from '../../linearizability/history-recorder.js';

@@ -4,7 +4,7 @@
  * and what the store has must be right. Beside simulation.ts, which has nodes of their own and less
  * below them.
  */
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { Random } from '../../../src/io/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import type { Scheduler } from '../scheduler.js';

@@ -1,7 +1,7 @@
 /** Invariants of a cluster after all faults are healed and it was reopened. */
 import { isThemisError } from '../../../src/base/index.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { nodeFolder } from '../../../src/cluster/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { ClusterDirectory } from '../../../src/metadata/index.js';
 import { type ClusterPorts, shardFolder } from '../../../src/node/index.js';
 import { metadataStoreOn } from '../../../src/node/metadata-port.js';

@@ -4,7 +4,7 @@
  * is constant, and the service's records match the sagas.
  */
 import { assert, bufferOf } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { SagaDatabase, SagaDefinition, SagaRecords } from '../../../src/saga/index.js';
 import type { Attempt } from '../../../src/transaction/index.js';
 

@@ -3,7 +3,7 @@
  * of the profile `engine`. In the end each saga has ended as its caller was told, with every effect
  * once.
  */
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import { Sagas, silentSagaMeter } from '../../../src/saga/index.js';
 import type { EngineProcess } from '../engine/engine-process.js';

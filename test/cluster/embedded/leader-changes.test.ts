@@ -3,7 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must, ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { open, Themis } from '../../../src/engine/index.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';

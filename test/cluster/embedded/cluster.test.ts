@@ -2,7 +2,7 @@
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../../engine/cluster-world.js';
 

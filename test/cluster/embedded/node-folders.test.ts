@@ -2,8 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf, writeU64 } from '../../../src/base/index.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { nodeFolder } from '../../../src/cluster/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import { readBlock, readNodeFile, writeBlock } from '../../../src/node/index.js';

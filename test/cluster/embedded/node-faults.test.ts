@@ -6,7 +6,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/base/index.js';
-import type { ClusterStore } from '../../../src/cluster/local/cluster-store.js';
+import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess, SystemError } from '../../../src/io/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
