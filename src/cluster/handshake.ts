@@ -176,7 +176,7 @@ export function staleness(self: NodeStart, peers: readonly NodeMembership[]): st
   for (const { starts, nodes } of peers) {
     const start = starts.find(({ node }) => node === self.node);
     if (start !== undefined && isOlderStart(self, start)) {
-      if (start.boot === fenceBoot) return 'a recovery went on without it';
+      if (start.boot === fenceBoot) return 'the cluster gave it up and went on without it';
       return `its files are an older copy, of ${nameOf(self)}, and it has made ${nameOf(start)}`;
     }
     const record = nodes.find(({ node }) => node === self.node);

@@ -12,7 +12,7 @@ import {
   type MissingNode,
   readNodeFile,
 } from '../../node/index.js';
-import { newestStarts, staleness, withLastBoot } from '../handshake.js';
+import { fenceBoot, newestStarts, staleness, withLastBoot } from '../handshake.js';
 import {
   type ClusterManifest,
   foundingMembership,
@@ -134,13 +134,14 @@ function findNode(
     return isThere ? 'its file node is missing or damaged' : 'its folder is missing';
   checkOwner(directory, read, manifest, node);
   if (read.phase === 'joining') return 'it was interrupted while it came back';
-  const { incarnation } = read.self;
-  const lowest = manifest.incarnations[node - 1] ?? 1;
-  if (incarnation < lowest) return `its folder is of incarnation ${incarnation}, not ${lowest}`;
   const booted = withLastBoot(read, () => lastBootOf(ports, directory));
   if (typeof booted === 'string') return booted;
-  const starts = peers.reduce((known, peer) => newestStarts(known, peer.starts), read.starts);
-  return staleness(booted.self, peers) ?? { ...read, starts };
+  // Format 1 used up incarnations that never started, and fenced the earlier ones in the manifest.
+  const fences = manifest.incarnations.flatMap((lowest, at) => {
+    return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];
+  });
+  const starts = [fences, ...peers.map((peer) => peer.starts)].reduce(newestStarts, read.starts);
+  return staleness(booted.self, [...peers, { ...read, starts }]) ?? { ...read, starts };
 }
 
 function checkOwner(

@@ -2,8 +2,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { viewOf, writeU64 } from '../../../src/base/index.js';
+import {
+  nodeFolder,
+  readCluster,
+  writeCluster,
+} from '../../../src/cluster/embedded/cluster-folder.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import { nodeFolder } from '../../../src/cluster/index.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import { readBlock, readNodeFile, writeBlock } from '../../../src/node/index.js';
@@ -180,6 +184,21 @@ test('format 1 is migrated, wherever the power is cut', async () => {
   for (const cut of cuts) {
     const store = await openOnDisk(cut, clusterOptions());
     assert.equal(await whenWhole(store), [1, 1, 1]);
+    await store.close();
+  }
+});
+
+test('incarnations that format 1 used up are not given again', async () => {
+  const disk = copyOf(await closed);
+  const ports = { fileSystem: disk.fileSystem, kernel };
+  const manifest = readCluster(ports, '/cluster');
+  assert.ok(manifest);
+  writeCluster(ports, '/cluster', { ...manifest, incarnations: [1, 3, 1] });
+  toFormat1(disk);
+  for (const findings of [1, 0]) {
+    const store = await openOnDisk(disk, clusterOptions());
+    assert.equal(await whenWhole(store), [1, 3, 1]);
+    assert.is(store.health().findings.length, findings);
     await store.close();
   }
 });
