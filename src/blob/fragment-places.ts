@@ -50,6 +50,8 @@ export interface FragmentPlaces {
   readonly stripesAtOnce: number;
   /** Why no repair may start now, or null. */
   readonly blocker: ThemisError | null;
+  /** A cluster of one node: a readable value has all the redundancy that it can have. */
+  readonly isAlone?: boolean;
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;
   /** Reads indexes only. Results are in the order of the values. */

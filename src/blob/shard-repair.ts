@@ -278,7 +278,8 @@ export class ShardRepair {
     for (const value of await this.#deps.places.locate(values)) {
       const { manifest } = value;
       const [worst] = planValue(value);
-      if (worst !== undefined) needy.push({ manifest, spare: worst.spare });
+      const isEnough = this.#deps.places.isAlone === true && worst?.spare === 0;
+      if (worst !== undefined && !isEnough) needy.push({ manifest, spare: worst.spare });
       else if (!this.#queue.isTaken(manifest.blob)) this.#done(manifest.blob);
     }
     // A value that was deleted since it was listed has no fragments, and is not lost.

@@ -80,7 +80,7 @@ export function majorityLost(nodes: number, missing: readonly MissingNode[]): Th
   return new ThemisError(
     'THEMIS_UNAVAILABLE',
     `${missing.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ` +
-      'Put their newest folders back, or an older copy of the whole cluster; nothing changed. ' +
+      'Put their newest folders back, or an older copy of the whole cluster; no data changed. ' +
       "recovery: 'unsafe-recover' goes on without them, and may lose acknowledged writes.",
   );
 }

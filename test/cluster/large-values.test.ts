@@ -37,4 +37,28 @@ test('a node leaves when others have its fragments, and another one may be lost'
   }
 });
 
+test('a value that a lone node took outlives that node after others have joined', async () => {
+  const world = new NodeWorld(1);
+  try {
+    await world.startAll([1], { shards: 1, peers: undefined });
+    const client = await clientOf(world);
+    await client.put(key, value);
+    assert.is((await client.blobs.repair({ kind: 'survey' }, () => undefined)).documentsFailed, 0);
+    assert.equal((await client.health()).findings, []);
+    const [, , third] = await world.startAll([2, 3], { shards: undefined }, [1]);
+    await world.until(
+      () => third?.status().groups.every(({ voters }) => voters.length === 3) === true,
+    );
+    // Three stripes of two fragments.
+    while ((await client.stat(key))?.large?.present !== 6) await new Promise(setImmediate);
+    await client.close();
+    await world.stop(1);
+    const later = await clientOf(world);
+    assert.ok(value.equals(must(await later.get(key), 'the second fragment is left')));
+    await later.close();
+  } finally {
+    await world.close();
+  }
+});
+
 test.run();

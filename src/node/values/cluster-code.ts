@@ -13,7 +13,8 @@ import type { RedundancyOption } from '../../config/index.js';
  */
 export function codeOfCluster(nodes: number, option: RedundancyOption | undefined): DurableCode {
   if (option !== undefined) return durableCode(codeOfRedundancy(option));
-  if (nodes < 2) return { data: 1, parity: 0, spare: 0 };
+  // A lone node writes one fragment; repair makes the second when another node has joined.
+  if (nodes < 2) return { data: 1, parity: 1, spare: 0 };
   const parity = Math.max(1, Math.floor((nodes - 1) / 2));
   return { data: Math.max(1, nodes - parity - 1), parity, spare: 1 };
 }

@@ -53,6 +53,10 @@ export class ClusterPlaces implements FragmentPlaces {
     return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
   }
 
+  get isAlone(): boolean {
+    return this.#deps.nodes().length === 1;
+  }
+
   /** Changes whenever a node joins, leaves, or becomes reachable or unreachable. */
   get membership(): string {
     const nodes = this.#deps.nodes();
