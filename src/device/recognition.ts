@@ -10,7 +10,7 @@
  *   strange      holds other files
  */
 import { codeOf, messageOf, ThemisError } from '../base/index.js';
-import type { FileSystem } from '../io/index.js';
+import { type FileSystem, isIgnoredName } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import {
   type DeviceIdentity,
@@ -50,12 +50,7 @@ export function whyNotOwn(found: FoundFolder): string {
 const lockName = 'lock';
 
 /** Names that an empty folder may hold. */
-const harmless: ReadonlySet<string> = new Set([
-  'lost+found',
-  lockName,
-  `${identityName}.partial`,
-  volumesFolder,
-]);
+const harmless: ReadonlySet<string> = new Set([lockName, `${identityName}.partial`, volumesFolder]);
 
 /** Throws THEMIS_FORMAT_NEWER. */
 export function recognizeFolder(fileSystem: FileSystem, path: string, kernel: Kernel): FoundFolder {
@@ -79,7 +74,7 @@ export function recognizeFolder(fileSystem: FileSystem, path: string, kernel: Ke
 /** A folder without identity. */
 function contentsOf(fileSystem: FileSystem, path: string): FoundFolder {
   const names = fileSystem.list(path);
-  const strange = names.find((name) => !harmless.has(name));
+  const strange = names.find((name) => !harmless.has(name) && !isIgnoredName(name));
   if (strange !== undefined) return { kind: 'strange', name: strange };
   const folder = `${path}/${volumesFolder}`;
   if (names.includes(volumesFolder) && fileSystem.list(folder).length > 0) {

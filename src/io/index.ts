@@ -37,6 +37,7 @@ export { type FrameListener, type FramePort, noListener } from './frame-port.js'
 export { memoryFramePorts } from './frame-port-memory.js';
 export { socketFramePort } from './frame-port-socket.js';
 export { type HttpPages, type HttpReply, type HttpServer, serveHttpPages } from './http-pages.js';
+export { isIgnoredName } from './ignored-names.js';
 export { type JsonCalls, nodeJsonCalls } from './json-calls.js';
 export { claimFolder } from './name-lock.js';
 export { type NameLookup, systemNames } from './name-lookup.js';

@@ -1,8 +1,8 @@
 /** Unusable node folders: finds the reason, and moves their files aside. */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { readDamaged, systemFailure } from '../io/index.js';
-import { isIgnoredName, lostName, nodeFileName } from '../store/index.js';
+import { isIgnoredName, readDamaged, systemFailure } from '../io/index.js';
+import { lostName, nodeFileName } from '../store/index.js';
 import { readSuperblock, superblockPath } from '../wal/index.js';
 import type { ClusterPorts } from './sealed-file.js';
 
@@ -71,7 +71,10 @@ export function setAside(
   const names = fileSystem
     .list(directory)
     .filter((name) => !staying.has(name) && !isIgnoredName(name));
-  if (names.length === 0) return;
+  const isEmpty = (path: string): boolean => {
+    return fileSystem.stat(path)?.kind === 'directory' && fileSystem.list(path).length === 0;
+  };
+  if (names.every((name) => isEmpty(`${directory}/${name}`))) return;
   const lost = `${directory}/${lostName}`;
   if (fileSystem.stat(lost) === null) fileSystem.makeDirectory(lost);
   let number = 1;

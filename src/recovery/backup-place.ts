@@ -8,7 +8,7 @@
  */
 import { dirname, relative, sep } from 'node:path';
 import { codeOf, ThemisError } from '../base/index.js';
-import { copyFolder, type FileSystem, removeFolder } from '../io/index.js';
+import { copyFolder, type FileSystem, isIgnoredName, removeFolder } from '../io/index.js';
 import { acquireFolderLock, type FolderLock } from '../store/index.js';
 import { backupName } from './copied-values.js';
 
@@ -57,6 +57,11 @@ export class BackupPlace {
     if (fileSystem.stat(folder) !== null) fileSystem.rename(folder, this.#earlier);
     fileSystem.rename(this.store, folder);
     fileSystem.syncDirectory(dirname(folder));
+    const earlier = fileSystem.stat(this.#earlier) === null ? [] : fileSystem.list(this.#earlier);
+    for (const name of earlier.filter(isIgnoredName)) {
+      const kept = `${folder}/${name}`;
+      if (fileSystem.stat(kept) === null) fileSystem.rename(`${this.#earlier}/${name}`, kept);
+    }
     await removeFolder(this.#work);
   }
 
@@ -117,7 +122,7 @@ function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): vo
   if (fileSystem.space(folder).fileSystemId !== fileSystem.space(parent).fileSystemId) {
     throw invalid(folder, 'is a drive of its own; a folder on the drive will do');
   }
-  const [first] = fileSystem.list(folder);
+  const first = fileSystem.list(folder).find((name) => !isIgnoredName(name));
   if (first === undefined) return;
   if (!replaces) throw invalid(folder, `holds ${first}`);
   if (fileSystem.stat(`${folder}/${backupName}`) !== null) return;

@@ -21,11 +21,10 @@
  */
 import { bufferOf, readU64, viewOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { FileSystem } from '../../io/index.js';
+import { type FileSystem, isIgnoredName } from '../../io/index.js';
 import type { BlockFormat } from '../../kernel/index.js';
 import { foundingTopology, type NodeMembership, type NodeStart } from '../../metadata/index.js';
 import { type ClusterPorts, readBlock, writeBlock } from '../../node/index.js';
-import { isIgnoredName } from '../../store/index.js';
 
 const clusterFormat: BlockFormat = { magic: 'THEMISCL', version: 2 };
 const memberFormat: BlockFormat = { magic: 'THEMISME', version: 1 };

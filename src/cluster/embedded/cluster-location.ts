@@ -1,8 +1,9 @@
 /** The folder of an embedded cluster: checks whether it may be created, and finds its manifest. */
 import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
+import { isIgnoredName } from '../../io/index.js';
 import { portsOf } from '../../node/index.js';
-import { type Backend, isIgnoredName } from '../../store/index.js';
+import type { Backend } from '../../store/index.js';
 import { identityBytes } from '../../wal/index.js';
 import { holdsCluster, isNodeName } from './cluster-folder.js';
 import { type FoundCluster, findCluster } from './found-cluster.js';

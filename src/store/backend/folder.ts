@@ -43,7 +43,7 @@ import {
   writeU64,
 } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
-import { type FileSystem, readDamaged, writeWhole } from '../../io/index.js';
+import { type FileSystem, isIgnoredName, readDamaged, writeWhole } from '../../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../kernel/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../../wal/index.js';
 import type { Backend } from './backend.js';
@@ -62,8 +62,6 @@ export const nodeFileName = 'node';
 const partialName = 'identity.partial';
 /** Of whoever runs the process; also while it is written, under a longer name. */
 const settingsName = 'settings.json';
-const ignoredNames =
-  /^(?:lost\+found|\.(?:gitkeep|gitignore|gitattributes|hgignore|dockerignore|keep|placeholder|empty|directory|DS_Store|localized|metadata_never_index|fseventsd|Spotlight-V100|Trashes|Trash-\d+|snapshots?|zfs|_.*)|Thumbs\.db|[Dd]esktop\.ini|CACHEDIR\.TAG)$/;
 
 type FolderPorts = Pick<Backend, 'fileSystem' | 'clock' | 'random' | 'kernel'>;
 type FolderOptions = Pick<ValidatedOptions, 'location' | 'createIfMissing' | 'errorIfExists'>;
@@ -135,11 +133,6 @@ export function openFolder(
   const folder = writable(options.location, () => readIdentity(fileSystem, path, kernel.kernel));
   releaseReserve(fileSystem, options.location);
   return folder;
-}
-
-/** Files that version control, file managers and file systems put into folders of their own accord. */
-export function isIgnoredName(name: string): boolean {
-  return ignoredNames.test(name);
 }
 
 /** Refuses a folder without identity that holds anything but the remains of its creation. */

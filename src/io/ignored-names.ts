@@ -1,0 +1,13 @@
+/** Files that version control, file managers and file systems put into folders. */
+const names: ReadonlySet<string> = new Set([
+  ...['.gitkeep', '.gitignore', '.gitattributes', '.hgignore', '.dockerignore'],
+  ...['.keep', '.placeholder', '.empty', 'CACHEDIR.TAG'],
+  ...['.DS_Store', '.localized', '.metadata_never_index', '.fseventsd', '.Spotlight-V100'],
+  ...['.Trashes', '.directory', 'Thumbs.db', 'desktop.ini', 'Desktop.ini'],
+  ...['lost+found', '.snapshot', '.snapshots', '.zfs'],
+]);
+
+/** A folder that holds only such names counts as empty. `._*` are macOS' resource forks. */
+export function isIgnoredName(name: string): boolean {
+  return names.has(name) || /^\.(?:_|Trash-\d+$)/.test(name);
+}
