@@ -274,7 +274,11 @@ export function merged(own: NodeMembership, other: NodeMembership): NodeMembersh
   const starts = newestStarts(own.starts, [...other.starts, other.self]);
   if (other.revision <= own.revision) return starts === own.starts ? own : { ...own, starts };
   const { revision, nodes, shards, slots } = other;
-  return { ...own, starts, revision, nodes, shards, slots };
+  // A lone node stores its first peer before that one has a name, so this folder is an older copy.
+  // No witness could tell: the copy needs none to start.
+  const isCopy = own.nodes.length === 1 && nodes.length > 1;
+  const fences = isCopy ? [{ ...own.self, boot: fenceBoot }] : [];
+  return { ...own, starts: newestStarts(starts, fences), revision, nodes, shards, slots };
 }
 
 /** Whether another process has started this node, or that of `process`, since. */
@@ -287,7 +291,11 @@ export function isReplaced(
   return starts.some((start) => start.node === process.node && isOlderStart(process, start));
 }
 
-export function replaced({ self }: NodeMembership): ThemisError {
+export function replaced({ self, starts }: NodeMembership): ThemisError {
+  if (starts.some(({ node, boot }) => node === self.node && boot === fenceBoot)) {
+    const message = `The cluster went on without this folder of node ${self.node}. Start the node again: it rejoins without its data.`;
+    return new ThemisError('THEMIS_INCARNATION_STALE', message);
+  }
   const message =
     `Another process was started as node ${self.node} since, and this one (start ${self.boot} of ` +
     `incarnation ${self.incarnation}) ended.`;

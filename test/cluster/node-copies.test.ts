@@ -28,6 +28,36 @@ test('a copy of a running node is not used in its place, and a crash is no copy'
   }
 });
 
+test('a copy from the time when a node was alone ends when the others appear', async () => {
+  const world = new NodeWorld(1);
+  try {
+    await world.startAll([1]);
+    await world.stop(1);
+    world.copy(1, 'alone');
+    const [, , third] = await world.startAll([1, 2, 3]);
+    await world.until(
+      () => third?.status().groups.every(({ voters }) => voters.length === 3) === true,
+    );
+    const client = await clientOf(world);
+    await client.put(Buffer.from('later'), Buffer.from('1'));
+    await client.close();
+    for (const node of [1, 2, 3]) await world.stop(node);
+    rmSync(world.folder(1), { recursive: true });
+    renameSync(`${world.root}/alone`, world.folder(1));
+    const [copy] = await world.startAll([1]);
+    await world.startAll([2, 3]);
+    assert.is(codeOf(await copy.whenStopped()), 'THEMIS_INCARNATION_STALE');
+    await world.stop(1);
+    const [again] = await world.startAll([1]);
+    assert.is(again.status().incarnation, 2);
+    const reader = await clientOf(world);
+    assert.is(String(await reader.get(Buffer.from('later'))), '1');
+    await reader.close();
+  } finally {
+    await world.close();
+  }
+});
+
 test('a copy that waits for its node to end does not go on as that node', async () => {
   const world = new NodeWorld(3);
   try {
