@@ -76,12 +76,16 @@ export async function recoverNodes(recovery: NodeRecovery): Promise<MissingNode[
 }
 
 export function majorityLost(nodes: number, missing: readonly MissingNode[]): ThemisError {
+  const advice =
+    missing.length < nodes
+      ? "recovery: 'unsafe-recover' goes on without them, and may lose acknowledged writes."
+      : 'No node is left to recover from.';
   const what = missing.map(({ node, why }) => `node ${node}: ${why}`).join('; ');
   return new ThemisError(
     'THEMIS_UNAVAILABLE',
     `${missing.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ` +
       'Put their newest folders back, or an older copy of the whole cluster; no data changed. ' +
-      "recovery: 'unsafe-recover' goes on without them, and may lose acknowledged writes.",
+      advice,
   );
 }
 

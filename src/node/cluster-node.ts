@@ -198,6 +198,11 @@ export class ClusterNode {
     this.#undo.add(() => upkeep.stop());
   }
 
+  /** Problems of its replicas and its device, in sentences. */
+  get findings(): string[] {
+    return [...this.hosts, this.largeValues.fragments].flatMap(({ findings }) => findings);
+  }
+
   get replicaNode(): ReplicaNode | null {
     return this.#replicaNode;
   }

@@ -126,7 +126,11 @@ function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
   const owner = `node ${best.node.self.node}`;
   const { index } = endOf(best.recovered);
   if (options.haveAll || hasAll(best, options, group)) {
-    notes.push(`Damage at other nodes was healed: ${owner} has all entries of group ${group}.`);
+    // After an earlier recovery the node is the only voter, and what that one gave up stays lost.
+    const voters = votersOf(newestMembership(best.recovered, options.backend.kernel.kernel));
+    const isAlone = voters.length === 1 && options.missing.length > 0;
+    const note = `Damage at other nodes was healed: ${owner} has all entries of group ${group}.`;
+    if (!isAlone) notes.push(note);
     return best;
   }
   if (!isMajorityLost && !isUnsafe) throw unknownLog(group, options, owner, index);

@@ -272,7 +272,7 @@ export class NodeEngine {
 
   /** Problems of unhealthy replicas, as sentences. */
   findings(): string[] {
-    return this.#isHosted ? this.node.hosts.flatMap(({ findings }) => findings) : [];
+    return this.#isHosted ? this.node.findings : [];
   }
 
   /** The cluster's directory, while this node leads the metadata shard; updates need no more. */

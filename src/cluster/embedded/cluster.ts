@@ -134,7 +134,7 @@ export class Cluster {
       const reason = error === null ? 'it has not started' : messageOf(error);
       findings.push(`Node ${at + 1} does not run: ${reason}`);
     }
-    for (const host of this.runningHosts()) findings.push(...host.findings);
+    for (const node of this.nodes) if (node?.isRunning === true) findings.push(...node.findings);
     for (const { group, leader, replicas } of this.groups()) {
       if (leader === null) findings.push(`Group ${group} has no leader.`);
       for (const { node, role } of replicas) {

@@ -77,6 +77,14 @@ export class LocalFragments implements FragmentNode {
     return this.#opened?.devices.reduce((sum, { fragments }) => sum + fragments, 0) ?? 0;
   }
 
+  /** A sentence if the node cannot store fragments. */
+  get findings(): string[] {
+    const active = this.#opened?.devices.filter(({ role }) => role === 'active') ?? [];
+    if (active.length === 0 || active.some(({ state }) => state !== 'failed')) return [];
+    const advice = 'Repair its drive, or delete that folder and restart the node.';
+    return [`Node ${this.node} stores no large values: its device-0 has failed. ${advice}`];
+  }
+
   async append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {
     const devices = await this.#open();
     this.recent.touch(name.blob);
@@ -284,7 +292,7 @@ export class LocalFragments implements FragmentNode {
   async #openNow(): Promise<DeviceSet> {
     const { backend, identity, directory, kernelName } = this.#deps;
     const { fileSystem, clock, timers, random } = backend;
-    this.#opened = await DeviceSet.open({
+    const devices = await DeviceSet.open({
       ...identity,
       fileSystem,
       clock,
@@ -301,7 +309,13 @@ export class LocalFragments implements FragmentNode {
       lockFolder: (path) => backend.lock(path),
       volumeBytes: backend.volumeBytes,
     });
-    return this.#opened;
+    this.#opened = devices;
+    for (const { number, role, state } of devices.devices) {
+      // It lies in the node's folder, so a missing one is gone, not unmounted. See `findings`.
+      if (role === 'active' && state === 'failed')
+        await devices.remakeDevice(number).catch(() => null);
+    }
+    return devices;
   }
 }
 

@@ -1,7 +1,7 @@
 /** Which folders of an embedded cluster are used, set aside or done without; and format 1. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { viewOf, writeU64 } from '../../../src/base/index.js';
+import { MiB, viewOf, writeU64 } from '../../../src/base/index.js';
 import {
   nodeFolder,
   readCluster,
@@ -139,8 +139,35 @@ test('nodes that a recovery gave up do not outvote the one that went on', async 
   await alone.close();
   const store = await openOnDisk(disk, clusterOptions());
   assert.equal(await whenWhole(store), [1, 2, 2]);
+  assert.not.match(store.health().findings.join(), 'has all entries');
   assert.is(String(await store.get(bytes('b'))), '2');
   await store.close();
+});
+
+test('a node whose device is gone gets a new one, and its fragments back', async () => {
+  const disk = newDisk();
+  const first = await openOnDisk(disk, clusterOptions());
+  const keys = ['a', 'b', 'c'].map(bytes);
+  for (const key of keys) await first.put(key, Buffer.alloc(2 * MiB, key));
+  await first.close();
+  const holder = [1, 2, 3]
+    .map((node) => `${nodeFolder('/cluster', node)}/device-0`)
+    .find((path) => disk.fileSystem.stat(path) !== null);
+  assert.ok(holder);
+  disk.fileSystem.removeTree(holder);
+  const store = await openOnDisk(disk, clusterOptions());
+  const states = store.cluster.nodes
+    .flatMap((node) => node?.largeValues.fragments.opened?.devices ?? [])
+    .filter(({ role }) => role === 'active');
+  assert.ok(states.every(({ isWritable }) => isWritable));
+  assert.is((await store.blobs.repair({ kind: 'survey' }, () => undefined)).documentsFailed, 0);
+  assert.equal(store.health().findings, []);
+  await store.close();
+  disk.fileSystem.removeTree(holder);
+  disk.fileSystem.makeDirectory(holder);
+  const unmounted = await openOnDisk(disk, clusterOptions());
+  assert.match(unmounted.health().findings.join(), 'stores no large values');
+  await unmounted.close();
 });
 
 test('five replicas each hold everything', async () => {
