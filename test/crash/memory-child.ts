@@ -1,7 +1,12 @@
 /** Uses a store in many ways, in turn; prints how many values were stored whole. */
 import { argv } from 'node:process';
 import { codeOf } from '../../src/base/index.js';
-import { open, type Themis } from '../../src/index.js';
+import type * as engine from '../../src/index.js';
+import type { Themis } from '../../src/index.js';
+
+// The bundle, as users load it: the modules of dist/src take more memory.
+const bundle = '../../bundle/index.js';
+const { open }: typeof engine = await import(bundle);
 
 const folder = argv[2] as string;
 const hasLargeValues = argv[3] === 'large';

@@ -40,27 +40,33 @@ export function clusterOptions(options: ThemisOptions = {}): ValidatedOptions {
 
 /**
  * `fileSystem`: the disk's, or a faulty one over it. `ticks`: logs do what their threads do while
- * nothing comes, such as looking for space. `clockOf` is called for the cluster and each node.
+ * nothing comes, such as looking for space. `clockOf` gets the folder of a node's log.
  */
 export function openOnDisk(
   { stores, fileSystem: files }: ClusterDisk,
   options: ValidatedOptions,
   fileSystem: FileSystem = files,
   ticks = false,
-  clockOf: () => Clock = nodeClock,
+  clockOf: (folder: () => string) => Clock = nodeClock,
 ): Promise<ClusterStore> {
   const release = holdProcess();
   const timers = nodeTimers();
   const create = (): Backend => {
-    const backend = createMemoryBackend({
+    let folder = '';
+    const inner = createMemoryBackend({
       fileSystem,
       stores,
-      clock: clockOf(),
+      clock: clockOf(() => folder),
       timers,
       random: systemRandom(),
       kernel,
       defer: setImmediate,
     });
+    const startLog: Backend['startLog'] = (start, shared) => {
+      folder = start.directory;
+      return inner.startLog(start, shared);
+    };
+    const backend = { ...inner, startLog };
     if (!ticks) return backend;
     const ticking = timers.every(tickMs, () => backend.tick());
     const close = async (): Promise<void> => {

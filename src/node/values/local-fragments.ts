@@ -311,9 +311,9 @@ export class LocalFragments implements FragmentNode {
     });
     this.#opened = devices;
     for (const { number, role, state } of devices.devices) {
-      // It lies in the node's folder, so a missing one is gone, not unmounted. See `findings`.
-      if (role === 'active' && state === 'failed')
-        await devices.remakeDevice(number).catch(() => null);
+      if (role !== 'active' || state !== 'failed') continue;
+      // It lies in the node's folder, so a missing one is gone rather than not mounted.
+      await devices.remakeDevice(number).catch(() => null); // `findings` reports the device.
     }
     return devices;
   }

@@ -63,10 +63,12 @@ test('what was put at one leader is deleted by the next one, on all nodes alike'
 test('nodes whose clocks differ by hours hold the same, whoever leads', async () => {
   const disk = newDisk();
   const hourMs = 3_600_000;
-  const offsets = [0, -hourMs, hourMs, 0];
-  const clockOf = () => {
-    const offsetMs = offsets.shift() ?? 0;
-    return { ...clock, wallMs: () => clock.wallMs() + offsetMs };
+  const offsets = new Map([
+    [nodeFolder('/cluster', 1), -hourMs],
+    [nodeFolder('/cluster', 2), hourMs],
+  ]);
+  const clockOf = (folder: () => string) => {
+    return { ...clock, wallMs: () => clock.wallMs() + (offsets.get(folder()) ?? 0) };
   };
   const store = await openOnDisk(disk, clusterOptions(), undefined, undefined, clockOf);
   const put = (key: string, ttlMs: number) => {

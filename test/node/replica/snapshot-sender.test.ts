@@ -56,7 +56,7 @@ test('sending comes to nothing when newer snapshots take the place of the sent o
   const node = {
     isRunning: true,
     replica: () => replica as Pick<PaxosGroup, 'firstIndex'> as PaxosGroup,
-    say: (_to: number, message: { readonly offset?: number }) => said.push(message.offset ?? -1),
+    send: (_to: number, message: { readonly offset?: number }) => said.push(message.offset ?? -1),
     snapshotEnded: (_group: number, _to: number, installed: boolean) => ended.push(installed),
   };
   const sender = new SnapshotSender({
