@@ -56,7 +56,8 @@ function listCursor(entries: readonly StoreEntry[], isReverse: boolean): StoreCu
   let at = 0;
   return {
     nextv: async (count) => {
-      const page = entries.slice(at, at + count);
+      // Iterators of keys or values blank a part of each entry that they get.
+      const page = entries.slice(at, at + count).map((entry): StoreEntry => [...entry]);
       at += page.length;
       return page;
     },

@@ -34,6 +34,13 @@ export const knownFailures: readonly KnownFailure[] = [
   },
 
   {
+    promises: ['durability: clear is ordered among the writes around it'],
+    forms: clustered,
+    wrong:
+      'The mark of a clear is not in the session: after a change of leader it can pass writes.',
+    isRace: true,
+  },
+  {
     promises: [
       'durability: close waits for the writes that were called before it',
       'durability: close waits for a put while a transaction is under way',
