@@ -33,6 +33,8 @@ export interface ClusterSuiteOptions {
   readonly folder: string;
   /** `put`, `get` and `one` by default; others by their names: `paced`, `secure`, `kill`, YCSB's. */
   readonly workloads: readonly string[];
+  /** `none` leaves etcd out. */
+  readonly peers: readonly string[];
   readonly rounds: number;
   readonly warmupMs: number;
   readonly durationMs: number;
@@ -98,10 +100,10 @@ async function measureThree(
   isPaced: boolean,
   { rows, verdicts, notes, versions }: Measured,
 ): Promise<void> {
-  const version = etcdVersion();
+  const version = options.peers.includes('none') ? null : etcdVersion();
   const isLoadable = hasLoadGenerator();
   if (!isLoadable) notes.push('unary calls need h2load: install nghttp2-client');
-  if (version === null) notes.push('nothing to compare with: install etcd-server');
+  if (version === null) notes.push('nothing to compare with: needs etcd-server as a peer');
   else versions['etcd'] = version;
   options.progress('cluster: starts three nodes');
   const themis = await startThemis(path.join(options.folder, 'three'), 3);
@@ -164,8 +166,8 @@ async function measureKills(
   } finally {
     await themis.close();
   }
-  const version = etcdVersion();
-  if (version === null) notes.push('nothing to compare with: install etcd-server');
+  const version = options.peers.includes('none') ? null : etcdVersion();
+  if (version === null) notes.push('nothing to compare with: needs etcd-server as a peer');
   else {
     versions['etcd'] = version;
     progress(`cluster: kills ${kills} leaders of etcd`);
