@@ -2,7 +2,7 @@
  * The nodes of a cluster as places that hold fragments, for one leadership of one shard. Searches
  * and deletions carry its fence, so two leaders never delete each other's kept copies.
  */
-import { must, ThemisError } from '../../base/index.js';
+import { isThemisError, must, ThemisError } from '../../base/index.js';
 import {
   type CatalogValue,
   digestOf,
@@ -35,6 +35,7 @@ export class ClusterPlaces implements FragmentPlaces {
   readonly valuesAtOnce = 1;
   readonly stripesAtOnce = 1;
   readonly #deps: ClusterPlacesDeps;
+  readonly #refusing = new Set<number>();
 
   constructor(deps: ClusterPlacesDeps) {
     this.#deps = deps;
@@ -75,7 +76,8 @@ export class ClusterPlaces implements FragmentPlaces {
       throw new ThemisError('THEMIS_UNAVAILABLE', message);
     }
     return values.map(({ manifest }, at) => {
-      return new ValueOnNodes(this.#deps, manifest, must(holders[at], 'holders of each value'));
+      const own = must(holders[at], 'holders of each value');
+      return new ValueOnNodes(this.#deps, manifest, own, this.#refusing);
     });
   }
 
@@ -89,8 +91,16 @@ class ValueOnNodes implements LocatedValue {
   readonly manifest: Manifest;
   readonly #deps: ClusterPlacesDeps;
   readonly #holders: readonly Holder[];
+  /** Nodes whose device refused the last fragment; the next attempt prefers others. */
+  readonly #refusing: Set<number>;
 
-  constructor(deps: ClusterPlacesDeps, manifest: Manifest, holders: readonly Holder[]) {
+  constructor(
+    deps: ClusterPlacesDeps,
+    manifest: Manifest,
+    holders: readonly Holder[],
+    refusing: Set<number>,
+  ) {
+    this.#refusing = refusing;
     this.#deps = deps;
     this.manifest = manifest;
     this.#holders = holders;
@@ -104,7 +114,10 @@ class ValueOnNodes implements LocatedValue {
   }
 
   targets(): number[] {
-    return this.#holders.filter(({ node }) => !node.isLeaving).map(({ node }) => node.node);
+    const staying = this.#holders
+      .filter(({ node }) => !node.isLeaving)
+      .map(({ node }) => node.node);
+    return staying.sort((a, b) => Number(this.#refusing.has(a)) - Number(this.#refusing.has(b)));
   }
 
   rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void> {
@@ -114,7 +127,13 @@ class ValueOnNodes implements LocatedValue {
 
   async append(name: FragmentName, place: number, offset: number, bytes: number) {
     const { kernel, slab: memory } = this.#deps;
-    await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
+    try {
+      await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_DEVICE_FAILED')) this.#refusing.add(place);
+      throw error;
+    }
+    this.#refusing.delete(place);
     return { place, state: 'sound' } as const;
   }
 

@@ -167,6 +167,9 @@ test('a node whose device is gone gets a new one, and its fragments back', async
   disk.fileSystem.makeDirectory(holder);
   const unmounted = await openOnDisk(disk, clusterOptions());
   assert.match(unmounted.health().findings.join(), 'stores no large values');
+  // The first attempt may choose the node without a device.
+  await unmounted.blobs.repair({ kind: 'survey' }, () => undefined);
+  assert.is((await unmounted.blobs.repair({ kind: 'survey' }, () => undefined)).documentsFailed, 0);
   await unmounted.close();
 });
 
