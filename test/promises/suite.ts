@@ -37,10 +37,11 @@ export function runPromises(form: Form): void {
   });
   for (const [name, check] of promises) {
     if (!new RegExp(filter ?? '').test(name) || check.forms?.includes(form) === false) continue;
+    // Options are checked before a write reaches a leader.
+    if (changing.includes(form) && name.startsWith('options:')) continue;
     let verdict = Promise.resolve();
     test(name, async () => {
-      // The cells of the options are too many for a move each.
-      if (!name.startsWith('options:')) changes?.hurry();
+      changes?.hurry();
       verdict = judge(form, name, () => failureOf(site, check, changes));
       if (check.isSlow === true) void Promise.allSettled([verdict]);
       else await verdict;

@@ -2,7 +2,7 @@
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { clustered, openBy } from './forms.js';
+import { clustered, openBy, steady } from './forms.js';
 import {
   all,
   begun,
@@ -342,14 +342,15 @@ export const transactions: Topic = {
     assert.is(result, 'ok');
   },
 
-  'no transaction stays unfinished': async ({ db, keys }) => {
+  // While leaders change without pause, the list need not be empty at any moment.
+  'no transaction stays unfinished': marked({ forms: steady }, async ({ db, keys }) => {
     for (const protocol of protocols) {
       await db.transaction((tx) => tx.batch(keys.map((key) => put(key))), { protocol });
     }
     await until('the list is empty', async () => (await db.transactions.list()).length === 0);
     assert.is(await db.transactions.get('1-1-1'), undefined);
     await refused('THEMIS_TRANSACTION_ENDED', db.transactions.resolve('1-1-1'));
-  },
+  }),
 
   'conflicts under percolator are counted': async ({ db, keys: [a] }) => {
     const count = async () =>
