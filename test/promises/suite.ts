@@ -103,8 +103,8 @@ async function failureOf(
     } catch (error) {
       if (run === runsMax || !excused.includes(codeOf(error))) return error as Error;
       if (filter !== undefined) console.log(`again after ${textOf(error as Error)}`);
-      // This waits for the leaders.
-      await Promise.allSettled([site.db.hasMany([...spreadKeys('')])]);
+      // Reads go on during a transfer of leadership, while a new watch is refused until its end.
+      await Promise.allSettled([site.db.hasMany([...spreadKeys('')]), setTimeout(100 * run)]);
     }
   }
 }
