@@ -218,6 +218,7 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       inFlight: plan.writers ?? (plan.quick ? [64] : [64, 256, 1000]),
       valueBytes: plan.valueBytes?.[0] ?? 256,
       oneNodeInFlight: plan.quick ? 64 : 1024,
+      accounts: plan.quick ? 1_000 : 10_000,
       kills: plan.quick ? 1 : 30,
       rates: plan.quick ? { unary: 200, client: 200 } : { unary: 5_000, client: 10_000 },
     }),

@@ -1,5 +1,6 @@
 /** The entry of a process that uses a store: one behind connections, or one of its own. */
 import { serveIsolated } from '../harness/index.js';
+import { runAccounts } from './accounts-run.js';
 import { runClient } from './client-run.js';
 import type { ChildRun } from './run-in-child.js';
 import { runHandshakes, runPaced } from './secure-run.js';
@@ -7,6 +8,7 @@ import { runYcsb } from './ycsb-run.js';
 
 serveIsolated((request) => {
   const run = request as ChildRun;
+  if ('accounts' in run) return runAccounts(run);
   if ('ycsb' in run) return runYcsb(run);
   if ('putsPerSecond' in run) return runPaced(run);
   return 'atOnce' in run ? runHandshakes(run) : runClient(run);

@@ -9,14 +9,14 @@ import {
   type Contestant,
   hasLoadGenerator,
   loadedKey,
-  type Row,
   rowsOf,
   runInTurns,
   type Sample,
   type UnaryCall,
-  type Verdict,
 } from '../harness/index.js';
 import { ycsbWorkloads } from '../kv/index.js';
+import { accountWorkloads } from './accounts-run.js';
+import { type AccountsOptions, type Measured, measureAccounts } from './accounts-suite.js';
 import type { ClientRun } from './client-run.js';
 import { etcdVersion, startEtcd } from './etcd-members.js';
 import { killEtcd, killThemis } from './kills.js';
@@ -28,10 +28,10 @@ import { startThemis } from './themis-members.js';
 import { loadUnary } from './unary-load.js';
 import { measureYcsb } from './ycsb.js';
 
-export interface ClusterSuiteOptions {
+export interface ClusterSuiteOptions extends AccountsOptions {
   /** An existing folder; the suite removes its files afterwards. */
   readonly folder: string;
-  /** `put`, `get` and `one` by default; others by their names: `paced`, `secure`, `kill`, YCSB's. */
+  /** All by default, but for `paced`, `secure`, `kill` and YCSB's, which run when named. */
   readonly workloads: readonly string[];
   /** `none` leaves etcd out. */
   readonly peers: readonly string[];
@@ -50,13 +50,6 @@ export interface ClusterSuiteOptions {
   readonly progress: (line: string) => void;
   /** Ends `kill`. */
   readonly signal: AbortSignal;
-}
-
-interface Measured {
-  readonly rows: Row[];
-  readonly verdicts: Verdict[];
-  readonly notes: string[];
-  readonly versions: Record<string, string>;
 }
 
 const paths = {
@@ -80,6 +73,8 @@ export async function runClusterSuite(options: ClusterSuiteOptions): Promise<Mea
   const calls = (['put', 'get'] as const).filter(isChosen);
   const isPaced = options.workloads.includes('paced');
   if (calls.length > 0 || isPaced) await measureThree(options, calls, isPaced, measured);
+  const overAccounts = accountWorkloads.filter(isChosen);
+  if (overAccounts.length > 0) await measureAccounts(options, overAccounts, measured);
   if (isChosen('one')) await measureOne(options, measured);
   if (options.workloads.includes('secure')) {
     const putsPerSecond = options.rates.client;

@@ -1,5 +1,6 @@
 /** Targets of a cluster, as ratios within the rounds. */
 import { median, medianRatio, type Sample, type Verdict } from '../harness/index.js';
+import type { AccountWorkload } from './accounts-run.js';
 
 export const contestants = ['themis', 'themis client', 'etcd'] as const;
 
@@ -10,6 +11,9 @@ const timesEtcd = {
   put: { themis: 1.2, 'themis client': 3 },
   get: { themis: 1, 'themis client': 4 },
 } as const;
+/** With several calls in flight; one at a time must be as fast as etcd. */
+const accountsTimesEtcd = 3;
+const transfersPerPut = 0.25;
 /** Of one node: puts a second, or this part of a store in the client's process. */
 const oneNodePerSecond = 100_000;
 const oneNodePart = 0.5;
@@ -23,6 +27,24 @@ export function judgeCalls(call: 'put' | 'get', inFlight: number, samples: Sampl
     if (ratio === null) return [];
     const wanted = timesEtcd[call][name];
     const check = `${name}: ${call}s, ${inFlight} in flight, against etcd`;
+    return [verdict(check, ratio >= wanted, `${ratio.toFixed(2)}x of ${wanted}x`)];
+  });
+}
+
+export function judgeAccounts(
+  workload: AccountWorkload,
+  inFlight: number,
+  samples: Samples,
+): Verdict[] {
+  const what = { transfer: 'transfers', scan: 'scans', mixed: 'puts beside scans' }[workload];
+  const targets = [
+    ['etcd', 'etcd', inFlight === 1 ? 1 : accountsTimesEtcd],
+    ['themis puts', 'our puts', transfersPerPut],
+  ] as const;
+  return targets.flatMap(([name, peer, wanted]) => {
+    const ratio = medianRatio(ratesOf(samples, 'themis client'), ratesOf(samples, name));
+    if (ratio === null) return [];
+    const check = `${what}, ${inFlight} in flight, against ${peer}`;
     return [verdict(check, ratio >= wanted, `${ratio.toFixed(2)}x of ${wanted}x`)];
   });
 }

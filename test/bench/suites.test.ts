@@ -115,6 +115,30 @@ test('cluster loads three nodes, and one beside a store of the client', async ()
   assert.match(table, /^Themis reaches \d of \d targets|^There was nothing/m);
 });
 
+test('cluster moves money between shards, and scans beside writers', async () => {
+  const workload = ['transfer', 'mixed'];
+  const report = await runBench({
+    ...tiny,
+    suite: 'cluster',
+    workload,
+    writers: [4],
+    seconds: 0.3,
+  });
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    [
+      ['transfer', 'themis client'],
+      ['transfer', 'themis puts'],
+      ['mixed', 'themis client'],
+      ['scanners', 'themis client'],
+    ],
+  );
+  assert.equal(
+    report.verdicts.map(({ check }) => check),
+    ['transfers, 4 in flight, against our puts'],
+  );
+});
+
 test('cluster kills a leader, wants certificates, and runs YCSB', async () => {
   const report = await runBench({
     ...tiny,
