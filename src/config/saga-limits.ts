@@ -23,5 +23,7 @@ export const sagaRetryMsMax = 30_000;
 export const sagaPollMs = 5_000;
 /** How long a client may leave a saga untouched before another client takes it over. */
 export const sagaAbandonedMs = 20_000;
+/** How long `close` waits until the sagas that it interrupts are released. */
+export const sagaReleaseMs = 2_000;
 /** How long the outcome of a saga is kept under its id, in milliseconds. */
 export const sagaOutcomeMs = 7 * 24 * 3_600_000;

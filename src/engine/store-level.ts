@@ -65,9 +65,11 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     this.#store = await this.#deps.open({ createIfMissing, errorIfExists });
   }
 
-  async _close(): Promise<void> {
+  /** `lastUse` still has the store, while calls of users are already refused. */
+  async _close(lastUse?: (store: PublicStore) => Promise<void>): Promise<void> {
     const store = this.#store;
     this.#store = null;
+    if (store !== null && lastUse !== undefined) await lastUse(store);
     await outlastCallers();
     await store?.close();
   }

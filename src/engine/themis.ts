@@ -40,7 +40,7 @@ import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';
-import { sagasOf } from './saga-records.js';
+import { sagaDatabase, sagasOf } from './saga-records.js';
 import type { ThemisSnapshot } from './snapshot.js';
 import { currentStore, type OpenFlags, openedStore, StoreLevel } from './store-level.js';
 import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
@@ -337,10 +337,10 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   override _close(): Promise<void> {
-    const closed = super._close();
-    this.#sagas?.close();
+    const sagas = this.#sagas;
     this.#sagas = null;
-    return closed;
+    if (sagas === null) return super._close();
+    return super._close((store) => sagas.close(sagaDatabase(this, this.#clock, async () => store)));
   }
 
   _sublevel<SubK, SubV>(

@@ -7,7 +7,7 @@
  * - All writes check the turn of the record: a coordinator whose saga another one has taken over
  *   can no longer write, and neither does a late function of its own.
  */
-import { isThemisError, messageOf, must, ThemisError } from '../base/index.js';
+import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, Timers } from '../io/index.js';
 import type { Closing } from './closing.js';
@@ -25,6 +25,7 @@ import {
   openKey,
   type SagaRecord,
 } from './saga-record.js';
+import { storedFailure } from './step-failure.js';
 
 export interface CoordinatorDeps<Tx> {
   readonly database: SagaDatabase<Tx>;
@@ -41,9 +42,6 @@ export function planOf<Tx>(steps: readonly AnyStep<Tx>[]): StepPlan[] {
   });
 }
 
-/** Maximum length of an error that is stored with its saga. */
-const errorCharactersMax = 1_000;
-
 type CallContext<Tx> = CompensationContext<unknown, Record<string, unknown>, Tx>;
 
 export class Coordinator<Tx> {
@@ -51,12 +49,19 @@ export class Coordinator<Tx> {
   readonly #steps: readonly AnyStep<Tx>[];
   #record: SagaRecord;
   #beatenTurn = 0;
+  #lastThrown: unknown;
+  #cause: unknown;
 
   /** `record` names this process as the one that runs it. */
   constructor(deps: CoordinatorDeps<Tx>, steps: readonly AnyStep<Tx>[], record: SagaRecord) {
     this.#deps = deps;
     this.#steps = steps;
     this.#record = record;
+  }
+
+  /** The thrown value that made the saga compensate or park, if this process caught it. */
+  get cause(): unknown {
+    return this.#record.state.kind === 'parked' ? this.#lastThrown : this.#cause;
   }
 
   /**
@@ -69,9 +74,10 @@ export class Coordinator<Tx> {
       if (!isCalled(state)) return this.#record;
       if (state.failures > 0) await this.#deps.closing.pause(retryDelayMs(state.failures));
       const event = await this.#call(this.#record, state);
-      this.#deps.meter()?.called(state.kind, event.kind === 'answered');
+      this.#deps.meter()?.called(state.kind, event.kind !== 'failed');
       const next = await this.#advance(event);
       if (next === null) return null;
+      if (state.kind === 'running') this.#cause = this.#lastThrown;
       this.#record = next;
       this.#countEnd();
     }
@@ -111,14 +117,16 @@ export class Coordinator<Tx> {
       const message = `It took longer than ${timeoutMs} ms.`;
       stop.abort(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
     });
+    this.#lastThrown = undefined;
     try {
       const called = callOf(kind, step, this.#contextOf(record, step, stop.signal));
       const result = await Promise.race([called, stopped]);
-      return { kind: 'answered', result: jsonOf(`The result of ${step.name}`, result) };
+      return answerOf(step.name, kind === 'running' ? result : undefined);
     } catch (error) {
       closing.check();
       const what = kind === 'running' ? step.name : `compensation of ${step.name}`;
-      return { kind: 'failed', error: `${what}: ${messageOf(error)}`.slice(0, errorCharactersMax) };
+      this.#lastThrown = error;
+      return { kind: 'failed', ...storedFailure(what, error), isInDoubt: stop.signal.aborted };
     } finally {
       timer.cancel();
       ignore();
@@ -180,7 +188,7 @@ export class Coordinator<Tx> {
     } catch (error) {
       if (event.kind !== 'answered' || !isThemisError(error, 'THEMIS_CONFIG_INVALID')) throw error;
       // The result is too long for the record.
-      return this.#advance({ kind: 'failed', error: error.message });
+      return this.#advance({ kind: 'unstorable', error: error.message });
     }
   }
 
@@ -197,6 +205,14 @@ export class Coordinator<Tx> {
       writeRecord(records, next, isResult ? 'data' : 'notes', clock);
       return next;
     });
+  }
+}
+
+function answerOf(step: string, result: unknown): SagaEvent {
+  try {
+    return { kind: 'answered', result: jsonOf('Its result', result) };
+  } catch (error) {
+    return { kind: 'unstorable', error: storedFailure(step, error).error };
   }
 }
 

@@ -8,11 +8,18 @@
  *   compensating 0 <- compensating 1      -> compensated
  *
  * A step that failed is compensated, too: its call may have taken effect. A function that has to
- * succeed is called again, and the saga is parked when it failed too often.
+ * succeed is called again, and the saga is parked when it failed too often. So is a pivot that
+ * may have taken effect and has no compensation.
  */
 import { must } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Direction, SagaRecord, SagaState } from './saga-record.js';
+import {
+  type Direction,
+  noRunner,
+  type SagaRecord,
+  type SagaState,
+  type ThrownError,
+} from './saga-record.js';
 
 /** The properties of a step that the protocol needs. */
 export interface StepPlan {
@@ -22,10 +29,22 @@ export interface StepPlan {
   readonly isCompensated: boolean;
 }
 
+interface FailedCall {
+  readonly kind: 'failed';
+  readonly error: string;
+  readonly thrown?: ThrownError;
+  /** The function never ended: it timed out, or was lost with its process. */
+  readonly isInDoubt?: boolean;
+}
+
 export type SagaEvent =
   /** The function returned. */
   | { readonly kind: 'answered'; readonly result: unknown }
-  | { readonly kind: 'failed'; readonly error: string }
+  /** The function returned, but its result is no JSON or too long. */
+  | { readonly kind: 'unstorable'; readonly error: string }
+  | FailedCall
+  /** The database closes in order: the interrupted call is not the function's fault. */
+  | { readonly kind: 'released' }
   /** Another process takes over: the last call may have taken effect or not. */
   | { readonly kind: 'claimed' }
   | { readonly kind: 'parked'; readonly error: string }
@@ -55,19 +74,28 @@ function changeOf(
   const { state } = record;
   if (!isCalled(state)) {
     if (state.kind !== 'parked' || event.kind !== 'resumed') return {};
-    return { state: at(state.direction, state.step) };
+    return { state: at(state.direction, state.step), runner: noRunner };
   }
   const { kind: direction, step } = state;
   switch (event.kind) {
     case 'answered':
       return answered(record, state, plan, event.result);
     case 'failed':
-      return failed(state, plan, event.error);
+      return failed(record, state, plan, event);
+    case 'unstorable': {
+      const { error } = event;
+      if (!hasPivot(plan, step + 1)) return failed(record, state, plan, { kind: 'failed', error });
+      return { state: { kind: 'parked', direction, step, error }, isPastPivot: true };
+    }
+    case 'released':
+      return { state: { ...state, lost: 0 }, runner: noRunner };
     case 'claimed': {
+      if (record.runner === noRunner) return {};
       if (state.lost < limits.sagaCallsLostMax)
         return { state: { ...state, lost: state.lost + 1 } };
       const { name } = must(plan[step], 'a step');
-      return failed(state, plan, `${name}: the process ended ${state.lost} times during its call`);
+      const error = `${name}: the process ended ${state.lost} times during its call`;
+      return failed(record, state, plan, { kind: 'failed', error, isInDoubt: true });
     }
     case 'parked':
       return { state: { kind: 'parked', direction, step, error: event.error } };
@@ -91,16 +119,27 @@ function answered(
   };
 }
 
-function failed(state: CalledState, plan: readonly StepPlan[], error: string): Partial<SagaRecord> {
+function failed(
+  { isPastPivot = false, effects }: SagaRecord,
+  state: CalledState,
+  plan: readonly StepPlan[],
+  { error, thrown, isInDoubt = false }: FailedCall,
+): Partial<SagaRecord> {
   const { kind: direction, step } = state;
   const failures = state.failures + 1;
-  const isForwardOnly = plan.slice(0, step).some(({ isPivot }) => isPivot);
+  const { name, attemptsMax, isPivot, isCompensated } = must(plan[step], 'a step');
+  const mayHaveEffect = isInDoubt || Object.hasOwn(effects, name);
+  const isForwardOnly =
+    isPastPivot || hasPivot(plan, step) || (isPivot && !isCompensated && mayHaveEffect);
   const mustSucceed = direction === 'compensating' || isForwardOnly;
-  const { attemptsMax } = must(plan[step], 'a step');
   const most = mustSucceed ? Math.max(attemptsMax, limits.sagaAttemptsMax) : attemptsMax;
   if (failures < most) return { state: { kind: direction, step, failures, lost: 0 } };
-  if (mustSucceed) return { state: { kind: 'parked', direction, step, error } };
-  return { state: compensatingFrom(step, plan), error };
+  if (mustSucceed) return { state: { kind: 'parked', direction, step, error, thrown } };
+  return { state: compensatingFrom(step, plan), error, thrown };
+}
+
+function hasPivot(plan: readonly StepPlan[], steps: number): boolean {
+  return plan.slice(0, steps).some(({ isPivot }) => isPivot);
 }
 
 /** The last step up to this one that can be compensated. */

@@ -8,6 +8,12 @@ import { invalid } from './definition.js';
 
 export type Direction = 'running' | 'compensating';
 
+/** The durable part of an error that a function threw; its message is in `error`. */
+export interface ThrownError {
+  readonly name: string;
+  readonly code?: string | number;
+}
+
 export type SagaState =
   | {
       readonly kind: Direction;
@@ -23,6 +29,7 @@ export type SagaState =
       readonly direction: Direction;
       readonly step: number;
       readonly error: string;
+      readonly thrown?: ThrownError | undefined;
     }
   | { readonly kind: 'completed' | 'compensated' };
 
@@ -42,6 +49,10 @@ export interface SagaRecord {
   readonly state: SagaState;
   /** Why it began to compensate. */
   readonly error: string | null;
+  /** Absent if no function threw, and in records of earlier releases. */
+  readonly thrown?: ThrownError | undefined;
+  /** Set when the pivot has returned, but has to be called again for its result. */
+  readonly isPastPivot?: boolean;
   /** By the names of the steps. */
   readonly results: Readonly<Record<string, unknown>>;
   readonly effects: Readonly<Record<string, Effect>>;
@@ -55,6 +66,9 @@ export interface SagaRecord {
   /** In milliseconds since 1970, by the clock of the process that began it. */
   readonly begunMs: number;
 }
+
+/** Runner of a resumed or released saga: no call is under way, and any process may claim it. */
+export const noRunner = '';
 
 export function newRecord(
   own: Pick<SagaRecord, 'id' | 'name' | 'input' | 'steps' | 'runner' | 'begunMs'>,

@@ -2,6 +2,7 @@
 import { ThemisError } from '../base/index.js';
 import { isCalled } from './protocol.js';
 import type { SagaRecord, SagaState } from './saga-record.js';
+import { RestoredError } from './step-failure.js';
 
 export interface SagaStatus {
   readonly id: string;
@@ -14,6 +15,8 @@ export interface SagaStatus {
   readonly failures: number;
   /** Why it is parked, or why it began to compensate. */
   readonly error: string | null;
+  /** The `code` of that error, if it has one. */
+  readonly errorCode: string | number | null;
   readonly input: unknown;
   /** By the names of the steps. */
   readonly results: Readonly<Record<string, unknown>>;
@@ -23,31 +26,37 @@ export interface SagaStatus {
 
 export function statusOf(record: SagaRecord): SagaStatus {
   const { id, name, state, steps, input, results, begunMs } = record;
+  const { error, thrown } = state.kind === 'parked' ? state : record;
   return {
     id,
     name,
     state: state.kind,
     step: 'step' in state ? (steps[state.step] ?? null) : null,
     failures: isCalled(state) ? state.failures : 0,
-    error: state.kind === 'parked' ? state.error : record.error,
+    error,
+    errorCode: thrown?.code ?? null,
     input,
     results,
     begunMs,
   };
 }
 
-/** The error for the caller of a saga that did not complete. */
-export function errorOf(
-  { id, name, error }: SagaRecord,
-  parkedBecause: string | null,
-): ThemisError {
-  if (parkedBecause === null) {
+/**
+ * The error for the caller of a saga that was compensated or is parked. `caught` is the step's own
+ * error; without it, the cause is restored from the record.
+ */
+export function errorOf(record: SagaRecord, caught: unknown): ThemisError {
+  const { id, name, state } = record;
+  const { error, thrown } = state.kind === 'parked' ? state : record;
+  const cause = caught ?? (thrown && new RestoredError(error ?? '', thrown));
+  if (state.kind !== 'parked') {
     const message = `Saga ${id} (${name}) was compensated, because a step failed: ${error}`;
-    return new ThemisError('THEMIS_SAGA_COMPENSATED', message);
+    return new ThemisError('THEMIS_SAGA_COMPENSATED', message, cause);
   }
   return new ThemisError(
     'THEMIS_SAGA_PARKED',
-    `Saga ${id} (${name}) cannot go on: ${parkedBecause}. Remove the cause, then resume it with ` +
+    `Saga ${id} (${name}) cannot go on: ${error}. Remove the cause, then resume it with ` +
       'themis saga resume, or db.sagas.resume.',
+    cause,
   );
 }

@@ -19,8 +19,15 @@ import {
 import { advance, isCalled, type SagaEvent } from './protocol.js';
 import { readAny, readOpen, writeRecord } from './records.js';
 import { isOutcomeLost, repeat } from './repeat.js';
-import type { SagaRecords } from './saga-database.js';
-import { decodeRecord, jsonOf, newRecord, openPrefix, type SagaRecord } from './saga-record.js';
+import type { SagaDatabase, SagaRecords } from './saga-database.js';
+import {
+  decodeRecord,
+  jsonOf,
+  newRecord,
+  noRunner,
+  openPrefix,
+  type SagaRecord,
+} from './saga-record.js';
 import { errorOf, type SagaStatus, statusOf } from './saga-status.js';
 
 export interface SagasDeps<Tx> extends Omit<CoordinatorDeps<Tx>, 'closing'> {
@@ -51,6 +58,8 @@ export class Sagas<Tx> {
   readonly #running = new Map<string, RunningSaga<Tx>>();
   /** Sagas whose first record is being written, or read. */
   readonly #beginning = new Map<string, Promise<SagaRecord>>();
+  /** The saga that the scan is claiming. */
+  #claiming: { readonly id: string; readonly done: Promise<void> } | null = null;
   #seen: ReadonlyMap<string, SeenSaga> = new Map();
   #lastScan = Promise.resolve();
   /** A scan that is queued and has not begun. */
@@ -125,7 +134,7 @@ export class Sagas<Tx> {
     const record = await this.#deps.database.update(async (records) => {
       const parked = await readOpen(records, id);
       if (parked?.state.kind !== 'parked') return null;
-      const resumed = { ...advance(parked, [], { kind: 'resumed' }), runner: noRunner };
+      const resumed = advance(parked, [], { kind: 'resumed' });
       writeRecord(records, resumed, 'notes', this.#deps.clock);
       return resumed;
     });
@@ -134,8 +143,36 @@ export class Sagas<Tx> {
     return statusOf(record);
   }
 
-  close(): void {
+  /**
+   * Interrupts the functions that run, and releases their sagas: the next process continues them
+   * without a wait, and counts no lost call. A saga that cannot be released in time is taken over
+   * as after a crash. `database` stays usable while the store closes.
+   */
+  async close(database: Pick<SagaDatabase<Tx>, 'update'> = this.#deps.database): Promise<void> {
+    const writes = new Map<string, Promise<unknown>>(this.#beginning);
+    if (this.#claiming !== null) writes.set(this.#claiming.id, this.#claiming.done);
+    for (const [id, { ended }] of this.#running) writes.set(id, ended);
     this.#closing.close();
+    if (writes.size === 0) return;
+    const released = [...writes].map(async ([id, write]) => {
+      await Promise.allSettled([write]);
+      await database.update((records) => this.#release(records, id));
+    });
+    const endHold = this.#deps.hold();
+    await new Promise<void>((resolve) => {
+      const timer = this.#deps.timers.after(limits.sagaReleaseMs, resolve);
+      void Promise.allSettled(released).then(() => {
+        timer.cancel();
+        resolve();
+      });
+    });
+    endHold();
+  }
+
+  async #release(records: SagaRecords, id: string): Promise<void> {
+    const record = await readOpen(records, id);
+    if (record?.runner !== this.#deps.runner || !isCalled(record.state)) return;
+    writeRecord(records, advance(record, [], { kind: 'released' }), 'notes', this.#deps.clock);
   }
 
   /** Creates and starts a saga, unless its id exists; returns its record. */
@@ -184,8 +221,7 @@ export class Sagas<Tx> {
       if (record !== null) {
         const { state, results } = record;
         if (state.kind === 'completed') return results;
-        if (state.kind === 'compensated') throw errorOf(record, null);
-        if (state.kind === 'parked') throw errorOf(record, state.error);
+        if (!isCalled(state)) throw errorOf(record, running?.coordinator.cause);
       }
       if (!this.#running.has(begun.id)) await this.#closing.pause(limits.sagaPollMs);
     }
@@ -229,7 +265,9 @@ export class Sagas<Tx> {
       if (steps === undefined || !isCalled(state) || isFull || isHere) continue;
       if (!this.#isAbandoned(record, seen)) continue;
       // One failed claim does not block the others; the next scan retries it.
-      await this.#claim(record, steps).catch(() => undefined);
+      this.#claiming = { id, done: this.#claim(record, steps).catch(() => undefined) };
+      await this.#claiming.done;
+      this.#claiming = null;
     }
     this.#seen = seen;
   }
@@ -268,8 +306,5 @@ export class Sagas<Tx> {
     if (claimed !== null && !this.#closing.isClosed) this.#start(claimed, steps);
   }
 }
-
-/** Runner of a resumed saga: the first process that sees it claims it. */
-const noRunner = '';
 
 const nameOf = ({ name }: { readonly name: string }): string => name;

@@ -238,21 +238,6 @@ export const knownFailures: readonly KnownFailure[] = [
     wrong: 'The deletion is left out if the key has a value again.',
   },
   {
-    promises: ['sagas: a pivot whose result is no JSON has succeeded all the same'],
-    forms: everywhere,
-    wrong: 'The saga turns back.',
-  },
-  {
-    promises: ['sagas: the rejection has the error of the step as its cause'],
-    forms: everywhere,
-    wrong: 'Only the message of the error is kept.',
-  },
-  {
-    promises: ['sagas: orderly restarts do not count as failures of a step'],
-    forms: ['plain'],
-    wrong: 'A close counts as a crash of the step, and the sixth one turns the saga back.',
-  },
-  {
     promises: ['backup: it keeps sagas, finished or not'],
     forms: everywhere,
     wrong: 'A backup has no records of sagas.',

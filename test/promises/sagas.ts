@@ -189,18 +189,41 @@ export const sagas: Topic = {
     assert.equal(calls, [...times(3, () => 'run'), ...times(3, () => 'compensate')]);
   },
 
-  'a pivot whose result is no JSON has succeeded all the same': async ({ db, prefix }) => {
-    const [undone, settled] = [gate(), gate()];
-    const run = saga(db, prefix, { compensate: undone.open }, { isPivot: true, run: () => 1n });
-    void Promise.allSettled([run()]).then(settled.open);
-    const first = await Promise.race([undone.opened.then(() => 'turned back'), settled.opened]);
-    await settled.opened;
-    assert.is(first, undefined);
+  'a pivot whose result cannot be stored parks its saga, which never turns back': async ({
+    db,
+    prefix,
+  }) => {
+    for (const [id, result] of [
+      ['no JSON', 1n],
+      ['too long', 'x'.repeat(MiB)],
+    ] as const) {
+      const calls = [() => result, fail, () => 'charged'];
+      const pivot = { isPivot: true, run: () => calls.shift()?.() };
+      const run = saga(db, prefix + id, { compensate: () => calls.splice(0) }, pivot);
+      await refused('THEMIS_SAGA_PARKED', run());
+      await db.sagas.resume(prefix + id);
+      assert.equal(await run(), { s0: 0, s1: 'charged' });
+    }
+  },
+
+  'the result of a compensation is ignored': async ({ db, prefix }) => {
+    await refused(compensated, saga(db, prefix, { run: fail, compensate: () => 1n })());
   },
 
   'the rejection has the error of the step as its cause': async ({ db, prefix }) => {
-    const error = await saga(db, prefix, { run: fail })().catch((thrown) => thrown);
-    assert.equal([error.code, codeOf(error.cause ?? {})], [compensated, 'DECLINED']);
+    const declined = failure('DECLINED');
+    const run = saga(db, prefix, { run: () => Promise.reject(declined), compensate: () => 0 });
+    const [first, later] = [await run().catch((one) => one), await run().catch((one) => one)];
+    assert.is(first.cause, declined);
+    assert.equal([later.code, codeOf(later.cause)], [compensated, 'DECLINED']);
+    assert.is((await db.sagas.get(prefix))?.errorCode, 'DECLINED');
+  },
+
+  'a saga that a close interrupts goes on at once': async (trial) => {
+    const db = await interrupt(trial);
+    const startMs = performance.now();
+    assert.equal(await saga(db, trial.prefix, {})(), { s0: 0 });
+    assert.ok(performance.now() - startMs < 15_000, 'it is not left to be abandoned');
   },
 
   'a saga whose steps changed is parked until it is resumed with the old ones': async (trial) => {

@@ -11,6 +11,9 @@ const ok: SagaEvent = { kind: 'answered', result: 1 };
 const bad: SagaEvent = { kind: 'failed', error: 'why' };
 const claimed: SagaEvent = { kind: 'claimed' };
 const resumed: SagaEvent = { kind: 'resumed' };
+const released: SagaEvent = { kind: 'released' };
+const late: SagaEvent = { kind: 'failed', error: 'timeout', isInDoubt: true };
+const unstorable: SagaEvent = { kind: 'unstorable', error: 'no JSON' };
 const times = (count: number, event: SagaEvent) => new Array<SagaEvent>(count).fill(event);
 
 /** `running 1`, `compensating 0`, `parked 2`, `completed`. */
@@ -21,12 +24,17 @@ function textOf({ state }: SagaRecord): string {
 function after(plan: readonly StepPlan[], events: readonly SagaEvent[]): SagaRecord {
   const steps = plan.map(({ name }) => name);
   const first = newRecord({ id: 's', name: 'n', input: null, steps, runner: 'r', begunMs: 0 });
-  return events.reduce((record, event) => advance(record, plan, event), first);
+  return events.reduce((record, event) => {
+    const next = advance(record, plan, event);
+    return event === claimed ? { ...next, runner: 'r' } : next;
+  }, first);
 }
 
 const retried = plain.map((one) => ({ ...one, attemptsMax: 3 }));
 const kept = [step, { ...step, name: 'b', isCompensated: false }, { ...step, name: 'c' }];
 const pivot = [step, { ...step, name: 'b', isPivot: true }, { ...step, name: 'c' }];
+const final = pivot.map((one) => ({ ...one, isCompensated: !one.isPivot }));
+const lost = times(5, claimed);
 const toUndo = [ok, bad];
 
 // biome-ignore format: a table
@@ -50,6 +58,16 @@ const ways: readonly (readonly [string, readonly StepPlan[], readonly SagaEvent[
   ['until it is resumed', plain, [...toUndo, ...times(10, bad), resumed], 'compensating 1'],
   ['a new process calls the same function', plain, [ok, claimed], 'running 1'],
   ['but not for ever', plain, [ok, ...times(6, claimed)], 'compensating 1'],
+  ['a release is no lost call', plain, [ok, ...lost, released, claimed, ...lost], 'running 1'],
+  ['a result that cannot be stored fails its step', pivot, [unstorable], 'compensating 0'],
+  ['but parks the pivot', pivot, [ok, unstorable], 'parked 1'],
+  ['which must succeed from then on', pivot, [ok, unstorable, resumed, bad], 'running 1'],
+  ['and parks a later step', pivot, [ok, ok, unstorable], 'parked 2'],
+  ['a pivot in doubt is compensated if it can be', pivot, [ok, late], 'compensating 1'],
+  ['and otherwise called again', final, [ok, late], 'running 1'],
+  ['also after crashes', final, [ok, ...times(6, claimed)], 'running 1'],
+  ['until it is parked', final, [ok, ...times(10, late)], 'parked 1'],
+  ['or fails for certain', final, [ok, late, bad], 'compensating 0'],
   ['an end is an end', plain, [ok, ok, ok, claimed, resumed, bad], 'completed'],
 ];
 

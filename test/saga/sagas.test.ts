@@ -74,6 +74,28 @@ test('what fails for good is parked, told, and goes on when it is resumed', asyn
   assert.match(await until(failureOf(sagas.run('order', 1, 's'))), /COMPENSATED.*declined/);
 });
 
+test('a pivot whose transaction cannot be undone does not turn back', async () => {
+  const { sagas, until } = await new SagaWorld().begin();
+  const run: Step['run'] = async ({ transaction }) => {
+    await transaction((tx) => tx.put('charged', 'yes'));
+    throw Object.assign(Object.create(null), { code: 14 });
+  };
+  sagas.register('order', one({ run, isPivot: true }));
+  assert.match(await until(failureOf(sagas.run('order', 1, 's'))), /^THEMIS_SAGA_PARKED/);
+  assert.is((await until(sagas.get('s')))?.errorCode, 14);
+});
+
+test('closing does not wait for a database that does not answer', async () => {
+  const world = new SagaWorld();
+  const never = () => new Promise<never>(() => undefined);
+  const sagas = world.runner({ update: never, transaction: never, async *list() {} }, false);
+  sagas.register('order', one({}));
+  void sagas.run('order', 1, 's');
+  const closed = sagas.close().then(() => 'closed');
+  await world.pass(limits.sagaReleaseMs);
+  assert.is(await Promise.race([closed, 'waiting']), 'closed');
+});
+
 test('calls and outcomes are counted', async () => {
   const world = new SagaWorld();
   const { sagas, until } = await world.begin();
@@ -113,7 +135,7 @@ test('closing ends the wait, and the next process goes on by itself', async () =
   first.sagas.register('order', one({ run: endless }));
   const begun = failureOf(first.sagas.run('order', 1, 's'));
   while (calls === 0) await first.until(first.sagas.list());
-  first.sagas.close();
+  await first.until(first.sagas.close());
   assert.match(await first.until(begun), /^THEMIS_CLOSED/);
   const second = await world.begin();
   second.sagas.register('order', one({}));

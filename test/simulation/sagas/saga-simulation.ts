@@ -82,7 +82,7 @@ class SagaUser implements StoreUser {
   }
 
   closing(): void {
-    this.#life?.sagas.close();
+    void this.#life?.sagas.close();
   }
 
   async check(store: ClusterStore): Promise<string> {

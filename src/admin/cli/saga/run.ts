@@ -30,7 +30,7 @@ export async function show(context: CommandContext): Promise<Answer> {
     const message = `there is no saga ${JSON.stringify(id)}, or it ended more than a week ago`;
     throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);
   }
-  const { name, state, step, failures, error, input, results, begunMs } = saga;
+  const { name, state, step, failures, error, errorCode, input, results, begunMs } = saga;
   const pairs: Pair[] = [
     ['saga', name],
     ['state', step === null ? state : `${state}, step ${step}`],
@@ -42,6 +42,7 @@ export async function show(context: CommandContext): Promise<Answer> {
   ];
   if (failures > 0) pairs.push(['failures', String(failures)]);
   if (error !== null) pairs.push(['because', error]);
+  if (errorCode !== null) pairs.push(['code', String(errorCode)]);
   return { value: saga, text: renderPairs(pairs, context.terminal.columns) };
 }
 

@@ -1,0 +1,39 @@
+/** Converts the error of a step's function to its stored form, and back. */
+import { messageOf } from '../base/index.js';
+import type { ThrownError } from './saga-record.js';
+
+/** Two failures, escaped as JSON, must fit into the room that a record keeps for notes. */
+const errorCharactersMax = 1_000;
+const nameCharactersMax = 100;
+
+/** `error` is any thrown value: SDKs also reject with plain objects, and gRPC codes are numbers. */
+export function storedFailure(
+  where: string,
+  error: unknown,
+): { readonly error: string; readonly thrown: ThrownError } {
+  const { name, code, message }: Record<string, unknown> = Object(error);
+  const text = typeof message === 'string' ? message : textOf(error);
+  return {
+    error: `${where}: ${text}`.slice(0, errorCharactersMax),
+    thrown: {
+      name: typeof name === 'string' ? name.slice(0, nameCharactersMax) : 'Error',
+      ...(typeof code === 'string' && { code: code.slice(0, nameCharactersMax) }),
+      ...(typeof code === 'number' && Number.isFinite(code) && { code }),
+    },
+  };
+}
+
+/** Stands in for the application's own error, so it has that name and code, not those of Themis. */
+export class RestoredError extends Error {
+  constructor(message: string, thrown: ThrownError) {
+    super(message);
+    Object.assign(this, thrown);
+  }
+}
+
+/** An object without a prototype cannot be converted to a string. */
+function textOf(error: unknown): string {
+  return typeof error === 'object' && error !== null
+    ? 'an object without a message'
+    : messageOf(error);
+}
