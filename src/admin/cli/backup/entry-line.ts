@@ -11,8 +11,10 @@
  * Lines that people write need neither the first nor the last, and may have any JSON as a value.
  */
 import { isUtf8 } from 'node:buffer';
-import { bufferOf, ThemisError } from '../../../base/index.js';
-import { isTime } from '../../../shard/index.js';
+import { bufferOf, messageOf, must, ThemisError } from '../../../base/index.js';
+import { checkKey, isTime } from '../../../shard/index.js';
+import { checkUserKey } from '../../../state/index.js';
+import { memberText } from './json-member.js';
 
 export const exportHeader = { themis: 'export', format: 1 };
 
@@ -61,14 +63,32 @@ export function parseEntryLine(text: string): EntryLine {
     if (!known.has(name))
       throw wrong(`has the field ${JSON.stringify(name)}, which entries do not have`);
   }
-  const key = bytesOf(fields, 'key');
+  const key = checkedKey(bytesOf(text, fields, 'key'));
   if (typeof fields['key'] !== 'string' && !('key64' in fields))
     throw wrong('needs a text as "key"');
   const { more, expiresMs } = fields;
+  if (more !== undefined && typeof more !== 'boolean') throw wrong('has no boolean as "more"');
   if (expiresMs !== undefined && !isTime(expiresMs)) {
     throw wrong('has no whole number of milliseconds since 1970 as "expiresMs"');
   }
-  return { kind: 'entry', key, value: bytesOf(fields, 'value'), more: more === true, expiresMs };
+  return {
+    kind: 'entry',
+    key,
+    value: bytesOf(text, fields, 'value'),
+    more: more === true,
+    expiresMs,
+  };
+}
+
+/** The store would refuse the whole batch, with the lines before this one. */
+function checkedKey(key: Buffer): Buffer {
+  try {
+    checkKey(key);
+    checkUserKey(key);
+  } catch (error) {
+    throw wrong(`has a key that cannot be stored (${messageOf(error).replace(/\.$/, '')})`);
+  }
+  return key;
 }
 
 const known = new Set(['key', 'key64', 'value', 'value64', 'more', 'expiresMs']);
@@ -98,11 +118,15 @@ function checkedHeader({ themis, format }: Record<string, unknown>): EntryLine {
   throw new ThemisError('THEMIS_FORMAT_NEWER', message);
 }
 
-function bytesOf(fields: Record<string, unknown>, name: 'key' | 'value'): Buffer {
+function bytesOf(line: string, fields: Record<string, unknown>, name: 'key' | 'value'): Buffer {
   const [plain, coded] = [fields[name], fields[`${name}64`]];
   if (plain !== undefined && coded !== undefined) throw wrong(`has "${name}" and "${name}64"`);
-  if (typeof plain === 'string') return Buffer.from(plain);
-  if (plain !== undefined) return Buffer.from(JSON.stringify(plain));
+  if (typeof plain === 'string') {
+    // UTF-8 has no form for it, and Node would store U+FFFD.
+    if (/\p{Surrogate}/u.test(plain)) throw wrong(`has half a surrogate pair in "${name}"`);
+    return Buffer.from(plain);
+  }
+  if (plain !== undefined) return Buffer.from(must(memberText(line, name), 'a parsed member'));
   if (typeof coded !== 'string') throw wrong(`has no "${name}"`);
   const bytes = Buffer.from(coded, 'base64');
   // Node ignores what it cannot decode.

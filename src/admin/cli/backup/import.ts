@@ -82,6 +82,7 @@ class Importer {
     const { done, value } = await this.#lines.next();
     if (done === true) return null;
     this.#line = value.number;
+    if (value.kind === 'unreadable') throw new ThemisError('THEMIS_USAGE', value.fault);
     return parseEntryLine(value.text);
   }
 

@@ -1,17 +1,15 @@
 /** Lines of a stream of bytes, of bounded length, with their numbers. */
-import { ThemisError } from '../../../base/index.js';
 
-export interface TextLine {
-  /** From 1. */
-  readonly number: number;
-  readonly text: string;
-}
+/** `number` counts from 1. `fault` continues the sentence "line 4 ...". */
+export type TextLine =
+  | { readonly kind: 'text'; readonly number: number; readonly text: string }
+  | { readonly kind: 'unreadable'; readonly number: number; readonly fault: string };
 
 const newline = 0x0a;
 
 /**
- * Yields the non-empty lines, without `\n`, `\r\n` or a byte-order mark. Throws THEMIS_USAGE for
- * invalid UTF-8, and for a line longer than `bytesMax`.
+ * Yields the non-empty lines, without `\n`, `\r\n` or a byte-order mark. Invalid UTF-8 is
+ * unreadable, and so is a line longer than `bytesMax`, which ends the lines.
  */
 export async function* textLines(
   chunks: AsyncIterable<Uint8Array>,
@@ -22,9 +20,9 @@ export async function* textLines(
   const take = (): TextLine => {
     number++;
     try {
-      return { number, text: decoder.decode(Buffer.concat(parts)).trim() };
+      return { kind: 'text', number, text: decoder.decode(Buffer.concat(parts)).trim() };
     } catch {
-      throw new ThemisError('THEMIS_USAGE', `line ${number} is no UTF-8; save the file as UTF-8`);
+      return { kind: 'unreadable', number, fault: 'is no UTF-8; save the file as UTF-8' };
     } finally {
       [parts, bytes] = [[], 0];
     }
@@ -36,17 +34,20 @@ export async function* textLines(
       const part = chunk.subarray(from, end === -1 ? chunk.length : end);
       bytes += part.length;
       if (bytes > bytesMax) {
-        const message = `line ${number + 1} has more than ${bytesMax} bytes; one entry a line`;
-        throw new ThemisError('THEMIS_USAGE', message);
+        const fault = `has more than ${bytesMax} bytes; one entry a line`;
+        yield { kind: 'unreadable', number: number + 1, fault };
+        return;
       }
       // Copied, because the source may reuse the chunk.
       if (part.length > 0) parts.push(Uint8Array.from(part));
       if (end === -1) break;
       const line = take();
-      if (line.text !== '') yield line;
+      if (!isEmpty(line)) yield line;
       from = end + 1;
     }
   }
   const last = take();
-  if (last.text !== '') yield last;
+  if (!isEmpty(last)) yield last;
 }
+
+const isEmpty = (line: TextLine): boolean => line.kind === 'text' && line.text === '';
