@@ -1,11 +1,12 @@
 /** Status and health of a cluster, assembled from the reports of its nodes. */
 import { clusterHealth } from '../cluster/index.js';
-import type {
-  GroupStatus,
-  Health,
-  NodeReport,
-  OldestSnapshot,
-  StoreStatus,
+import {
+  caveatsOf,
+  type GroupStatus,
+  type Health,
+  type NodeReport,
+  type OldestSnapshot,
+  type StoreStatus,
 } from '../shard/index.js';
 
 export type NodeAnswer =
@@ -22,7 +23,10 @@ export function healthOf(answers: readonly NodeAnswer[]): Health {
     if (leader === null) findings.push(`Group ${group} has no leader.`);
   }
   const shards = answers.flatMap(({ report }) => report?.shards ?? []);
-  return clusterHealth(findings, groups, shards);
+  const caveats = answers.flatMap(({ node, report }) =>
+    report === null ? [] : caveatsOf(report.kernel, `Node ${node}`),
+  );
+  return clusterHealth(findings, groups, shards, caveats);
 }
 
 /** Fields of a single log (rings, recovery) are empty: each node reports its own. */

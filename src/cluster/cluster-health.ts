@@ -8,6 +8,7 @@ export function clusterHealth(
   findings: readonly string[],
   groups: readonly GroupStatus[],
   shards: readonly ShardHealthReport[],
+  caveats: readonly string[],
 ): Health {
   const values = sumOfReports(shards);
   const all = [
@@ -16,5 +17,6 @@ export function clusterHealth(
   ];
   const isFailed = groups.some(({ leader }) => leader === null) || values.status === 'FAILED';
   const unlessFailed = all.length === 0 ? 'healthy' : 'degraded';
-  return { verdict: isFailed ? 'failed' : unlessFailed, findings: all, devices: [], shards };
+  const verdict = isFailed ? 'failed' : unlessFailed;
+  return { verdict, findings: all, caveats, devices: [], shards };
 }

@@ -202,8 +202,10 @@ export class RemoteStore implements PublicStore {
     return ask(this.#caller, 'status', {});
   }
 
-  health(): Promise<Health> {
-    return ask(this.#caller, 'health', {});
+  async health(): Promise<Health> {
+    const health = await ask(this.#caller, 'health', {});
+    // Earlier releases send none.
+    return { ...health, caveats: health.caveats ?? [] };
   }
 
   metrics(): Promise<string> {

@@ -4,6 +4,7 @@
  */
 
 export type { BlobSource } from './blob-source.js';
+export { caveatsOf } from './caveats.js';
 export type { ChangeFeed, ChangePlace, WatchedShard } from './change-feed.js';
 export {
   type ChangePage,

@@ -121,6 +121,8 @@ export interface Health {
   readonly verdict: 'healthy' | 'degraded' | 'failed';
   /** One sentence for each problem; empty when healthy. */
   readonly findings: readonly string[];
+  /** One sentence for each guarantee that is weaker here; they do not affect the verdict. */
+  readonly caveats: readonly string[];
   /** The devices and the health of large values; empty while there are none. */
   readonly devices: readonly DeviceStatus[];
   readonly shards: readonly ShardHealthReport[];

@@ -1,12 +1,15 @@
 /** Iterators, snapshots, sublevels and `clear`: abstract-level's promises, over all shards. */
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { openBy } from './forms.js';
 import {
   all,
   chunks,
   del,
   fill,
   large,
+  marked,
   numbered,
   put,
   refused,
@@ -218,6 +221,22 @@ export const reads: Topic = {
     ]);
     key.fill('?');
     assert.equal(await found, ['v', ['v'], true, [true], ['v'], 'v', 1]);
+  },
+
+  'health says what is weaker without the addon, and stays healthy': marked(
+    { forms: ['plain', 'replicas'] },
+    async ({ site }) => {
+      const kind = site.access.kind === 'replicas' ? 'replicas' : 'plain';
+      const db = await openBy({ kind, folder: temporaryFolder() }, { kernel: 'portable' });
+      const { verdict, caveats } = await db.health().finally(() => db.close());
+      assert.is(verdict, 'healthy');
+      assert.match(caveats.join(), 'runs without the addon');
+    },
+  ),
+
+  'health has no caveats where the addon runs': async ({ db }) => {
+    const [{ kernel }, { caveats }] = [await db.info(), await db.health()];
+    assert.is(caveats.length === 0, kernel.name.startsWith('addon/'));
   },
 
   'the store reports its contents, sizes and health': async ({ db, keys: [a], range }) => {

@@ -12,6 +12,7 @@ import type { Answer, CommandContext } from './common/command.js';
 import { exitCodes } from './common/exit-codes.js';
 import { withStore } from './common/with-store.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
+import { escapedLine } from './text/escapes.js';
 import { type Pair, renderPairs, renderTable } from './text/table.js';
 import { bytesText, countText, durationText, plural } from './text/units-text.js';
 
@@ -33,11 +34,11 @@ export async function run(context: CommandContext): Promise<Answer> {
   const { terminal } = context;
   const isHealthy = health.verdict !== 'failed';
   const headline = headlineOf(health);
-  const { devices, shards } = health;
+  const { devices, shards, caveats } = health;
   const paint = isHealthy ? terminal.style.good : terminal.style.bad;
   return {
-    value: { health: { isHealthy, headline, devices, shards }, status, contents },
-    text: `${paint(headline)}\n\n${statusText(context, found)}`,
+    value: { health: { isHealthy, headline, devices, shards, caveats }, status, contents },
+    text: `${paint(escapedLine(headline))}\n\n${statusText(context, found)}`,
     exitCode: isHealthy ? exitCodes.ok : exitCodes.unhealthy,
   };
 }
@@ -71,7 +72,8 @@ function statusText(context: CommandContext, { status, health, contents }: Statu
   if (location !== '') {
     pairs.push(['last open', recoveryText(status.recovery).replaceAll(`${location}/`, '')]);
   }
-  const { devices, shards } = health;
+  const { devices, shards, caveats } = health;
+  pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));
   if (groups !== undefined) {
     if (shards.length > 0) pairs.push(['large values', shardText(sumOfReports(shards))]);
     return `${renderPairs(pairs, columns)}\n${groupTable(groups)}`;

@@ -4,7 +4,13 @@ import type { SlotMap } from '../../metadata/index.js';
 import type { ShardReplica } from '../../node/index.js';
 import { RoutedStore } from '../../router/index.js';
 import type { SagaMeter } from '../../saga/index.js';
-import type { Health, RecoveryReport, SnapshotLeases, StoreStatus } from '../../shard/index.js';
+import {
+  caveatsOf,
+  type Health,
+  type RecoveryReport,
+  type SnapshotLeases,
+  type StoreStatus,
+} from '../../shard/index.js';
 import type { Backend, Metrics } from '../../store/index.js';
 import { clusterHealth } from '../cluster-health.js';
 import type { Cluster } from './cluster.js';
@@ -89,7 +95,9 @@ export class ClusterStore extends RoutedStore {
     const reports = cluster.nodes
       .flatMap((node) => node?.redundancies ?? [])
       .map(({ report }) => report);
-    return clusterHealth([...this.#deps.notes, ...cluster.findings()], cluster.groups(), reports);
+    const { notes, backend } = this.#deps;
+    const caveats = caveatsOf(backend.kernel.kernel.name, 'This store');
+    return clusterHealth([...notes, ...cluster.findings()], cluster.groups(), reports, caveats);
   }
 
   override async close(): Promise<void> {

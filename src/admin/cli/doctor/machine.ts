@@ -30,7 +30,11 @@ export function examineMachine(context: CommandContext): Finding[] {
 function kernelFinding(force: string | null): Finding {
   const { kernel, reason } = loadKernel({ force: force ?? undefined });
   if (kernel.name.startsWith('addon/')) return good('kernel', reason);
-  return warn('kernel', reason, `checksums take more time; ${howToBuild()}`);
+  return warn(
+    'kernel',
+    reason,
+    `checksums take more time, and reads do not verify LevelDB's blocks; ${howToBuild()}`,
+  );
 }
 
 /** Which coder cuts large values into fragments, and why not a better one. */

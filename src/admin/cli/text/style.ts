@@ -7,16 +7,21 @@ export interface Style {
 }
 
 const escapeCharacter = String.fromCharCode(27);
+const sequence = (code: number): string => `${escapeCharacter}[${code}m`;
+const codes = { bold: [1, 22], good: [32, 39], warn: [33, 39], bad: [31, 39] } as const;
+
+/** The only escape sequences that a terminal passes on. */
+export const styleSequences: readonly string[] = Object.values(codes).flat().map(sequence);
 
 export function createStyle(color: boolean): Style {
   const paint =
-    (on: number, off: number) =>
+    ([on, off]: readonly [number, number]) =>
     (text: string): string =>
-      color ? `${escapeCharacter}[${on}m${text}${escapeCharacter}[${off}m` : text;
+      color ? `${sequence(on)}${text}${sequence(off)}` : text;
   return {
-    bold: paint(1, 22),
-    good: paint(32, 39),
-    warn: paint(33, 39),
-    bad: paint(31, 39),
+    bold: paint(codes.bold),
+    good: paint(codes.good),
+    warn: paint(codes.warn),
+    bad: paint(codes.bad),
   };
 }
