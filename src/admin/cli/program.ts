@@ -28,6 +28,7 @@ import { failureJson, failureLine, failureStack } from './failure.js';
 import { commandHelp, engineHelp, groupHelp, programHelp } from './help.js';
 import { checkWords } from './input-text.js';
 import { lastSettings } from './node/last-settings.js';
+import { escapedText } from './text/escapes.js';
 import { createTerminal, PipeClosed, type TerminalStreams } from './text/terminal.js';
 import { checkTopic, usageMessage } from './usage.js';
 
@@ -66,9 +67,9 @@ export async function runProgram(input: ProgramInput): Promise<ExitCode> {
     const exitCode = exitCodeOf(error);
     const { stderr } = input.streams;
     const isJson = settings === null ? wantsJson(input, call) : isJsonIn(settings);
-    stderr.write(isJson ? failureJson(error, exitCode) : failureLine(error));
+    stderr.write(escapedText(isJson ? failureJson(error, exitCode) : failureLine(error)));
     const isDebug = settings === null ? wantsDebug(input, call) : settings.isOn('debug');
-    if (isDebug) stderr.write(failureStack(error));
+    if (isDebug) stderr.write(escapedText(failureStack(error)));
     return exitCode;
   }
 }

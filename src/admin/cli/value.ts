@@ -55,8 +55,9 @@ export async function get(context: CommandContext): Promise<void> {
   const isText = context.isJson || isTextEncoding(encoding);
   await withStore(context, async (store) => {
     const { bytes } = await statOf(store, named);
-    if (!isText) await writeRaw(context, store, named.key);
-    else await context.terminal.write(await textOf(context, store, named, bytes));
+    if (!isText) return writeRaw(context, store, named.key);
+    // As bytes, so that a file or a pipe gets the value unchanged.
+    await context.terminal.write(Buffer.from(await textOf(context, store, named, bytes)));
   });
 }
 

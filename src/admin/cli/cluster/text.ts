@@ -1,4 +1,5 @@
 /** A cluster for people: a sentence, then its nodes and shards. */
+import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 import type { Terminal } from '../text/terminal.js';
 import { countText } from '../text/units-text.js';
@@ -12,7 +13,13 @@ export function clusterText(
   const paint = { healthy: style.good, degraded: style.warn, failed: style.bad }[verdict];
   const silent = view.nodes.filter(({ answer }) => answer === null);
   const reasons = silent.map(({ node, why }): Pair => [`node ${node}`, why]);
-  return [paint(sentence), '', nodeTable(view), shardTable(view), renderPairs(reasons, columns)]
+  return [
+    paint(escapedLine(sentence)),
+    '',
+    nodeTable(view),
+    shardTable(view),
+    renderPairs(reasons, columns),
+  ]
     .join('\n')
     .trimEnd();
 }

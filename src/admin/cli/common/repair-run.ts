@@ -6,6 +6,7 @@
  */
 import type { RepairJob } from '../../../blob/index.js';
 import type { Themis } from '../../../engine/index.js';
+import { escapedLine } from '../text/escapes.js';
 import { startProgress } from '../text/progress.js';
 import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
 import type { Answer, CommandContext } from './command.js';
@@ -93,7 +94,7 @@ export function repairAnswer(
   { job, durationMs }: RepairResult,
 ): Answer {
   const { good, bad } = terminal.style;
-  const text = (job.success ? good : bad)(outcomeText(job, durationMs));
+  const text = (job.success ? good : bad)(escapedLine(outcomeText(job, durationMs)));
   const exitCode = job.success ? exitCodes.ok : exitCodes.unhealthy;
   return { value: { ...job, durationMs }, text, exitCode };
 }

@@ -4,6 +4,7 @@ import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { kindOfFolder, throwIfAborted } from '../common/with-store.js';
+import { escapedText } from '../text/escapes.js';
 import type { Style } from '../text/style.js';
 import { pad, textWidth, wrap } from '../text/text-width.js';
 import { examineDisk } from './disk.js';
@@ -36,7 +37,7 @@ export function report(findings: readonly Finding[], style: Style, columns: numb
   const width = Math.max(adviceWidthMin, Math.min(columns, 100) - indent.length);
   const lines = findings.flatMap(({ topic, verdict, text, advice }) => {
     const mark = painted(style, verdict, pad(verdict, verdictWidth, 'left'));
-    const [first = '', ...rest] = wrap(text, width);
+    const [first = '', ...rest] = wrap(escapedText(text), width);
     const more = [...rest, ...wrap(advice === '' ? '' : `-> ${advice}`, width)];
     return [
       `${mark}  ${pad(topic, topicWidth, 'left')}  ${first}`,

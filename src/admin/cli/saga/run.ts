@@ -3,6 +3,7 @@ import { ThemisError } from '../../../base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { withStore } from '../common/with-store.js';
+import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'SAGA', 'STATE', 'STEP', 'BEGUN'];
@@ -15,7 +16,7 @@ export async function list(context: CommandContext): Promise<Answer> {
   });
   const parked = sagas.filter(({ state }) => state === 'parked');
   const columns = titles.map((title) => ({ title }));
-  const reasons = parked.map(({ id, error }) => `${id} is parked: ${error}\n`);
+  const reasons = parked.map(({ id, error }) => `${escapedLine(`${id} is parked: ${error}`)}\n`);
   return {
     value: sagas,
     text: renderTable(columns, rows) + reasons.join(''),
@@ -50,5 +51,5 @@ export async function resume(context: CommandContext): Promise<Answer> {
   const [id = ''] = context.words;
   const saga = await withStore(context, (store) => store.sagas.resume(id));
   const text = `${id} goes on with ${saga.step} where ${saga.name} is registered`;
-  return { value: saga, isLine: true, text };
+  return { value: saga, isLine: true, text: escapedLine(text) };
 }

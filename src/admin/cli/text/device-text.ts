@@ -1,27 +1,27 @@
 /** Devices of large values, in words and tables. */
 
+import { must } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import type { FileSystem } from '../../../io/index.js';
 import type { DeviceStatus } from '../../../shard/index.js';
+import { escapedLine } from './escapes.js';
 import type { Style } from './style.js';
 import { type Column, renderTable } from './table.js';
 import { bytesText, countText, plural } from './units-text.js';
 
-/** `healthy`, `failed, replaced`, `healthy spare`; coloured by what it means. */
-export function stateText({ state, role }: DeviceStatus, style: Style): string {
+/** `healthy`, `failed, replaced`, `healthy spare`. */
+function stateText({ state, role }: DeviceStatus): string {
   switch (role) {
     case 'active':
-      return painted(state, state, style);
+      return state;
     case 'spare':
-      return painted(state, `${state} spare`, style);
+      return `${state} spare`;
     case 'replaced':
-      return painted(state, `${state}, replaced`, style);
+      return `${state}, replaced`;
   }
 }
 
-const columns: readonly Column[] = [
-  { title: 'Device', align: 'right' },
-  { title: 'State' },
+const laterColumns: readonly Column[] = [
   { title: 'Fragments', align: 'right' },
   { title: 'Holds', align: 'right' },
   { title: 'To free', align: 'right' },
@@ -33,7 +33,7 @@ const columns: readonly Column[] = [
 export function deviceTable(devices: readonly DeviceStatus[], style: Style): string {
   const rows = devices.map((device) => [
     String(device.number),
-    stateText(device, style),
+    stateText(device),
     countText(device.fragments),
     bytesText(device.liveBytes),
     bytesText(device.deadBytes),
@@ -42,7 +42,14 @@ export function deviceTable(devices: readonly DeviceStatus[], style: Style): str
   ]);
   const reasons = devices
     .filter(({ state }) => state !== 'healthy')
-    .map(({ number, state, why }) => `device ${number} is ${state}: ${why}\n`);
+    .map(({ number, state, why }) => `device ${number} is ${state}: ${escapedLine(String(why))}\n`);
+  const paint = (cell: string, row: number): string =>
+    painted(must(devices[row], 'a device for each row').state, cell, style);
+  const columns: Column[] = [
+    { title: 'Device', align: 'right' },
+    { title: 'State', paint },
+    ...laterColumns,
+  ];
   return renderTable(columns, rows) + reasons.join('');
 }
 

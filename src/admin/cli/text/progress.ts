@@ -13,8 +13,6 @@ import { fit } from './text-width.js';
 
 const redrawMs = 100;
 const gaugeWidth = 20;
-const escapeCharacter = String.fromCharCode(27);
-const clearLine = `\r${escapeCharacter}[2K`;
 
 export interface Progress {
   /** Shows that `ratio` (0 to 1) is done, with a few words; cheap when called often. */
@@ -27,7 +25,7 @@ export function startProgress(terminal: Terminal, clock: Clock, label: string): 
   let drawnAt = Number.NEGATIVE_INFINITY;
   let isDrawn = false;
   const clear = (): void => {
-    if (isDrawn) terminal.note(clearLine);
+    if (isDrawn) terminal.redraw('');
     isDrawn = false;
   };
   return {
@@ -38,7 +36,7 @@ export function startProgress(terminal: Terminal, clock: Clock, label: string): 
       drawnAt = now;
       isDrawn = true;
       const line = `  ${label}  ${gauge(ratio, gaugeWidth)}  ${words()}`;
-      terminal.note(clearLine + fit(line, terminal.noteColumns - 1));
+      terminal.redraw(fit(line, terminal.noteColumns - 1));
     },
     clear,
   };

@@ -1,10 +1,13 @@
-/** Aligned columns for terminals. No line ends in spaces, and no cell is cut. */
+/** Aligned columns for terminals. Cells are escaped and never cut; no line ends in spaces. */
+import { escapedLine } from './escapes.js';
 import { pad, textWidth, wrap } from './text-width.js';
 
 export interface Column {
   readonly title: string;
   /** Default `left`; numbers read better on the right. */
   readonly align?: 'left' | 'right';
+  /** Colours a cell; `row` counts from 0. */
+  readonly paint?: (cell: string, row: number) => string;
 }
 
 const gap = '  ';
@@ -14,7 +17,10 @@ export function renderTable(
   columns: readonly Column[],
   rows: readonly (readonly string[])[],
 ): string {
-  const lines = [columns.map(({ title }) => title), ...rows];
+  const cells = rows.map((row, at) =>
+    row.map(escapedLine).map((cell, i) => columns[i]?.paint?.(cell, at) ?? cell),
+  );
+  const lines = [columns.map(({ title }) => title), ...cells];
   const widths = columns.map((_, i) => Math.max(...lines.map((line) => textWidth(line[i] ?? ''))));
   return lines
     .map((line) => line.map((cell, i) => pad(cell, widths[i] ?? 0, columns[i]?.align)).join(gap))
@@ -31,7 +37,8 @@ const nameWidthMax = 40;
 const wrappedWidthMin = 20;
 
 /** Aligned pairs, the texts wrapped to the width of the terminal, ending in a line feed. */
-export function renderPairs(pairs: readonly Pair[], width = Infinity, indent = ''): string {
+export function renderPairs(raw: readonly Pair[], width = Infinity, indent = ''): string {
+  const pairs = raw.map(([name, text]): Pair => [escapedLine(name), escapedLine(text)]);
   const names = pairs.map(([name]) => textWidth(name)).filter((one) => one <= nameWidthMax);
   const nameWidth = Math.max(0, ...names);
   const margin = indent + ' '.repeat(nameWidth) + gap;

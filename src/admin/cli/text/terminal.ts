@@ -5,10 +5,14 @@
  * - A reader that goes away (`themis scan | head`) is no error: the write throws PipeClosed, the
  *   command unwinds and closes what it opened, and the exit code is 0.
  * - Colours and bars only on a terminal, never with NO_COLOR, `--no-color` or TERM=dumb.
+ * - Control characters in text are escaped. Bytes reach a file or a pipe unchanged, and a terminal
+ *   as escaped text.
  */
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
+import { StringDecoder } from 'node:string_decoder';
 import { codeOf } from '../../../base/index.js';
+import { escapedStyledText, escapedText } from './escapes.js';
 import { createStyle, type Style } from './style.js';
 
 /**
@@ -27,8 +31,10 @@ export interface Terminal {
   write(data: string | Uint8Array): Promise<void>;
   /** Resolves when the system has the bytes: they arrive even if this process is then killed. */
   writeThrough(data: string | Uint8Array): Promise<void>;
-  /** Writes to stderr at once; for progress and errors. */
+  /** Writes to stderr at once; for notes and errors. */
   note(text: string): void;
+  /** Replaces the current line of stderr. Only if `noteColumns` is above 0. */
+  redraw(line: string): void;
 }
 
 /** The parts of a process that a terminal needs. */
@@ -38,20 +44,32 @@ export interface TerminalStreams {
   readonly env: Readonly<Record<string, string | undefined>>;
 }
 
+const clearLine = `\r${String.fromCharCode(27)}[2K`;
+
 export function createTerminal(streams: TerminalStreams, color: boolean): Terminal {
   const { stdout, stderr, env } = streams;
   const isDumb = env['TERM'] === 'dumb';
   const isTty = stdout.isTTY === true && !isDumb;
   const noColor = env['NO_COLOR'] !== undefined && env['NO_COLOR'] !== '';
+  const isColored = color && isTty && !noColor;
+  const escaped = isColored ? escapedStyledText : escapedText;
+  const decoder = new StringDecoder();
+  const shown = (data: string | Uint8Array): string | Uint8Array => {
+    if (typeof data === 'string') return decoder.end() + escaped(data);
+    return stdout.isTTY === true ? escapedText(decoder.write(data)) : data;
+  };
   return {
     isTty,
     columns: isTty ? Math.max(20, stdout.columns ?? 80) : Number.POSITIVE_INFINITY,
     noteColumns: stderr.isTTY === true && !isDumb ? Math.max(20, stderr.columns ?? 80) : 0,
-    style: createStyle(color && isTty && !noColor),
-    write: (data) => writeTo(stdout, data),
-    writeThrough: (data) => writeThroughTo(stdout, data),
+    style: createStyle(isColored),
+    write: (data) => writeTo(stdout, shown(data)),
+    writeThrough: (data) => writeThroughTo(stdout, shown(data)),
     note(text) {
-      stderr.write(text);
+      stderr.write(escaped(text));
+    },
+    redraw(line) {
+      stderr.write(clearLine + escaped(line));
     },
   };
 }
