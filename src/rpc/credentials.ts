@@ -1,12 +1,13 @@
 /**
  * TLS by a folder of certificates: version 1.3 alone, with a certificate of both sides. New
- * connections follow replaced files; those of a revoked certificate end at once.
+ * connections follow replaced files; open ones end when their peer is no longer acceptable.
  */
 import { X509Certificate } from 'node:crypto';
 import {
   type ConnectionOptions,
   createSecureContext,
-  type SecureContextOptions,
+  type DetailedPeerCertificate,
+  type PeerCertificate,
   type Server,
   TLSSocket,
   type TlsOptions,
@@ -14,12 +15,19 @@ import {
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ByteSocket, Clock } from '../io/index.js';
-import { type CertificateFolder, identityText, mayCall, rolesFor } from '../security/index.js';
+import {
+  type CertificateFolder,
+  type Chain,
+  identityText,
+  mayCall,
+  rolesFor,
+  tlsContextOf,
+} from '../security/index.js';
 import type { Peer } from './server-stream.js';
 
 export type Certificates = Pick<
   CertificateFolder,
-  'material' | 'identify' | 'isRevoked' | 'onChange'
+  'material' | 'identify' | 'admit' | 'isKnown' | 'onChange'
 >;
 
 /** For connections to nodes. */
@@ -27,11 +35,11 @@ export type ClientTls = Pick<ConnectionOptions, 'secureContext' | 'checkServerId
 
 export function clientTls(certificates: Certificates): ClientTls {
   return {
-    secureContext: createSecureContext(contextOf(certificates)),
+    secureContext: createSecureContext(tlsContextOf(certificates.material)),
     // Host names are ignored: the certificate identifies the server, which must be a node.
-    checkServerIdentity: (_, { raw }) => {
+    checkServerIdentity: (_, server) => {
       try {
-        if (certificates.identify(new X509Certificate(raw)).kind === 'node') return undefined;
+        if (certificates.identify(linkedChain(server)).identity.kind === 'node') return undefined;
         const message = 'The server has the certificate of a client, not of a node.';
         return new ThemisError('THEMIS_UNAUTHENTICATED', message);
       } catch (error) {
@@ -41,11 +49,13 @@ export function clientTls(certificates: Certificates): ClientTls {
   };
 }
 
+/** Each connection must go through `certifiedPeer`, which refuses those that TLS did not verify. */
 export function serverTls(certificates: Certificates): TlsOptions {
   return {
-    ...contextOf(certificates),
+    ...tlsContextOf(certificates.material),
     requestCert: true,
-    rejectUnauthorized: true,
+    // Node would close the connection without an alert, and the client would not learn why.
+    rejectUnauthorized: false,
     handshakeTimeout: limits.rpcHandshakeMs,
   };
 }
@@ -55,7 +65,7 @@ interface SocketOwner {
 }
 
 /**
- * Calls back for each connection whose peer's certificate is revoked. Returns a function that
+ * Calls back for each connection whose peer's certificate is refused. Returns a function that
  * unsubscribes.
  */
 export function followRevocations<C extends SocketOwner>(
@@ -65,8 +75,13 @@ export function followRevocations<C extends SocketOwner>(
 ): () => void {
   return certificates.onChange(() => {
     for (const connection of connections) {
-      const serial = certificateOf(connection.socket)?.serialNumber;
-      if (serial !== undefined && certificates.isRevoked(serial)) revoked(connection);
+      const { socket } = connection;
+      const peer = socket instanceof TLSSocket ? socket.getPeerCertificate(true) : null;
+      try {
+        if (peer?.raw !== undefined) certificates.identify(linkedChain(peer));
+      } catch {
+        revoked(connection);
+      }
     }
   });
 }
@@ -79,12 +94,13 @@ export function followCertificates(
   certificates: Certificates,
   server: Pick<Server, 'setSecureContext'>,
 ): () => void {
-  return certificates.onChange(() => server.setSecureContext(contextOf(certificates)));
+  return certificates.onChange(() => server.setSecureContext(tlsContextOf(certificates.material)));
 }
 
 /**
- * The peer of a connection that TLS has accepted. `onExpired` is called when a call starts after
- * the certificate has expired, so that the connection accepts no further calls.
+ * The peer of a connection whose handshake has ended. A stranger's connection is closed at once. A
+ * refused peer of a known CA keeps it, and each call fails with the reason. `onExpired` is called
+ * when a call starts after the certificate has expired.
  */
 export function certifiedPeer(
   socket: ByteSocket,
@@ -92,18 +108,13 @@ export function certifiedPeer(
   clock: Clock,
   onExpired: () => void,
 ): Pick<Peer, 'name' | 'authorize'> {
-  const certificate = certificateOf(socket);
   try {
-    if (certificate === null) {
-      throw new ThemisError('THEMIS_UNAUTHENTICATED', 'The connection has no certificate.');
-    }
-    const identity = certificates.identify(certificate);
+    const { identity, expiresMs } = admitClient(socket, certificates);
     const name = identityText(identity);
-    const endMs = Date.parse(certificate.validTo);
     return {
       name,
       authorize(method) {
-        if (clock.wallMs() >= endMs) onExpired();
+        if (clock.wallMs() >= expiresMs) onExpired();
         if (mayCall(identity, method)) return;
         const needed = rolesFor(method).join(' and ');
         const advice = needed === '' ? '' : `; it needs a certificate with the role ${needed}`;
@@ -112,7 +123,6 @@ export function certifiedPeer(
       },
     };
   } catch (error) {
-    // Refuses the calls rather than the connection, so that the client gets the reason.
     return {
       name: null,
       authorize() {
@@ -122,13 +132,51 @@ export function certifiedPeer(
   }
 }
 
-function contextOf({ material }: Certificates): SecureContextOptions {
-  const { ca, certificate, key } = material;
-  // Always set: a server resets its minimum version when it gets a new context.
-  return { ca, cert: certificate, key, minVersion: 'TLSv1.3' };
+/** Throws THEMIS_UNAUTHENTICATED unless both TLS and the folder accept the client. */
+function admitClient(socket: ByteSocket, certificates: Certificates) {
+  const presented = socket instanceof TLSSocket ? presentedByClient(socket) : null;
+  if (!(socket instanceof TLSSocket) || presented === null) throw stranger(socket);
+  if (!socket.authorized) {
+    if (!certificates.isKnown(presented)) throw stranger(socket);
+    // Throws a more exact reason, if it has one.
+    certificates.identify(presented);
+    const why = `is refused by TLS (${socket.authorizationError})`;
+    const message = `Certificate ${presented[0].serialNumber} ${why}; "themis cert show" checks it.`;
+    throw new ThemisError('THEMIS_UNAUTHENTICATED', message);
+  }
+  const admitted = certificates.admit(presented, () => socket.destroy());
+  socket.once('close', admitted.release);
+  return admitted;
 }
 
-function certificateOf(socket: ByteSocket): X509Certificate | null {
-  const certificate = socket instanceof TLSSocket ? socket.getPeerX509Certificate() : undefined;
-  return certificate instanceof X509Certificate ? certificate : null;
+function stranger(socket: ByteSocket): ThemisError {
+  socket.destroy();
+  return new ThemisError('THEMIS_UNAUTHENTICATED', 'The client has no certificate of a known CA.');
+}
+
+/** Null for none. Not for a client's socket: `getPeerX509Certificate` empties the chain there. */
+function presentedByClient(socket: TLSSocket): Chain | null {
+  const peer: PeerCertificate | null = socket.getPeerCertificate(true);
+  if (peer?.raw === undefined) return null;
+  const [own, ...issuers] = linkedChain(peer);
+  // The linked chain may lack intermediates that were sent out of order.
+  let sent = socket.getPeerX509Certificate()?.issuerCertificate;
+  for (let count = 0; sent !== undefined && count < limits.certificatesInFileMax; count += 1) {
+    const { raw } = sent;
+    if (!issuers.some((issuer) => issuer.raw.equals(raw))) issuers.push(sent);
+    sent = sent.issuerCertificate;
+  }
+  return [own, ...issuers];
+}
+
+/** Node links each certificate to its issuer, and a root to itself. */
+function linkedChain(peer: PeerCertificate & Partial<DetailedPeerCertificate>): Chain {
+  const issuers = new Set<DetailedPeerCertificate>();
+  let next = peer.issuerCertificate;
+  while (next !== undefined && !issuers.has(next) && issuers.size < limits.certificatesInFileMax) {
+    issuers.add(next);
+    next = next.issuerCertificate;
+  }
+  const parsed = ({ raw }: PeerCertificate): X509Certificate => new X509Certificate(raw);
+  return [parsed(peer), ...[...issuers].map(parsed)];
 }

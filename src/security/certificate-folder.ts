@@ -1,42 +1,53 @@
 /**
- * A folder of certificates: `ca.crt`, `node.crt` and `node.key` (or `client.crt`, `client.key`),
- * and `revoked`. It is reread every few seconds, so certificates are replaced without a restart,
- * whether files are copied, renamed, or symlinked as in a Kubernetes secret.
+ * A folder of certificates (folder-files.ts). It is reread every few seconds, so certificates are
+ * replaced without a restart, whether files are copied, renamed, or symlinked as in a Kubernetes
+ * secret.
  *
  * Invariants:
- * - The certificates in use were valid when they were read. Broken files change nothing and are
+ * - The certificate in use was valid when it was read. A broken file changes nothing and is
  *   reported.
- * - New revocations count at once, even while another file of the folder is broken.
+ * - A broken file does not hold back the others: revocations count at once, and changes of the CAs
+ *   or identities one poll later.
  */
-import type { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
-import { decodeFileText, isThemisError, messageOf, ThemisError } from '../base/index.js';
+import { isThemisError, messageOf, type ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { BackgroundFiles, Clock, TimerHandle, Timers } from '../io/index.js';
-import { type CertificateIdentity, identityOf, identityText } from './identity.js';
-import { type Material, type PemFile, readMaterial } from './material.js';
+import type { Clock, TimerHandle, Timers } from '../io/index.js';
+import { Authorities, type Chain, subjectText } from './authorities.js';
+import { type FolderPlace, optionalFile, readOwnFiles, readTrustFiles } from './folder-files.js';
+import { IdentityMap } from './identity-map.js';
+import { type Material, readMaterial, readTrust, type Trust } from './material.js';
+import { checkPeer, type VerifiedPeer } from './peer-check.js';
+import { type PeerLost, PeerWatch } from './peer-watch.js';
+import { invalidFile, type TextFile } from './pem-file.js';
 import { RevokedList } from './revoked-list.js';
 
-export interface CertificateFolderOptions {
-  readonly path: string;
-  /** Whose certificate this process presents: `node.crt` or `client.crt`. */
-  readonly kind: CertificateIdentity['kind'];
-  readonly files: BackgroundFiles;
+export interface CertificateFolderOptions extends FolderPlace {
   readonly clock: Clock;
   readonly timers: Timers;
 }
 
-type MaterialPart = 'ca' | 'certificate' | 'key';
+interface Adopted {
+  readonly trust: Trust;
+  readonly material: Material;
+  /** The contents that both were read from; null if they are of different reads. */
+  readonly contents: string | null;
+}
+
+/** Earlier contents of `ca.crt` whose peers still get a reason with their refusal. */
+const formerAuthoritiesMax = 4;
 
 export class CertificateFolder {
   readonly #options: CertificateFolderOptions;
   readonly #revoked: RevokedList;
   readonly #listeners = new Set<() => void>();
+  readonly #peers = new PeerWatch((presented) => this.identify(presented));
   readonly #timer: TimerHandle;
-  #material: Material;
+  #adopted: Adopted;
+  #formerAuthorities: readonly Authorities[] = [];
   /** The node that the certificate must name, once this process has a node number. */
   #nodeNumber: number | null = null;
-  /** Files that were refused once; files that are replaced one by one do not match for a moment. */
+  /** Why the last read was refused; files that are replaced one by one mismatch for a moment. */
   #refusedOnce: string | null = null;
   #failure: ThemisError | null = null;
   #reading: Promise<void> | null = null;
@@ -45,21 +56,29 @@ export class CertificateFolder {
   static async open(options: CertificateFolderOptions): Promise<CertificateFolder> {
     const revoked = new RevokedList();
     await updateRevoked(options, revoked);
-    const material = readMaterial(await readParts(options), options.kind, options.clock.wallMs());
-    return new CertificateFolder(options, revoked, material);
+    if (revoked.failure !== null) throw revoked.failure;
+    const files = { ...(await readTrustFiles(options)), ...(await readOwnFiles(options)) };
+    const trust = readTrust(files);
+    const material = await readMaterial(files, trust, options.kind, options.clock.wallMs());
+    const contents = JSON.stringify(files);
+    return new CertificateFolder(options, revoked, { trust, material, contents });
   }
 
-  private constructor(options: CertificateFolderOptions, revoked: RevokedList, material: Material) {
+  private constructor(options: CertificateFolderOptions, revoked: RevokedList, adopted: Adopted) {
     this.#options = options;
     this.#revoked = revoked;
-    this.#material = material;
-    this.#check(material);
-    this.#timer = options.timers.every(limits.certificatePollMs, () => void this.refresh());
+    this.#adopted = adopted;
+    this.#check(adopted.material);
+    this.#timer = options.timers.every(limits.certificatePollMs, () => {
+      // Not after the read: a file system that hangs must not keep expired peers connected.
+      this.#peers.checkExpired(options.clock.wallMs());
+      void this.refresh();
+    });
   }
 
   /** The same object until certificates are replaced. */
   get material(): Material {
-    return this.#material;
+    return this.#adopted.material;
   }
 
   /**
@@ -70,7 +89,7 @@ export class CertificateFolder {
     const before = this.#nodeNumber;
     this.#nodeNumber = number;
     try {
-      this.#check(this.#material);
+      this.#check(this.material);
     } catch (error) {
       this.#nodeNumber = before;
       throw error;
@@ -78,21 +97,29 @@ export class CertificateFolder {
   }
 
   /**
-   * Identifies a peer by a certificate that TLS has verified. Throws THEMIS_UNAUTHENTICATED if it
-   * is revoked, has no identity, or belongs to another cluster.
+   * Identifies a peer by the certificates of a handshake. Throws THEMIS_UNAUTHENTICATED with the
+   * reason if they are not acceptable now. TLS must have verified them as well.
    */
-  identify(certificate: X509Certificate): CertificateIdentity {
-    const serial = certificate.serialNumber;
-    if (this.isRevoked(serial)) throw unauthenticated(`Certificate ${serial} is revoked`);
-    const identity = identityOf(certificate);
-    if (identity === null) throw unauthenticated(`Certificate ${serial} names no node or client`);
-    const { cluster } = this.#material.identity;
-    if (identity.cluster === cluster) return identity;
-    throw unauthenticated(`The certificate of ${identityText(identity)} is not of ${cluster}`);
+  identify(presented: Chain): VerifiedPeer {
+    const { trust, material: own } = this.#adopted;
+    const nowMs = this.#options.clock.wallMs();
+    return checkPeer(presented, { trust, revoked: this.#revoked, own, nowMs });
   }
 
-  isRevoked(serial: string): boolean {
-    return this.#revoked.has(serial);
+  /**
+   * As `identify`, and calls `lost` when the peer is no longer acceptable as the same identity,
+   * until `release` is called.
+   */
+  admit(presented: Chain, lost: PeerLost): VerifiedPeer & { readonly release: () => void } {
+    const verified = this.identify(presented);
+    return { ...verified, release: this.#peers.add(presented, verified, lost) };
+  }
+
+  /** Whether a CA signed the certificates that this process trusts or trusted recently. */
+  isKnown(presented: Chain): boolean {
+    const nowMs = this.#options.clock.wallMs();
+    const all = [this.#adopted.trust.authorities, ...this.#formerAuthorities];
+    return all.some((authorities) => authorities.chainOf(presented, nowMs) !== null);
   }
 
   /** Calls back after certificates or revocations changed; returns a function that unsubscribes. */
@@ -103,17 +130,15 @@ export class CertificateFolder {
 
   /** Until the certificate in use, or a CA above it, expires; negative after that. */
   expirySeconds(): number {
-    return (this.#material.expiresMs - this.#options.clock.wallMs()) / 1000;
+    return (this.material.expiresMs - this.#options.clock.wallMs()) / 1000;
   }
 
   /** Problems that need an operator, as sentences. */
   findings(): string[] {
-    const findings: string[] = [];
-    if (this.#failure !== null) {
-      findings.push(`${this.#failure.message} The files read before stay in use.`);
-    }
+    const failures = [this.#revoked.failure, this.#failure].filter((failure) => failure !== null);
+    const findings = failures.map(({ message }) => `${message} The files read before stay in use.`);
     const seconds = this.expirySeconds();
-    const path = this.#pathOf('certificate');
+    const { path } = this.material;
     if (seconds <= 0) findings.push(`${path} has expired; issue it again.`);
     else if (seconds * 1000 <= limits.certificateWarningMs) {
       const hours = Math.floor(seconds / 3600);
@@ -137,102 +162,102 @@ export class CertificateFolder {
   }
 
   async #read(): Promise<void> {
-    let isChanged = false;
     let failure: ThemisError | null = null;
-    for (const step of [() => updateRevoked(this.#options, this.#revoked), () => this.#replace()]) {
-      try {
-        isChanged = (await step()) || isChanged;
-      } catch (error) {
-        failure ??= asFailure(error, this.#options.path);
+    try {
+      if (await updateRevoked(this.#options, this.#revoked)) this.#changed();
+    } catch (error) {
+      failure = asFailure(error, this.#options.path);
+    }
+    try {
+      await this.#replace();
+      this.#refusedOnce = null;
+    } catch (error) {
+      const refusal = asFailure(error, this.#options.path);
+      if (refusal.message === this.#refusedOnce) {
+        failure ??= refusal;
+        await this.#replaceTrust();
       }
+      this.#refusedOnce = refusal.message;
     }
     this.#failure = failure;
-    if (isChanged) for (const listener of this.#listeners) listener();
   }
 
-  async #replace(): Promise<boolean> {
-    const parts = await readParts(this.#options);
-    const { ca, certificate, key } = this.#material;
-    const isSame =
-      parts.ca.text === ca && parts.certificate.text === certificate && parts.key.text === key;
-    try {
-      const { kind, clock } = this.#options;
-      const material = isSame ? this.#material : readMaterial(parts, kind, clock.wallMs());
-      this.#check(material);
-      this.#material = material;
-      this.#refusedOnce = null;
-      return !isSame;
-    } catch (error) {
-      const texts = parts.ca.text + parts.certificate.text + parts.key.text;
-      const isSettled = isSame || texts === this.#refusedOnce;
-      this.#refusedOnce = texts;
-      if (isSettled) throw error;
-      return false;
+  /** Adopts all files, or none. */
+  async #replace(): Promise<void> {
+    const { kind, clock } = this.#options;
+    const place = this.#options;
+    const files = { ...(await readTrustFiles(place)), ...(await readOwnFiles(place)) };
+    const contents = JSON.stringify(files);
+    if (contents === this.#adopted.contents) {
+      this.#check(this.material);
+      return;
     }
+    const trust = readTrust(files);
+    const material = await readMaterial(files, trust, kind, clock.wallMs());
+    this.#check(material);
+    this.#adopt({ trust, material, contents });
+  }
+
+  /** Adopts `ca.crt` and `identities` each by itself, while the folder as a whole is refused. */
+  async #replaceTrust(): Promise<void> {
+    const { trust, material } = this.#adopted;
+    const read = async <T>(name: string, parse: (file: TextFile) => T): Promise<T | null> => {
+      try {
+        return parse((await optionalFile(this.#options, name)) ?? { path: name, text: '' });
+      } catch {
+        return null; // The refusal of the whole folder is reported.
+      }
+    };
+    const authorities = (await read('ca.crt', (ca) => new Authorities(ca))) ?? trust.authorities;
+    const identities =
+      (await read('identities', (file) => new IdentityMap(file))) ?? trust.identities;
+    const ca = authorities.pem;
+    if (ca === material.ca && identities.text === trust.identities.text) return;
+    const next = { trust: { authorities, identities }, material: { ...material, ca } };
+    this.#adopt({ ...next, contents: null });
+  }
+
+  #adopt(next: Adopted): void {
+    if (next.material.ca !== this.material.ca) {
+      const former = [this.#adopted.trust.authorities, ...this.#formerAuthorities];
+      this.#formerAuthorities = former.slice(0, formerAuthoritiesMax);
+    }
+    this.#adopted = next;
+    this.#changed();
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
+    this.#peers.checkAll();
   }
 
   /** Checks that a valid certificate may also be used by this process. */
-  #check({ identity, serial }: Material): void {
-    const path = this.#pathOf('certificate');
-    const { cluster } = this.#material.identity;
-    if (this.#revoked.has(serial)) throw invalid(`${path} is revoked; issue another`);
+  #check(material: Material): void {
+    const { identity, chain } = material;
+    const { cluster } = this.material.identity;
+    const lost = chain.find((link) => this.#revoked.has(link));
+    if (lost === chain[0]) throw invalidFile(material, 'is revoked; issue another');
+    if (lost !== undefined) {
+      const ca = `${subjectText(lost)}, whose serial number ${lost.serialNumber} is revoked`;
+      throw invalidFile(material, `depends on the CA ${ca}; issue another with another CA`);
+    }
     if (identity.cluster !== cluster) {
-      throw invalid(`${path} is of the cluster ${identity.cluster}, not ${cluster}; issue another`);
+      const why = `is of the cluster ${identity.cluster}, not ${cluster}; issue another`;
+      throw invalidFile(material, why);
     }
     if (this.#nodeNumber === null) return;
     if (identity.kind === 'node' && identity.numbers.has(this.#nodeNumber)) return;
     const uri = `urn:themis:node:${cluster}:${this.#nodeNumber}`;
-    throw invalid(`${path} does not name this node; issue one with the URI ${uri}`);
-  }
-
-  #pathOf(part: MaterialPart): string {
-    return pathOf(this.#options, part);
+    throw invalidFile(material, `does not name this node; issue one with the URI ${uri}`);
   }
 }
 
-function pathOf({ path, kind }: CertificateFolderOptions, part: MaterialPart): string {
-  if (part === 'ca') return join(path, 'ca.crt');
-  return join(path, part === 'key' ? `${kind}.key` : `${kind}.crt`);
-}
-
-async function readParts(
-  options: CertificateFolderOptions,
-): Promise<Readonly<Record<MaterialPart, PemFile>>> {
-  const read = async (part: MaterialPart): Promise<PemFile> => {
-    const path = pathOf(options, part);
-    const text = await readText(options.files, path);
-    if (text === null) throw invalid(`${path} is missing; "themis cert" issues certificates`);
-    return { path, text };
-  };
-  return { ca: await read('ca'), certificate: await read('certificate'), key: await read('key') };
-}
-
-async function updateRevoked(
-  { path, files }: CertificateFolderOptions,
-  revoked: RevokedList,
-): Promise<boolean> {
-  const file = join(path, 'revoked');
-  return revoked.update(file, await readText(files, file));
-}
-
-async function readText(files: BackgroundFiles, path: string): Promise<string | null> {
-  try {
-    const bytes = await files.read(path, limits.certificateFileBytesMax);
-    return bytes === null ? null : decodeFileText(bytes);
-  } catch (error) {
-    throw invalid(`${path} cannot be read (${messageOf(error)}); correct that`, error);
-  }
+async function updateRevoked(place: FolderPlace, revoked: RevokedList): Promise<boolean> {
+  const file = await optionalFile(place, 'revoked');
+  return revoked.update(join(place.path, 'revoked'), file?.text ?? null);
 }
 
 function asFailure(error: unknown, path: string): ThemisError {
   if (isThemisError(error)) return error;
-  return invalid(`${path} cannot be used (${messageOf(error)})`, error);
-}
-
-function invalid(why: string, cause?: unknown): ThemisError {
-  return new ThemisError('THEMIS_CERTIFICATE_INVALID', `${why}.`, cause);
-}
-
-function unauthenticated(why: string): ThemisError {
-  return new ThemisError('THEMIS_UNAUTHENTICATED', `${why}; issue another with "themis cert".`);
+  return invalidFile({ path }, `cannot be used (${messageOf(error)})`, error);
 }

@@ -5,7 +5,7 @@
  *   urn:themis:client:<cluster>:<name>    a client, and its roles:
  *   urn:themis:role:<read|write|admin>
  *
- * Common names, host names and addresses do not identify a peer.
+ * Common names and addresses never identify a peer; other names do if identity-map.ts maps them.
  */
 import type { X509Certificate } from 'node:crypto';
 
@@ -37,8 +37,16 @@ const nodeNumber = /^[1-9][0-9]{0,8}$/;
 
 /** Null for a certificate that names no node and no client, or more than one party. */
 export function identityOf(certificate: X509Certificate): CertificateIdentity | null {
-  const uris = subjectUris(certificate.subjectAltName ?? '');
-  if (uris === null) return null;
+  return identityIn(subjectNamesOf(certificate).uris);
+}
+
+/** Whether the URI is meant to name a node or a client, even if it is malformed. */
+export function isPartyUri(uri: string): boolean {
+  return /^urn:themis:(?:node|client):/.test(uri);
+}
+
+/** Null for URIs that name no node and no client, or more than one party. */
+export function identityIn(uris: readonly string[]): CertificateIdentity | null {
   const parties = uris.flatMap((uri) => {
     const [, kind, cluster = '', name = ''] = identityUri.exec(uri) ?? [];
     return kind === undefined ? [] : [{ kind, cluster, name }];
@@ -79,17 +87,23 @@ function rangesText(numbers: readonly number[]): string {
   return ranges.map(([first, last]) => (first === last ? first : `${first}-${last}`)).join(', ');
 }
 
-/** Null if the text is not in Node's format: a name must never be read from inside another. */
-function subjectUris(text: string): string[] | null {
+/** None if Node prints them in an unknown form: a name must never be read from inside another. */
+export function subjectNamesOf({ subjectAltName: text = '' }: X509Certificate): {
+  readonly uris: readonly string[];
+  readonly hosts: readonly string[];
+} {
   const uris: string[] = [];
+  const hosts: string[] = [];
   subjectName.lastIndex = 0;
   for (let at = 0; at < text.length; at = subjectName.lastIndex) {
     const found = subjectName.exec(text);
-    if (found === null) return null;
+    if (found === null) return { uris: [], hosts: [] };
     const [, kind, value = ''] = found;
-    if (kind === 'URI' && !value.startsWith('"')) uris.push(value);
+    if (value.startsWith('"')) continue;
+    if (kind === 'URI') uris.push(value);
+    if (kind === 'DNS') hosts.push(value);
   }
-  return uris;
+  return { uris, hosts };
 }
 
 function rolesIn(uris: readonly string[]): Set<Role> {

@@ -3,12 +3,13 @@
  *
  * Invariants:
  * - Nothing fails open: an unreadable file, an unknown name or method is a refusal.
- * - An identity comes from URIs in a certificate that TLS has verified, and from nothing else.
+ * - An identity comes from the names in a certificate that TLS has verified, and from nothing else.
  * - Certificates and revocations change while connections are open; broken files are never adopted.
  *
  * May import: base, config, io, telemetry.
  */
 export { type AuditEntry, AuditLog } from './audit-log.js';
+export { Authorities, type Chain, endOf, isRoot } from './authorities.js';
 export { CertificateFolder } from './certificate-folder.js';
 export {
   type CertificateIdentity,
@@ -18,4 +19,7 @@ export {
   roles,
   urisOf,
 } from './identity.js';
+export { type HolderKind, tlsContextOf } from './material.js';
 export { isAdministrative, mayCall, rolesFor } from './methods.js';
+export { certificatesIn } from './pem-file.js';
+export { revocationIn } from './revoked-list.js';

@@ -2,21 +2,29 @@
  * Certificate, key and authorities for TLS, validated together when they are read. Anything that a
  * peer would refuse in a handshake is refused here, with the name of the file.
  */
-import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { createSecureContext } from 'node:tls';
-import { messageOf, ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { type CertificateIdentity, identityOf } from './identity.js';
-
-export interface PemFile {
-  readonly path: string;
-  readonly text: string;
-}
+import { constants } from 'node:crypto';
+import type { SecureContextOptions } from 'node:tls';
+import { Authorities, type Chain, endOf, issuerText, startOf, subjectText } from './authorities.js';
+import type { CertificateIdentity } from './identity.js';
+import { IdentityMap } from './identity-map.js';
+import { certificatesIn, invalidFile, privateKeyIn, type TextFile } from './pem-file.js';
+import { trialHandshake } from './trial-handshake.js';
 
 export interface MaterialFiles {
-  readonly ca: PemFile;
-  readonly certificate: PemFile;
-  readonly key: PemFile;
+  readonly ca: TextFile;
+  /** Empty if the folder has none. */
+  readonly identities: TextFile;
+  readonly certificate: TextFile;
+  readonly key: TextFile;
+}
+
+/** The holder that a certificate must name; `any` accepts both. */
+export type HolderKind = CertificateIdentity['kind'] | 'any';
+
+/** The peers that a process accepts. */
+export interface Trust {
+  readonly authorities: Authorities;
+  readonly identities: IdentityMap;
 }
 
 export interface Material {
@@ -24,123 +32,98 @@ export interface Material {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
+  /** Of the certificate's file. */
+  readonly path: string;
+  readonly chain: Chain;
   readonly identity: CertificateIdentity;
   readonly serial: string;
   /** Milliseconds since 1970: the earliest expiry in the chain. */
   readonly expiresMs: number;
 }
 
-const pemCertificate = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g;
+/** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
+export function readTrust({ ca, identities }: Pick<MaterialFiles, 'ca' | 'identities'>): Trust {
+  return { authorities: new Authorities(ca), identities: new IdentityMap(identities) };
+}
 
 /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
-export function readMaterial(
+export async function readMaterial(
   files: MaterialFiles,
-  kind: CertificateIdentity['kind'],
+  trust: Trust,
+  kind: HolderKind,
   nowMs: number,
-) {
-  const { ca, certificate, key } = files;
-  const authorities = certificatesIn(ca);
-  for (const authority of authorities) {
-    if (!authority.ca) throw invalid(ca, `holds ${subjectText(authority)}, which is no CA`);
-  }
-  const [own, ...intermediates] = certificatesIn(certificate);
+): Promise<Material> {
+  const { certificate, key } = files;
+  const listed = certificatesIn(certificate);
+  const [own] = listed;
   if (!own.checkPrivateKey(privateKeyIn(key))) {
-    throw invalid(key, `does not belong to ${certificate.path}; copy both from one issue`);
+    throw invalidFile(key, `does not belong to ${certificate.path}; copy both from one issue`);
   }
-  const chain = chainOf(own, intermediates, authorities);
-  if (chain === null) {
-    throw invalid(certificate, `was not issued by a CA in ${ca.path}; add that CA, or issue again`);
+  const chain = validChain(files, trust.authorities, listed, nowMs);
+  const identity = trust.identities.identityOf(own);
+  if (identity === null || (kind !== 'any' && identity.kind !== kind)) {
+    throw invalidFile(certificate, identityAdvice(kind, files.identities));
   }
-  for (const link of chain) {
-    const file = authorities.includes(link) ? ca : certificate;
-    if (startOf(link) > nowMs) {
-      throw invalid(file, `is not valid before ${link.validFrom}; check this machine's clock`);
-    }
-    if (endOf(link) <= nowMs) throw invalid(file, `expired on ${link.validTo}; issue it again`);
-  }
-  const identity = identityOf(own);
-  if (identity?.kind !== kind) {
-    const uri = `urn:themis:${kind}:CLUSTER:${kind === 'node' ? 'NUMBER' : 'NAME'}`;
-    throw invalid(certificate, `names no ${kind}; issue it with the URI ${uri} as a subject name`);
-  }
+  // The issuers in order, then the file's other certificates, which lead to other peers' CAs.
+  const sent = [...chain.slice(0, -1), ...listed].map(String);
   const material: Material = {
-    ca: ca.text,
-    certificate: certificate.text,
+    ca: trust.authorities.pem,
+    certificate: [...new Set(sent)].join(''),
     key: key.text,
+    path: certificate.path,
+    chain,
     identity,
     serial: own.serialNumber,
     expiresMs: Math.min(...chain.map(endOf)),
   };
-  checkForTls(material, certificate);
-  return material;
+  const refusal = await trialHandshake(tlsContextOf(material), identity.kind);
+  if (refusal === null) return material;
+  throw invalidFile(certificate, `is refused by TLS: ${refusal}; issue another`);
 }
 
-/** OpenSSL has rules of its own, such as the shortest key. */
-function checkForTls({ ca, certificate, key }: Material, file: PemFile): void {
-  try {
-    createSecureContext({ ca, cert: certificate, key });
-  } catch (error) {
-    throw invalid(file, `is refused by TLS (${messageOf(error)}); issue another`, error);
+/** Complete: a server resets every setting that a new context lacks. */
+export function tlsContextOf({
+  ca,
+  certificate,
+  key,
+}: Pick<Material, 'ca' | 'certificate' | 'key'>): SecureContextOptions {
+  // A resumed session presents no intermediates, so their revocation could not be checked.
+  const secureOptions = constants.SSL_OP_NO_TICKET;
+  return { ca, cert: certificate, key, minVersion: 'TLSv1.3', secureOptions };
+}
+
+function validChain(
+  { ca, certificate }: MaterialFiles,
+  authorities: Authorities,
+  listed: Chain,
+  nowMs: number,
+): Chain {
+  const chain = authorities.chainOf(listed, nowMs);
+  if (chain === null) {
+    const advice = `add its issuer ${issuerText(listed[0])} to one of the two, or issue again`;
+    throw invalidFile(certificate, `was not issued by a CA in ${ca.path}; ${advice}`);
   }
-}
-
-function certificatesIn(file: PemFile): [X509Certificate, ...X509Certificate[]] {
-  const blocks = file.text.match(pemCertificate) ?? [];
-  if (blocks.length > limits.certificatesInFileMax) {
-    throw invalid(file, `holds more than ${limits.certificatesInFileMax} certificates`);
+  for (const link of chain) {
+    const file = authorities.certificates.includes(link) ? ca : certificate;
+    const which = link === chain[0] ? '' : ` (the CA ${subjectText(link)})`;
+    if (startOf(link) > nowMs) {
+      const advice = "check this machine's clock";
+      throw invalidFile(file, `is not valid before ${link.validFrom}${which}; ${advice}`);
+    }
+    if (endOf(link) <= nowMs) {
+      throw invalidFile(file, `expired on ${link.validTo}${which}; issue it again`);
+    }
   }
-  try {
-    const [first, ...rest] = blocks.map((block) => new X509Certificate(block));
-    if (first !== undefined) return [first, ...rest];
-  } catch (error) {
-    throw invalid(file, `cannot be read as a certificate (${messageOf(error)})`, error);
-  }
-  throw invalid(file, 'holds no certificate in PEM');
+  return chain;
 }
 
-function privateKeyIn(file: PemFile): KeyObject {
-  if (file.text.includes('ENCRYPTED')) {
-    throw invalid(file, 'is encrypted; store it without a passphrase, readable by its owner alone');
-  }
-  try {
-    return createPrivateKey(file.text);
-  } catch (error) {
-    // The cause may quote the file.
-    throw invalid(file, 'holds no private key in PEM', error instanceof Error ? error.name : null);
-  }
-}
-
-/** From the certificate to an authority; null when a signature is missing or wrong. */
-function chainOf(
-  own: X509Certificate,
-  intermediates: readonly X509Certificate[],
-  authorities: readonly X509Certificate[],
-): X509Certificate[] | null {
-  const chain = [own];
-  for (let last = own; ; ) {
-    const issuedLast = (issuer: X509Certificate): boolean =>
-      issuer.ca && last.checkIssued(issuer) && last.verify(issuer.publicKey);
-    const authority = authorities.find(issuedLast);
-    if (authority !== undefined) return [...chain, authority];
-    const next = intermediates.find((one) => !chain.includes(one) && issuedLast(one));
-    if (next === undefined) return null;
-    chain.push(next);
-    last = next;
-  }
-}
-
-function startOf(certificate: X509Certificate): number {
-  return Date.parse(certificate.validFrom);
-}
-
-function endOf(certificate: X509Certificate): number {
-  return Date.parse(certificate.validTo);
-}
-
-function subjectText(certificate: X509Certificate): string {
-  return JSON.stringify(certificate.subject ?? 'a certificate without a name');
-}
-
-function invalid({ path }: PemFile, why: string, cause?: unknown): ThemisError {
-  return new ThemisError('THEMIS_CERTIFICATE_INVALID', `${path} ${why}.`, cause);
+function identityAdvice(kind: HolderKind, identities: TextFile): string {
+  const uris = {
+    node: 'urn:themis:node:CLUSTER:NUMBER',
+    client: 'urn:themis:client:CLUSTER:NAME',
+  };
+  const holder = kind === 'any' ? 'node or client' : kind;
+  const uri = kind === 'any' ? `${uris.node} or ${uris.client}` : uris[kind];
+  const mapping = `or map one of its names to that in ${identities.path}`;
+  return `names no ${holder}; issue it with the URI ${uri} as a subject name, ${mapping}`;
 }

@@ -73,11 +73,12 @@ async function failure(promise: Promise<unknown>): Promise<string> {
 /** Of a client that trusts every server, so that the server has to refuse it. */
 function trusting(identity: CertificateIdentity, changes = {}, issuer = authority): Certificates {
   const issued = issueFor(identity, changes, issuer);
-  const material = { ...issued, ca: bothCas, identity, serial: '', expiresMs: 0 };
+  const verified = { identity: node(1), expiresMs: Number.POSITIVE_INFINITY };
   return {
-    material,
-    identify: () => node(1),
-    isRevoked: () => false,
+    material: { ...serverFolder.material, ...issued, ca: bothCas },
+    identify: () => verified,
+    admit: () => ({ ...verified, release: () => undefined }),
+    isKnown: () => true,
     onChange: () => () => undefined,
   };
 }
@@ -100,7 +101,7 @@ test('clients call what their roles allow, and nodes everything', async () => {
 test('clients that a server refuses, and what they get', async () => {
   const refused: readonly [why: string, own: Certificates, expected: RegExp][] = [
     ['another CA', trusting(web, {}, stranger), /^THEMIS_UNAVAILABLE/],
-    ['expired', trusting(web, { endMs: nowMs - 1000 }), /^THEMIS_UNAVAILABLE/],
+    ['expired', trusting(web, { endMs: nowMs - 1000 }), /^THEMIS_UNAUTHENTICATED .* expired on/],
     ['no name', trusting(web, { uris: [] }), /^THEMIS_UNAUTHENTICATED .* names no node or client/],
     [
       'another cluster',
@@ -175,7 +176,7 @@ test('a certificate and TLS 1.3 are required, also after certificates were repla
     for (const round of ['at first', 'after a change']) {
       const old = { ...keyPair(issueFor(web)), maxVersion: 'TLSv1.2' } as const;
       assert.match(await handshake(server.port, old), /PROTOCOL_VERSION/, round);
-      assert.match(await handshake(server.port, {}), /CERTIFICATE_REQUIRED/, round);
+      assert.match(await handshake(server.port, {}), /^(ended|ECONNRESET)$/, round);
       folder.issue(issueFor(node(1)));
       await certificates.refresh();
     }
@@ -203,7 +204,6 @@ test('replacing certificates and the CA fails no call, and new connections use t
       () => [server, own].map((one) => one.write({ 'ca.crt': bothCas })),
       () => server.issue(issueFor(node(1), {}, stranger)),
       () => own.issue(issueFor(web, {}, stranger)),
-      () => [server, own].map((one) => one.write({ 'ca.crt': stranger.certificate })),
     ];
     for (const step of steps) {
       step();
@@ -214,10 +214,14 @@ test('replacing certificates and the CA fails no call, and new connections use t
     }
     isRunning = false;
     await Promise.all(load);
+    const ended = echo('');
+    for (const one of [server, own]) one.write({ 'ca.crt': stranger.certificate });
+    await Promise.all([serverSide.refresh(), clientSide.refresh()]);
+    assert.is(await ended, 'ended THEMIS_UNAVAILABLE', 'it began with certificates of the old CA');
+    await get(channel);
     assert.equal([...serverSide.findings(), ...clientSide.findings()], []);
-    const late = await open(trusting(web));
-    assert.match(await failure(get(late)), /^THEMIS_UNAVAILABLE/, 'the old CA is gone');
-    session.end();
+    const late = await failure(get(await open(trusting(web))));
+    assert.match(late, /^THEMIS_UNAUTHENTICATED .* does not lead to a CA in ca\.crt/);
   });
 });
 

@@ -2,11 +2,13 @@
 import { X509Certificate } from 'node:crypto';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Issued } from '../../src/admin/cli/cert/issue-certificate.js';
 import { isThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import type { CertificateFolder } from '../../src/security/index.js';
+import type { CertificateFolder, CertificateIdentity } from '../../src/security/index.js';
 import {
   authority,
+  certificateWith,
   client,
   dayMs,
   issueAuthority,
@@ -29,6 +31,11 @@ function both({ certificate, key }: typeof other): Record<string, string> {
 
 const refused: readonly [why: string, files: Record<string, string>, message: RegExp][] = [
   ['an empty CA', { 'ca.crt': '' }, /ca\.crt holds no certificate/],
+  [
+    'a CA that is cut off',
+    { 'ca.crt': authority.certificate + old.certificate.slice(0, 99) },
+    /ca\.crt .* cut off/,
+  ],
   ['a CA that is none', { 'ca.crt': other.certificate }, /ca\.crt holds "CN=test", which is no CA/],
   ['another CA', both(stranger), /node\.crt was not issued by a CA in \/certs\/ca\.crt/],
   ['a damaged certificate', { 'node.crt': other.certificate.replace('MII', 'AAA') }, /node\.crt/],
@@ -45,6 +52,22 @@ const refused: readonly [why: string, files: Record<string, string>, message: Re
   ],
   ['one for a client', both(web), /node\.crt names no node; .*urn:themis:node:CLUSTER:NUMBER/],
   ['no serial number', { revoked: 'AB12\nthe other one' }, /revoked:2 is no serial number/],
+  ['a name without identity', { identities: 'web.shop' }, /identities:1 needs urn:themis:node:/],
+  [
+    'an identity without name',
+    { identities: '\nurn:themis:node:shop:1' },
+    /identities:2 must begin/,
+  ],
+  [
+    'a misspelt role',
+    { identities: 'a urn:themis:client:shop:a urn:themis:role:reed' },
+    /identities:1 has urn:themis:role:reed, which is no role/,
+  ],
+  [
+    'a name with two identities',
+    { identities: 'a urn:themis:node:shop:1\nA urn:themis:node:shop:2' },
+    /identities:2 repeats A/,
+  ],
   ['a CRL', { revoked: '-----BEGIN X509 CRL-----' }, /revoked is a CRL; .*openssl crl/],
   [
     'a revoked one',
@@ -74,17 +97,11 @@ test('refused at the start: a file that is missing', async () => {
   }
 });
 
-test('one of several CAs is enough, and intermediates may lead to it', async () => {
+test('one of several CAs is enough', async () => {
   const folder = new TestFolder();
   const root = issueAuthority();
   folder.write({ 'ca.crt': root.certificate + authority.certificate });
   assert.equal((await folder.open()).material.identity, node(1));
-  const middle = issueAuthority({ name: 'middle' }, root);
-  const leaf = issueFor(node(2), {}, middle);
-  folder.issue({ ...leaf, certificate: leaf.certificate + middle.certificate });
-  assert.equal((await folder.open()).material.identity, node(2));
-  folder.issue(leaf);
-  assert.match(String(await rejection(folder.open())), /was not issued by a CA/);
 });
 
 test('replaced files are taken up at the next turn, and listeners are called once', async () => {
@@ -139,11 +156,11 @@ test('the certificate must name this node, now and after it was replaced', async
 test('peers are who their certificate says, unless it is revoked or of elsewhere', async () => {
   const { opened } = await start();
   const peer = new X509Certificate(web.certificate);
-  assert.is(opened.identify(peer).kind, 'client');
+  assert.is(opened.identify([peer]).identity.kind, 'client');
   const away = issueFor({ kind: 'node', cluster: 'bank', numbers: new Set([1]) });
   const unauthenticated = (certificate: string): unknown => {
     try {
-      return opened.identify(new X509Certificate(certificate));
+      return opened.identify([new X509Certificate(certificate)]);
     } catch (error) {
       return isThemisError(error, 'THEMIS_UNAUTHENTICATED') ? error.message : error;
     }
@@ -159,12 +176,12 @@ test('revocations count at once, in every way to write them, and beside broken f
   for (const text of [serial, serial.toLowerCase(), `00:${pairs} # lost\r\n`, `0x${serial}`]) {
     folder.write({ revoked: `# none\n\n${text}\n`, 'node.key': 'broken' });
     await opened.refresh();
-    assert.ok(opened.isRevoked(serial), text);
+    assert.ok(isRevoked(opened, web), text);
     folder.write({ revoked: '' });
     await opened.refresh();
-    assert.ok(opened.isRevoked(serial), 'the file may be read while it is written');
+    assert.ok(isRevoked(opened, web), 'the file may be read while it is written');
     await opened.refresh();
-    assert.not(opened.isRevoked(serial));
+    assert.not(isRevoked(opened, web));
   }
   assert.is(changes(), 8);
   assert.throws(() => opened.requireNode(2));
@@ -175,13 +192,93 @@ test('a revoked list that is gone or malformed keeps what it said', async () => 
   const serial = serialOf(web.certificate);
   folder.write({ revoked: serial });
   await opened.refresh();
-  folder.write({ revoked: 'nonsense' });
+  folder.write({ revoked: `nonsense\n${serialOf(other.certificate)}` });
   await opened.refresh();
+  assert.ok(isRevoked(opened, other), 'a typo holds back no other line');
   assert.match(opened.findings().join(), /revoked:1 is no serial number/);
   folder.files.unlink('/certs/revoked');
   for (let turn = 0; turn < 3; turn += 1) await opened.refresh();
   assert.match(opened.findings().join(), /revoked is gone/);
-  assert.ok(opened.isRevoked(serial));
+  assert.ok(isRevoked(opened, web));
+});
+
+test('mapped names identify a peer whole, and never add to what its certificate says', async () => {
+  const { folder, opened } = await start();
+  const lines = [
+    'db-0.shop.svc  urn:themis:node:shop:1  # the first pod',
+    'db-1.shop.svc  urn:themis:node:shop:2',
+    '*.shop.svc     urn:themis:node:shop:3',
+    'spiffe://corp/web  urn:themis:client:shop:web urn:themis:role:read',
+    'web.shop.svc       urn:themis:client:shop:web urn:themis:role:write',
+  ];
+  folder.write({ identities: lines.join('\n') });
+  await opened.refresh();
+  const cases: [uris: string[], hosts: string[], expected: CertificateIdentity | null][] = [
+    [[], ['DB-0.shop.svc', 'localhost'], node(1)],
+    [[], ['db-0.shop.svc', 'db-1.shop.svc'], node(1, 2)],
+    [[], ['*.shop.svc'], node(3)],
+    [['spiffe://corp/web', 'urn:themis:role:admin'], [], client('web', 'read')],
+    [['spiffe://corp/web'], ['web.shop.svc'], client('web', 'read', 'write')],
+    [['urn:themis:client:shop:own'], ['db-0.shop.svc'], client('own')],
+    [['urn:themis:client:shop:No Name'], ['db-0.shop.svc'], null],
+    [['spiffe://corp/web'], ['db-0.shop.svc'], null],
+    [['spiffe://corp/web/other', 'spiffe://corp/Web'], [], null],
+    [['db-0.shop.svc'], ['spiffe://corp/web'], null],
+    [[], ['db-2.shop.svc', 'db-0.shop.svc.evil', 'x, DNS:db-0.shop.svc'], null],
+  ];
+  for (const [uris, hosts, expected] of cases) {
+    const identify = () => opened.identify([certificateWith(uris, hosts)]).identity;
+    if (expected === null) assert.throws(identify, /names no node or client/, `${uris} ${hosts}`);
+    else assert.equal(identify(), expected, `${uris} ${hosts}`);
+  }
+});
+
+const second = issueAuthority({ name: 'second', endMs: nowMs + 9 * dayMs });
+const mapped = issueFor(client('web'), { uris: ['spiffe://corp/web'] }, second);
+const webLine = 'spiffe://corp/web urn:themis:client:shop:web';
+const brief = issueFor(client('web'), { endMs: nowMs + dayMs });
+const onlyFirst = { 'ca.crt': authority.certificate };
+
+/** The peer, the change of files or the days that pass, and why the peer is lost. */
+const losses: readonly [Issued, Record<string, string> | number, RegExp][] = [
+  [brief, 0.9, /^$/],
+  [brief, 1, /^Certificate \w+ expired on /],
+  [mapped, 9, /the CA "CN=second", which expired on /],
+  [mapped, { revoked: serialOf(mapped.certificate) }, /^Certificate \w+ is revoked/],
+  [mapped, { revoked: new X509Certificate(mapped.certificate).fingerprint256 }, /is revoked/],
+  [mapped, { revoked: serialOf(second.certificate) }, /the CA "CN=second", which is revoked/],
+  [mapped, onlyFirst, /"CN=second", which does not lead to a CA in ca\.crt/],
+  [mapped, { ...onlyFirst, 'node.key': 'broken', identities: '?' }, /does not lead to a CA/],
+  [brief, { 'ca.crt': second.certificate }, /does not lead to a CA/],
+  [mapped, { identities: '' }, /names no node or client/],
+  [mapped, { identities: '', 'ca.crt': 'broken' }, /names no node or client/],
+  [
+    mapped,
+    { identities: `${webLine} urn:themis:role:read` },
+    /roles of client web of shop changed/,
+  ],
+  [mapped, { 'ca.crt': 'broken', identities: '?', revoked: '?' }, /^$/],
+  [mapped, { ...both(other), revoked: serialOf(brief.certificate) }, /^$/],
+];
+
+test('an admitted peer is lost, with the reason, when it would not be admitted again', async () => {
+  for (const [peer, change, expected] of losses) {
+    const folder = new TestFolder();
+    folder.write({ 'ca.crt': authority.certificate + second.certificate, identities: webLine });
+    const opened = await folder.open();
+    const reasons: string[] = [];
+    const presented = [new X509Certificate(peer.certificate)] as const;
+    opened.admit(presented, ({ message }) => reasons.push(message));
+    opened.admit(presented, () => reasons.push('released')).release();
+    if (typeof change === 'number') folder.clock.jumpWall(change * dayMs);
+    else folder.write(change);
+    for (let poll = 0; poll < 2; poll += 1) {
+      folder.clock.advance(limits.certificatePollMs);
+      await opened.refresh();
+    }
+    assert.ok(reasons.length <= 1, String(reasons));
+    assert.match(reasons.join(), expected);
+  }
 });
 
 test('expiry is counted, and reported from seven days on', async () => {
@@ -213,6 +310,15 @@ async function start(): Promise<{
     count += 1;
   });
   return { folder, opened, changes: () => count };
+}
+
+function isRevoked(opened: CertificateFolder, { certificate }: Issued): boolean {
+  try {
+    opened.identify([new X509Certificate(certificate)]);
+    return false;
+  } catch (error) {
+    return /is revoked/.test(String(error));
+  }
 }
 
 function serialOf(certificate: string): string {

@@ -8,6 +8,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readWholeFile } from '../../../src/admin/cli/common/read-file.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { hasOpenssl } from '../../security/openssl.js';
 import { Machine } from './in-process.js';
 import { runCli } from './spawn-cli.js';
 
@@ -88,6 +89,27 @@ test('a revoked certificate cannot be used, whichever way it was named', async (
   }
 });
 
+test('issuing into a folder adds to its CAs and revocations, and drops none', async () => {
+  const machine = await machineWithCerts('--cluster', 'shop');
+  const steps = [
+    'init --certs next --cluster shop',
+    'issue node 1 --out n1',
+    'revoke AA01 --certs n1',
+    'revoke BB02 --certs next',
+    'issue node 1 --certs next --out n1 --overwrite',
+    'issue client web --certs next --out n1',
+  ];
+  for (const step of steps) {
+    assert.is((await machine.run(['cert', ...step.split(' ')])).exit, 0, step);
+  }
+  const [old, next] = [read(machine, 'certs/ca.crt'), read(machine, 'next/ca.crt')];
+  assert.is(read(machine, 'n1/ca.crt'), old + next);
+  assert.match(read(machine, 'n1/revoked'), /^#.*\nAA01\nBB02\n$/);
+  assert.ok(
+    new X509Certificate(read(machine, 'n1/node.crt')).checkIssued(new X509Certificate(next)),
+  );
+});
+
 const refused: readonly [words: string[], message: RegExp][] = [
   [['issue', 'client', 'Web'], /"client Web of themis" cannot be a name; use small letters/],
   [['issue', 'client', 'a:urn:themis:role:admin'], /cannot be a name/],
@@ -99,8 +121,10 @@ const refused: readonly [words: string[], message: RegExp][] = [
   [['issue', 'robot', '1'], /<kind> is one of node, client/],
   [['issue', 'node', '1', '--certs', 'nowhere'], /nowhere\/ca\.crt is missing; "themis cert init"/],
   [['revoke', 'nobody'], /nobody is no file, and no serial number/],
+  [['revoke', 'A'.repeat(41)], /is no file, and no serial number/],
+  [['issue', 'node', '1', '--passphrase-file', 'x'], /ca\.key is not encrypted/],
   [['revoke', 'certs/ca.key'], /ca\.key is no certificate/],
-  [['show', '--certs', 'nowhere'], /nowhere has no node\.crt and no client\.crt/],
+  [['show', '--certs', 'nowhere'], /nowhere has no node\.crt, client\.crt or tls\.crt/],
   [['init', '--certs', 'x', '--cluster', 'Big Shop'], /cannot be a name/],
 ];
 
@@ -126,11 +150,6 @@ test('keys on a real disk are their owner’s alone', async () => {
     assert.is(fs.statSync(path.join(folder, name)).mode & 0o777, 0o600, name);
   }
 });
-
-// LibreSSL, which macOS has under this name, lacks some of the options.
-const hasOpenssl = /^OpenSSL [3-9]/.test(
-  spawnSync('openssl', ['version']).stdout?.toString() ?? '',
-);
 
 (hasOpenssl ? test : test.skip)(
   'the manual’s commands for openssl make a valid folder',

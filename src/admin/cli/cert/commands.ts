@@ -62,9 +62,9 @@ const issue: Command = {
   path: ['cert', 'issue'],
   summary: 'issue a certificate for nodes or a client',
   about:
-    'Issues a certificate with the CA of --certs and writes it with its key, the certificate of ' +
-    'the CA and the revoked list to --out. Running nodes and clients take up replaced files ' +
-    'within seconds, without a restart.',
+    'Issues a certificate with the CA of --certs (ca.crt and ca.key, of any key type) and writes ' +
+    'it with its key to --out. The CAs and revocations of --certs are added to those that --out ' +
+    'has. Running nodes and clients take up replaced files within seconds, without a restart.',
   arguments: [
     { name: 'kind', description: 'node or client', isOptional: false, choices: ['node', 'client'] },
     {
@@ -89,6 +89,12 @@ const issue: Command = {
       default: 'read',
       description: 'what a client may do',
     },
+    {
+      key: 'passphraseFile',
+      kind: 'text',
+      placeholder: 'file',
+      description: 'holds the passphrase of an encrypted ca.key',
+    },
     clusterFlag,
     hostsFlag,
     daysFlag,
@@ -108,8 +114,8 @@ const revoke: Command = {
   summary: 'refuse a certificate from now on',
   about:
     'Adds the serial number of a certificate to the file "revoked" in --certs. Nodes that use ' +
-    'this folder end its connections within seconds. Nodes with a folder of their own need a ' +
-    'copy of the file.',
+    'this folder end its connections within seconds, and for a CA those of all its certificates. ' +
+    'Nodes with a folder of their own need a copy of the file.',
   arguments: [
     { name: 'certificate', description: 'its file, or its serial number', isOptional: false },
   ],

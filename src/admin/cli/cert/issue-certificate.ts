@@ -1,20 +1,21 @@
 /**
- * X.509 certificates for `themis cert`: ECDSA P-256, signed by a CA of this command or of openssl.
+ * X.509 certificates for `themis cert`: ECDSA P-256, signed by a CA with any type of key.
  *
  * node:crypto makes the keys and signatures, and cannot write certificates; @peculiar/asn1-x509
  * encodes them.
  */
 import {
   createHash,
+  createPrivateKey,
   generateKeyPairSync,
   type KeyObject,
   randomBytes,
-  sign,
   X509Certificate,
 } from 'node:crypto';
 import { isIP } from 'node:net';
 import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
 import * as x509 from '@peculiar/asn1-x509';
+import { signerOf } from './signer.js';
 
 /** Holder and purpose of a certificate. */
 export type CertificateUse = 'authority' | 'node' | 'client';
@@ -36,7 +37,6 @@ export interface Issued {
   readonly key: string;
 }
 
-const ecdsaWithSha256 = new x509.AlgorithmIdentifier({ algorithm: '1.2.840.10045.4.3.2' });
 const commonName = '2.5.4.3';
 /** Characters, by RFC 5280. */
 const commonNameMax = 64;
@@ -54,12 +54,13 @@ export function issueCertificate(request: CertificateRequest, authority: Issued 
   const ownName = nameOf(request.name);
   const issuer =
     authority === null
-      ? { name: ownName, key: privateKey, publicKey }
-      : { ...partsOf(authority), key: authority.key };
+      ? { name: ownName, identifier: identifierOf(publicKey) }
+      : partsOf(authority);
+  const signer = signerOf(authority === null ? privateKey : createPrivateKey(authority.key));
   const content = new x509.TBSCertificate({
     version: x509.Version.v3,
     serialNumber: serialNumber(),
-    signature: ecdsaWithSha256,
+    signature: signer.algorithm,
     issuer: issuer.name,
     validity: new x509.Validity({
       notBefore: new Date(request.startMs),
@@ -67,12 +68,12 @@ export function issueCertificate(request: CertificateRequest, authority: Issued 
     }),
     subject: ownName,
     subjectPublicKeyInfo: AsnConvert.parse(spkiOf(publicKey), x509.SubjectPublicKeyInfo),
-    extensions: new x509.Extensions(extensionsOf(request, publicKey, issuer.publicKey)),
+    extensions: new x509.Extensions(extensionsOf(request, publicKey, issuer.identifier)),
   });
   const certificate = new x509.Certificate({
     tbsCertificate: content,
-    signatureAlgorithm: ecdsaWithSha256,
-    signatureValue: exactly(sign('sha256', Buffer.from(AsnConvert.serialize(content)), issuer.key)),
+    signatureAlgorithm: signer.algorithm,
+    signatureValue: exactly(signer.sign(Buffer.from(AsnConvert.serialize(content)))),
   });
   return { certificate: pemOf(AsnConvert.serialize(certificate)), key };
 }
@@ -80,7 +81,7 @@ export function issueCertificate(request: CertificateRequest, authority: Issued 
 function extensionsOf(
   { use, uris, hosts }: CertificateRequest,
   publicKey: KeyObject,
-  issuerKey: KeyObject,
+  issuerIdentifier: ArrayBuffer,
 ): x509.Extension[] {
   const isAuthority = use === 'authority';
   const extensions = [
@@ -97,7 +98,7 @@ function extensionsOf(
     extension(
       x509.id_ce_authorityKeyIdentifier,
       new x509.AuthorityKeyIdentifier({
-        keyIdentifier: new x509.KeyIdentifier(identifierOf(issuerKey)),
+        keyIdentifier: new x509.KeyIdentifier(issuerIdentifier),
       }),
     ),
   ];
@@ -125,13 +126,17 @@ function extension(id: string, value: object, critical = false): x509.Extension 
   return new x509.Extension({ extnID: id, critical, extnValue });
 }
 
+/** CAs compute their key identifiers in different ways, and a certificate must repeat its CA's. */
 function partsOf({ certificate }: Issued): {
   readonly name: x509.Name;
-  readonly publicKey: KeyObject;
+  readonly identifier: ArrayBuffer;
 } {
-  const parsed = new X509Certificate(certificate);
-  const { subject } = AsnConvert.parse(exactly(parsed.raw), x509.Certificate).tbsCertificate;
-  return { name: subject, publicKey: parsed.publicKey };
+  const { raw, publicKey } = new X509Certificate(certificate);
+  const { subject, extensions } = AsnConvert.parse(exactly(raw), x509.Certificate).tbsCertificate;
+  const stated = extensions?.find(({ extnID }) => extnID === x509.id_ce_subjectKeyIdentifier);
+  if (stated === undefined) return { name: subject, identifier: identifierOf(publicKey) };
+  const { buffer } = AsnConvert.parse(stated.extnValue, x509.SubjectKeyIdentifier);
+  return { name: subject, identifier: buffer };
 }
 
 function nameOf(text: string): x509.Name {

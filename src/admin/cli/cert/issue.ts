@@ -1,9 +1,10 @@
 /** themis cert init and issue. */
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { join } from 'node:path';
-import { must, ThemisError } from '../../../base/index.js';
+import { basename, join } from 'node:path';
+import { messageOf, must, ThemisError } from '../../../base/index.js';
 import {
+  CertificateFolder,
   type CertificateIdentity,
   identityOf,
   identityText,
@@ -15,30 +16,35 @@ import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import {
   certsFolder,
+  checkAbsent,
   clusterOf,
-  readAuthority,
   readText,
   revokedHeader,
   writeFiles,
 } from './certificate-files.js';
 import { type Issued, issueCertificate } from './issue-certificate.js';
+import { readAuthority } from './read-authority.js';
+import { sharedFiles } from './shared-files.js';
 
 const nodes = [1, 2, 3, 4, 5, 6, 7, 8, 9];
 const clientName = 'admin';
 
 export async function init(context: CommandContext): Promise<Answer> {
+  const { fileSystem } = context.environment;
   const folder = certsFolder(context);
   const cluster = must(context.settings.text('cluster'), '--cluster has a default');
   const authority = issueAuthority(context, cluster);
+  const node = { kind: 'node', cluster, numbers: new Set(nodes) } as const;
   const client = { kind: 'client', cluster, name: clientName, roles: new Set(roles) } as const;
   const files = {
-    ...issueFiles(context, { kind: 'node', cluster, numbers: new Set(nodes) }, authority),
-    ...issueFiles(context, client, authority),
+    ...filesOf(node, issueFor(context, node, authority)),
+    ...filesOf(client, issueFor(context, client, authority)),
     'ca.crt': authority.certificate,
     'ca.key': authority.key,
-    revoked: revokedHeader,
+    revoked: readText(fileSystem, join(folder, 'revoked')) ?? revokedHeader,
   };
-  writeFiles(context, folder, files);
+  checkAbsent(context, folder, Object.keys(files));
+  writeFiles(fileSystem, folder, files);
   const names = Object.keys(files).sort();
   const text = `Wrote ${names.join(', ')} to ${folder}.\nKeep ca.key secret: it issues certificates.`;
   return { value: { folder, files: names }, text };
@@ -53,12 +59,16 @@ export async function issue(context: CommandContext): Promise<Answer> {
   const source = certsFolder(context);
   const out = settings.text('out');
   const folder = out === null ? source : absolute(context, out);
-  const authority = readAuthority(fileSystem, source);
-  const own = issueFiles(context, identityIn(context, clusterOf(context, source)), authority);
-  const revoked = readText(fileSystem, join(source, 'revoked')) ?? revokedHeader;
-  const shared = folder === source ? {} : { 'ca.crt': authority.certificate, revoked };
-  const files = { ...own, ...shared };
-  writeFiles(context, folder, files);
+  const identity = identityIn(context, clusterOf(context, [source, folder]));
+  const authority = readAuthority(context, source);
+  const { certificate, key } = issueFor(context, identity, authority);
+  const own = filesOf(identity, { certificate: certificate + authority.intermediates, key });
+  checkAbsent(context, folder, Object.keys(own));
+  const shared = folder === source ? {} : sharedFiles(fileSystem, source, folder);
+  // Trust first: a running process refuses a certificate whose CA it lacks.
+  const files = { ...shared, ...own };
+  await checkUsable(context, folder, identity.kind, files);
+  writeFiles(fileSystem, folder, files);
   const names = Object.keys(files).sort();
   return { value: { folder, files: names }, text: `Wrote ${names.join(', ')} to ${folder}.` };
 }
@@ -104,12 +114,12 @@ function issueAuthority(context: CommandContext, cluster: string): Issued {
   return issueCertificate({ name, use, uris: [], hosts: [], startMs, endMs }, null);
 }
 
-/** Files of the identity by name. Throws THEMIS_USAGE for one that no peer would accept. */
-function issueFiles(
+/** Throws THEMIS_USAGE for an identity that no peer would accept. */
+function issueFor(
   { environment, settings }: CommandContext,
   identity: CertificateIdentity,
   authority: Issued,
-): Readonly<Record<string, string>> {
+): Issued {
   const { kind } = identity;
   const nowMs = environment.clock.wallMs();
   const days = must(settings.number('days'), '--days has a default');
@@ -127,7 +137,31 @@ function issueFiles(
     const advice = 'use small letters, digits and hyphens, and numbers from 1 on';
     throw new ThemisError('THEMIS_USAGE', `"${request.name}" cannot be a name; ${advice}`);
   }
-  return { [`${kind}.crt`]: certificate, [`${kind}.key`]: key };
+  return { certificate, key };
+}
+
+function filesOf({ kind }: CertificateIdentity, issued: Issued): Readonly<Record<string, string>> {
+  return { [`${kind}.crt`]: issued.certificate, [`${kind}.key`]: issued.key };
+}
+
+/** Opens the folder as it will be after `written`, so that nothing unusable is written. */
+async function checkUsable(
+  { environment }: CommandContext,
+  path: string,
+  kind: CertificateIdentity['kind'],
+  written: Readonly<Record<string, string>>,
+): Promise<void> {
+  const { fileSystem, clock, timers } = environment;
+  const read = async (file: string): Promise<Uint8Array | null> => {
+    const text = written[basename(file)] ?? readText(fileSystem, file);
+    return text === null ? null : Buffer.from(text);
+  };
+  try {
+    (await CertificateFolder.open({ path, kind, files: { read }, clock, timers })).close();
+  } catch (error) {
+    const message = `Nothing was written, since the folder could not be used: ${messageOf(error)}`;
+    throw new ThemisError('THEMIS_CERTIFICATE_INVALID', message, error);
+  }
 }
 
 function hostsIn(text: string): string[] {

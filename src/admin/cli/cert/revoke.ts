@@ -2,41 +2,77 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { messageOf, ThemisError } from '../../../base/index.js';
-import { identityOf, identityText } from '../../../security/index.js';
+import { certificatesIn, identityOf, identityText, revocationIn } from '../../../security/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { writeText } from '../object/target-file.js';
-import { certsFolder, readText, revokedHeader } from './certificate-files.js';
+import {
+  certsFolder,
+  holderFiles,
+  readText,
+  revokedHeader,
+  withLines,
+} from './certificate-files.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const [word = ''] = context.words;
   const { fileSystem } = context.environment;
   const path = join(certsFolder(context), 'revoked');
-  const { serial, holder } = certificateOf(context, word);
+  const { serial, entry, holder } = revokedBy(context, word);
   const before = readText(fileSystem, path) ?? revokedHeader;
-  const separator = before === '' || before.endsWith('\n') ? '' : '\n';
-  writeText(fileSystem, path, `${before}${separator}${serial}${holder}\n`);
-  return { value: { path, serial }, text: `Added ${serial} to ${path}.` };
+  writeText(fileSystem, path, withLines(before, [`${entry}${holder}\n`]));
+  const why = `its fingerprint, since another certificate of the folder has the serial number`;
+  const what = entry === serial ? serial : `${why} ${serial},`;
+  return { value: { path, serial }, text: `Added ${what} to ${path}.` };
 }
 
 interface Revoked {
   readonly serial: string;
+  /** The serial number, or the fingerprint if that number would revoke another certificate. */
+  readonly entry: string;
   /** A comment that names the certificate's holder. */
   readonly holder: string;
 }
 
-function certificateOf(context: CommandContext, word: string): Revoked {
+function revokedBy(context: CommandContext, word: string): Revoked {
   const text = readText(context.environment.fileSystem, absolute(context, word));
   if (text === null) {
-    if (/^[0-9a-f:]{1,59}$/i.test(word)) return { serial: word.toUpperCase(), holder: '' };
+    const serial = word.toUpperCase();
+    if (/^[0-9A-F:]+$/.test(serial) && revocationIn(serial) !== null) {
+      return { serial, entry: serial, holder: '' };
+    }
     throw new ThemisError('THEMIS_USAGE', `${word} is no file, and no serial number`);
   }
+  const certificate = parsed(word, text);
+  const { serialNumber: serial, fingerprint256 } = certificate;
+  const identity = identityOf(certificate);
+  const isShared = othersOf(context, text).some((other) => {
+    return other.serialNumber === serial && other.fingerprint256 !== fingerprint256;
+  });
+  return {
+    serial,
+    entry: isShared || revocationIn(serial) === null ? fingerprint256 : serial,
+    holder: identity === null ? '' : ` # ${identityText(identity)}`,
+  };
+}
+
+function parsed(word: string, text: string): X509Certificate {
   try {
-    const certificate = new X509Certificate(text);
-    const identity = identityOf(certificate);
-    const holder = identity === null ? '' : ` # ${identityText(identity)}`;
-    return { serial: certificate.serialNumber, holder };
+    return new X509Certificate(text);
   } catch (error) {
     throw new ThemisError('THEMIS_USAGE', `${word} is no certificate (${messageOf(error)})`, error);
   }
+}
+
+/** The certificates in `text` and in the folder. A broken file must not prevent a revocation. */
+function othersOf(context: CommandContext, text: string): X509Certificate[] {
+  const paths = ['ca.crt', ...holderFiles].map((name) => join(certsFolder(context), name));
+  const reads = paths.map((path) => () => readText(context.environment.fileSystem, path) ?? '');
+  return [() => text, ...reads].flatMap((read) => {
+    try {
+      return certificatesIn({ path: '', text: read() });
+    } catch {
+      return [];
+    }
+  });
 }

@@ -2,11 +2,7 @@
 import { join } from 'node:path';
 import { isThemisError, ThemisError } from '../../../base/index.js';
 import { backgroundFilesOver } from '../../../io/index.js';
-import {
-  CertificateFolder,
-  type CertificateIdentity,
-  identityText,
-} from '../../../security/index.js';
+import { CertificateFolder, type HolderKind, identityText } from '../../../security/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { renderTable } from '../text/table.js';
@@ -23,16 +19,22 @@ interface ShownCertificate {
   readonly isUsable: boolean;
 }
 
+const otherKinds = { node: 'client', client: 'node', any: 'any' } as const;
+
 export async function run(context: CommandContext): Promise<Answer> {
   const path = certsFolder(context);
-  const kinds = (['node', 'client'] as const).filter((kind) => {
-    return context.environment.fileSystem.stat(join(path, `${kind}.crt`)) !== null;
-  });
+  const has = (stem: string): boolean =>
+    context.environment.fileSystem.stat(join(path, `${stem}.crt`)) !== null;
+  const kinds: HolderKind[] = (['node', 'client'] as const).filter(has);
+  // Beside a file of one kind, tls.crt is used for the other.
+  if (has('tls') && kinds.length < 2) kinds.push(otherKinds[kinds[0] ?? 'any']);
   if (kinds.length === 0) {
-    const advice = '"themis cert init" makes certificates';
-    throw new ThemisError('THEMIS_USAGE', `${path} has no node.crt and no client.crt; ${advice}`);
+    const message = `${path} has no node.crt, client.crt or tls.crt`;
+    throw new ThemisError('THEMIS_USAGE', `${message}; "themis cert init" makes certificates`);
   }
-  const shown = await Promise.all(kinds.map((kind) => inspect(context, path, kind)));
+  const shown = await Promise.all(
+    kinds.map((kind) => inspect(context, path, kind, `${has(kind) ? kind : 'tls'}.crt`)),
+  );
   const exitCode = shown.every(({ isUsable }) => isUsable) ? exitCodes.ok : exitCodes.unhealthy;
   return { value: { folder: path, shown }, text: textOf(shown), exitCode };
 }
@@ -40,10 +42,10 @@ export async function run(context: CommandContext): Promise<Answer> {
 async function inspect(
   { environment }: CommandContext,
   path: string,
-  kind: CertificateIdentity['kind'],
+  kind: HolderKind,
+  file: string,
 ): Promise<ShownCertificate> {
   const { fileSystem, clock, timers } = environment;
-  const file = `${kind}.crt`;
   try {
     const files = backgroundFilesOver(fileSystem);
     const folder = await CertificateFolder.open({ path, kind, files, clock, timers });

@@ -1,6 +1,5 @@
 /** Queries the status of a cluster's nodes, as their client. */
 
-import { join } from 'node:path';
 import {
   type ErrorCode,
   errorCodes,
@@ -166,8 +165,6 @@ async function openCertificates(context: CommandContext): Promise<CertificateFol
   const path = certificatesOf(context);
   if (path === null) return null;
   const { fileSystem, clock, timers } = context.environment;
-  const isClient = fileSystem.stat(join(path, 'client.crt')) !== null;
-  const kind = isClient ? 'client' : 'node';
   const files = backgroundFilesOver(fileSystem);
-  return CertificateFolder.open({ path, kind, files, clock, timers });
+  return CertificateFolder.open({ path, kind: 'any', files, clock, timers });
 }

@@ -1,0 +1,95 @@
+/**
+ * The CAs of `ca.crt`, and the chains that lead to them. A chain ends at an *anchor*: a root, or an
+ * intermediate CA whose issuer the file lacks.
+ *
+ * Only signatures and dates are checked here. OpenSSL checks purposes and constraints in each
+ * handshake, but cannot check an open connection again.
+ */
+import type { X509Certificate } from 'node:crypto';
+import { certificatesIn, invalidFile, type TextFile } from './pem-file.js';
+
+/** A certificate first, then its issuers. */
+export type Chain = readonly [X509Certificate, ...X509Certificate[]];
+
+/** OpenSSL's trust settings in DER: an anchor for the purposes serverAuth and clientAuth. */
+const trustedForTls = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
+
+export class Authorities {
+  readonly certificates: readonly X509Certificate[];
+  readonly #anchors: ReadonlySet<X509Certificate>;
+
+  /** Throws THEMIS_CERTIFICATE_INVALID. */
+  constructor(file: TextFile) {
+    const all = certificatesIn(file);
+    const other = all.find((one) => !one.ca);
+    if (other !== undefined) throw invalidFile(file, `holds ${subjectText(other)}, which is no CA`);
+    this.certificates = all;
+    this.#anchors = new Set(
+      all.filter((one) => isRoot(one) || !all.some((issuer) => isIssuedBy(one, issuer))),
+    );
+  }
+
+  /** For the option `ca` of TLS. OpenSSL ends a chain at an intermediate only if it is marked. */
+  get pem(): string {
+    const blocks = this.certificates.map((one) => {
+      if (!this.#anchors.has(one) || isRoot(one)) return one.toString();
+      const base64 = Buffer.concat([one.raw, trustedForTls]).toString('base64');
+      const lines = base64.replace(/.{1,64}/g, '$&\n');
+      return `-----BEGIN TRUSTED CERTIFICATE-----\n${lines}-----END TRUSTED CERTIFICATE-----\n`;
+    });
+    return blocks.join('');
+  }
+
+  /**
+   * The chain from the first certificate to an anchor, through the others in any order; null if
+   * there is none. A CA may be listed with several lifetimes: valid ones are preferred, and of
+   * those the one that ends last.
+   */
+  chainOf([own, ...others]: Chain, nowMs: number): Chain | null {
+    const byEnd = (a: X509Certificate, b: X509Certificate): number => endOf(b) - endOf(a);
+    const all = [...this.certificates.toSorted(byEnd), ...others.toSorted(byEnd)];
+    const valid = all.filter((one) => startOf(one) <= nowMs && nowMs < endOf(one));
+    return this.#search(own, new Set(valid)) ?? this.#search(own, new Set(all));
+  }
+
+  /** Each issuer is tried once, which bounds the work that a peer can cause. */
+  #search(link: X509Certificate, untried: Set<X509Certificate>): Chain | null {
+    if (this.#anchors.has(link)) return [link];
+    for (const issuer of untried) {
+      if (!isIssuedBy(link, issuer)) continue;
+      untried.delete(issuer);
+      const rest = this.#search(issuer, untried);
+      if (rest !== null) return [link, ...rest];
+    }
+    return null;
+  }
+}
+
+export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate): boolean {
+  return issuer.ca && certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+}
+
+export function isRoot(certificate: X509Certificate): boolean {
+  return isIssuedBy(certificate, certificate);
+}
+
+export function startOf(certificate: X509Certificate): number {
+  return Date.parse(certificate.validFrom);
+}
+
+export function endOf(certificate: X509Certificate): number {
+  return Date.parse(certificate.validTo);
+}
+
+export function subjectText({ subject }: X509Certificate): string {
+  return nameText(subject);
+}
+
+export function issuerText({ issuer }: X509Certificate): string {
+  return nameText(issuer);
+}
+
+/** Node returns no name for an empty one, whatever its types say. */
+function nameText(name: string | undefined): string {
+  return JSON.stringify(name?.replaceAll('\n', ', ') ?? 'a certificate without a name');
+}

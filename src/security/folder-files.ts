@@ -1,0 +1,61 @@
+/** The names of the files in a folder of certificates, and how they are read. */
+import { join } from 'node:path';
+import { decodeFileText, messageOf } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { BackgroundFiles } from '../io/index.js';
+import type { HolderKind, MaterialFiles } from './material.js';
+import { invalidFile, type TextFile } from './pem-file.js';
+
+export interface FolderPlace {
+  readonly path: string;
+  /** Whose certificate this process presents. */
+  readonly kind: HolderKind;
+  readonly files: Pick<BackgroundFiles, 'read'>;
+}
+
+/** The first of these with a `.crt` is used. cert-manager and Kubernetes secrets write `tls`. */
+const stems: Readonly<Record<HolderKind, readonly [string, ...string[]]>> = {
+  node: ['node', 'tls'],
+  client: ['client', 'tls'],
+  any: ['client', 'node', 'tls'],
+};
+
+export async function readTrustFiles(
+  place: FolderPlace,
+): Promise<Pick<MaterialFiles, 'ca' | 'identities'>> {
+  const ca = await requiredFile(place, 'ca.crt');
+  const none = { path: join(place.path, 'identities'), text: '' };
+  return { ca, identities: (await optionalFile(place, 'identities')) ?? none };
+}
+
+export async function readOwnFiles(
+  place: FolderPlace,
+): Promise<Pick<MaterialFiles, 'certificate' | 'key'>> {
+  for (const stem of stems[place.kind]) {
+    const certificate = await optionalFile(place, `${stem}.crt`);
+    if (certificate !== null) return { certificate, key: await requiredFile(place, `${stem}.key`) };
+  }
+  throw missing(place, `${stems[place.kind][0]}.crt`);
+}
+
+/** Null if the file does not exist. Throws THEMIS_CERTIFICATE_INVALID if it cannot be read. */
+export async function optionalFile(place: FolderPlace, name: string): Promise<TextFile | null> {
+  const path = join(place.path, name);
+  try {
+    const bytes = await place.files.read(path, limits.certificateFileBytesMax);
+    return bytes === null ? null : { path, text: decodeFileText(bytes) };
+  } catch (error) {
+    throw invalidFile({ path }, `cannot be read (${messageOf(error)}); correct that`, error);
+  }
+}
+
+async function requiredFile(place: FolderPlace, name: string): Promise<TextFile> {
+  const file = await optionalFile(place, name);
+  if (file === null) throw missing(place, name);
+  return file;
+}
+
+function missing(place: FolderPlace, name: string): Error {
+  const path = join(place.path, name);
+  return invalidFile({ path }, 'is missing; "themis cert" issues certificates');
+}

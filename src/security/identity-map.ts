@@ -1,0 +1,70 @@
+/**
+ * The file `identities`: identities for certificates whose CA issues DNS or SPIFFE names only. A
+ * line has one name, then the URIs (identity.ts) that it stands for. Text behind `#` is a comment.
+ *
+ *   themis-0.themis.db.svc         urn:themis:node:shop:1
+ *   spiffe://corp/ns/web/sa/web    urn:themis:client:shop:web urn:themis:role:read
+ *
+ * Names are compared whole, those of the DNS without regard to case. `*` is no pattern.
+ */
+import type { X509Certificate } from 'node:crypto';
+import {
+  type CertificateIdentity,
+  identityIn,
+  isPartyUri,
+  subjectNamesOf,
+  urisOf,
+} from './identity.js';
+import { invalidFile, type TextFile } from './pem-file.js';
+
+const dnsName = /^(?:\*\.)?[\w-]+(?:\.[\w-]+)*$/;
+const uriName = /^(?!urn:themis:)[a-z][a-z0-9+.-]*:[^,"*]+$/;
+
+export class IdentityMap {
+  readonly text: string;
+  /** DNS names have no colon and URIs have one, so the two kinds cannot collide. */
+  readonly #uris = new Map<string, readonly string[]>();
+
+  /** Throws THEMIS_CERTIFICATE_INVALID: a typo must not change the rights of a peer. */
+  constructor({ path, text }: TextFile) {
+    this.text = text;
+    for (const [index, line] of text.split('\n').entries()) {
+      const [name = '', ...uris] = line
+        .replace(/(?:^|\s)#.*/, '')
+        .trim()
+        .split(/\s+/);
+      if (name === '') continue;
+      const key = dnsName.test(name) ? name.toLowerCase() : name;
+      const problem = this.#uris.has(key) ? `repeats ${name}` : problemOf(name, uris);
+      if (problem !== null) throw invalidFile({ path: `${path}:${index + 1}` }, problem);
+      this.#uris.set(key, uris);
+    }
+  }
+
+  /**
+   * The identity that the certificate itself names, or else that of its mapped names. Null if there
+   * is none, or more than one party.
+   */
+  identityOf(certificate: X509Certificate): CertificateIdentity | null {
+    const { uris, hosts } = subjectNamesOf(certificate);
+    if (uris.some(isPartyUri)) return identityIn(uris);
+    const names = [
+      ...uris.filter((uri) => uriName.test(uri)),
+      ...hosts.filter((host) => dnsName.test(host)).map((host) => host.toLowerCase()),
+    ];
+    return identityIn([...new Set(names.flatMap((name) => this.#uris.get(name) ?? []))]);
+  }
+}
+
+function problemOf(name: string, uris: readonly string[]): string | null {
+  if (!dnsName.test(name) && !uriName.test(name)) {
+    return 'must begin with a DNS name or a URI, such as spiffe://corp/web';
+  }
+  const identity = identityIn(uris);
+  if (identity === null) {
+    return 'needs urn:themis:node:CLUSTER:NUMBER or urn:themis:client:CLUSTER:NAME after the name';
+  }
+  const used = urisOf(identity);
+  const unused = uris.find((uri) => !used.includes(uri));
+  return unused === undefined ? null : `has ${unused}, which is no role of a client`;
+}

@@ -1,0 +1,55 @@
+/** Decides whether the certificates of a peer are acceptable now, and says why not. */
+import type { X509Certificate } from 'node:crypto';
+import { ThemisError } from '../base/index.js';
+import { type Chain, endOf, issuerText, startOf, subjectText } from './authorities.js';
+import { type CertificateIdentity, identityText } from './identity.js';
+import type { Material, Trust } from './material.js';
+import type { RevokedList } from './revoked-list.js';
+
+export interface VerifiedPeer {
+  readonly identity: CertificateIdentity;
+  /** Milliseconds since 1970: the earliest expiry in its chain. */
+  readonly expiresMs: number;
+}
+
+export interface PeerRules {
+  readonly trust: Trust;
+  readonly revoked: RevokedList;
+  readonly own: Pick<Material, 'identity' | 'chain'>;
+  readonly nowMs: number;
+}
+
+/** `presented`: the certificates of the handshake. Throws THEMIS_UNAUTHENTICATED. */
+export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
+  const { trust, revoked, own, nowMs } = rules;
+  const [certificate] = presented;
+  const refusal = (why: string, advice = 'issue another with "themis cert"'): ThemisError => {
+    const message = `Certificate ${certificate.serialNumber} ${why}; ${advice}.`;
+    return new ThemisError('THEMIS_UNAUTHENTICATED', message);
+  };
+  const about = (link: X509Certificate, what: string): string =>
+    link === certificate ? what : `depends on the CA ${subjectText(link)}, which ${what}`;
+  // TLS completes a chain with the intermediates that it has; so does this.
+  const chain = trust.authorities.chainOf([...presented, ...own.chain.slice(1)], nowMs);
+  if (chain === null) {
+    const why = `is of ${issuerText(certificate)}, which does not lead to a CA in ca.crt`;
+    throw refusal(why, 'issue another with a CA that is trusted');
+  }
+  // TLS may have accepted another chain than this one, so every presented CA counts.
+  const lost = [...chain, ...presented].find((link) => revoked.has(link));
+  if (lost !== undefined) throw refusal(about(lost, 'is revoked'));
+  for (const link of chain) {
+    if (endOf(link) <= nowMs) throw refusal(about(link, `expired on ${link.validTo}`));
+    if (startOf(link) > nowMs) {
+      throw refusal(about(link, `is not valid before ${link.validFrom}`), 'check the clocks');
+    }
+  }
+  const identity = trust.identities.identityOf(certificate);
+  if (identity === null) {
+    throw refusal('names no node or client', 'issue another, or map its name in "identities"');
+  }
+  if (identity.cluster !== own.identity.cluster) {
+    throw refusal(`of ${identityText(identity)} is not of ${own.identity.cluster}`);
+  }
+  return { identity, expiresMs: Math.min(...chain.map(endOf)) };
+}
