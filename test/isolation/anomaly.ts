@@ -25,7 +25,13 @@ export type AnomalyName =
   /** Transactions read the same version and all wrote the next one. */
   | 'lost-update'
   /** Broken rules of the workloads that are no lists. */
-  | 'invariant';
+  | 'invariant'
+  /** A read found a list that moves between two keys under both. */
+  | 'torn'
+  /** A call failed without a code, or with a failed assertion. */
+  | 'error'
+  /** A watch left out a change, showed one twice or too late, or showed one that never was. */
+  | `watch-${'gap' | 'repeat' | 'garbage'}`;
 
 export interface Anomaly {
   readonly name: AnomalyName;

@@ -10,6 +10,7 @@
  *   mustBeClean(await listAppend(db, load));                        // strictly serializable
  *   mustBeClean(await listAppend(db, load), 'snapshot');            // allows write skew only
  *
+ * api-client.ts mixes transactions with every other call of the public API; observations.ts judges it.
  * Histories that were recorded elsewhere: `findAnomalies(transactionsOf(history))`.
  */
 import { assert } from '../../src/base/index.js';

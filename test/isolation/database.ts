@@ -34,10 +34,15 @@ export async function transact<T>(
   try {
     return { kind: 'committed', value: await db.transaction(work) };
   } catch (error) {
-    const isAborted =
-      isThemisError(error) && error.retryable && errorCodes[error.code].outcome === undefined;
-    return { kind: isAborted ? 'aborted' : 'unknown', error };
+    return { kind: isAbort(error) ? 'aborted' : 'unknown', error };
   }
+}
+
+/** Whether the error promises that nothing was written. */
+export function isAbort(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  if (error.code === 'THEMIS_VERSION_CONFLICT') return true;
+  return error.retryable && errorCodes[error.code].outcome === undefined;
 }
 
 const persistentTriesMax = 100;

@@ -105,7 +105,8 @@ function addProcesses(graph: Graph, transactions: readonly Transaction[]): void 
     if (outcome === 'aborted') return;
     const before = last.get(own);
     if (before !== undefined) graph.add(before, at, process);
-    last.set(own, at);
+    // It may take effect after later ones of its process.
+    if (outcome !== 'unknown') last.set(own, at);
   });
 }
 

@@ -18,6 +18,8 @@ export type TransactionEvent = HistoryEvent<Steps, Steps>;
 export interface Transaction {
   readonly process: number;
   readonly steps: Steps;
+  /** The call of the API, such as `scan`, for messages. */
+  readonly call?: string;
   /** `unknown`: it may have happened at any time after its invocation, or never. */
   readonly outcome: 'committed' | 'aborted' | 'unknown';
   readonly invokedAt: number;
@@ -53,14 +55,14 @@ export function transactionsOf(...histories: readonly History<Steps, Steps>[]): 
   return transactions;
 }
 
-export function describeTransaction({ process, steps, outcome }: Transaction): string {
+export function describeTransaction({ process, steps, outcome, call }: Transaction): string {
   const parts = steps.map((step) =>
     step.f === 'append'
       ? `${step.key}+${step.value}`
       : `${step.key}=${step.list === null ? '?' : `[${shortened(step.list)}]`}`,
   );
   const end = outcome === 'committed' ? '' : ` (${outcome})`;
-  return `process ${process}: ${parts.join(' ')}${end}`;
+  return `process ${process}${call === undefined ? '' : `, ${call}`}: ${parts.join(' ')}${end}`;
 }
 
 /** The end of a list says which version it is. */

@@ -1,0 +1,34 @@
+/** Runs clients of the public API in this process, each until the calls are used up. */
+import type { Themis } from '../../src/index.js';
+import { seededRandom } from '../../src/io/index.js';
+import type { ProtocolName } from '../../src/transaction/index.js';
+import { ApiClient } from './api-client.js';
+import { runClients } from './database.js';
+import type { Observation } from './observations.js';
+
+const clients = 6;
+const callsOfGeneration = 60;
+
+export async function observe(
+  db: Themis,
+  { protocol, seed, calls }: { protocol: ProtocolName; seed: number; calls: number },
+): Promise<Observation[]> {
+  const observations: Observation[] = [];
+  let [time, begun] = [0, 0];
+  const generation = (): number => Math.floor(begun / callsOfGeneration);
+  const random = seededRandom(seed).stream('calls');
+  const clientOf = (number: number) =>
+    new ApiClient({
+      ...{ db, number, seat: number, protocol, random, generation },
+      now: () => time++,
+      pause: async () => (random.chance(0.5) ? new Promise(setImmediate) : undefined),
+      record: (observation) => observations.push(observation),
+    });
+  const all = Array.from({ length: clients }, (_, number) => clientOf(number));
+  await runClients({ random, clients, transactions: calls }, async (number) => {
+    begun++;
+    await all[number]?.step();
+  });
+  await clientOf(clients).readAll(generation());
+  return observations;
+}

@@ -1,0 +1,97 @@
+/** Every way of the public API to read several keys at one moment. */
+import type { Themis, Transaction } from '../../src/index.js';
+import type { RandomStream } from '../../src/io/index.js';
+import type { Entries, KeyRange } from './stored-lists.js';
+
+/** `range` holds the `keys`, and no others. */
+export interface Wanted {
+  readonly keys: readonly string[];
+  readonly range: KeyRange;
+}
+
+export interface ReadDeps {
+  readonly random: RandomStream;
+  /** Lets other clients act between two steps of a read. */
+  readonly pause: () => Promise<void>;
+}
+
+interface Pages {
+  nextv(size: number): Promise<[string, string][]>;
+  close(): Promise<void>;
+}
+
+interface Reader {
+  get(key: string): Promise<string | undefined>;
+  getMany(keys: string[]): Promise<(string | undefined)[]>;
+  iterator(range: KeyRange & { readonly reverse: boolean }): Pages;
+}
+
+export const storeReads = {
+  getMany: (db: Themis, wanted: Wanted) => atOnce(db, wanted),
+  scan: (db: Themis, wanted: Wanted, deps: ReadDeps) => byRange(db, wanted, deps),
+  snapshot: async (db: Themis, wanted: Wanted, deps: ReadDeps) => {
+    const snapshot = db.snapshot();
+    const reader: Reader = {
+      get: (key) => db.get(key, { snapshot }),
+      getMany: (keys) => db.getMany(keys, { snapshot }),
+      iterator: (range) => db.iterator({ ...range, snapshot }),
+    };
+    try {
+      return await readSomehow(reader, wanted, deps);
+    } finally {
+      await snapshot.close();
+    }
+  },
+} as const;
+
+/** Key by key, by `getMany` or by a range, in a transaction or a snapshot. */
+export function readSomehow(
+  reader: Reader | Transaction<string, string>,
+  wanted: Wanted,
+  deps: ReadDeps,
+): Promise<Entries> {
+  const way = deps.random.below(4);
+  if (way === 0) return atOnce(reader, wanted);
+  return way === 1 ? byRange(reader, wanted, deps) : keyByKey(reader, wanted, deps);
+}
+
+export function shuffled<T>(items: readonly T[], random: RandomStream): T[] {
+  const ranked = items.map((item) => ({ item, rank: random.u32() }));
+  return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
+}
+
+async function keyByKey(reader: Reader, { keys }: Wanted, deps: ReadDeps): Promise<Entries> {
+  const entries = new Map<string, string>();
+  for (const key of shuffled(keys, deps.random)) {
+    const value = await reader.get(key);
+    if (value !== undefined) entries.set(key, value);
+    await deps.pause();
+  }
+  return entries;
+}
+
+async function atOnce(reader: Reader, { keys }: Wanted): Promise<Entries> {
+  const values = await reader.getMany([...keys]);
+  const entries = new Map<string, string>();
+  for (const [at, key] of keys.entries()) {
+    const value = values[at];
+    if (value !== undefined) entries.set(key, value);
+  }
+  return entries;
+}
+
+async function byRange(reader: Reader, { range }: Wanted, deps: ReadDeps): Promise<Entries> {
+  const { random, pause } = deps;
+  const pages = reader.iterator({ ...range, reverse: random.chance(0.3) });
+  const size = random.chance(0.5) ? 2 : 100;
+  const entries = new Map<string, string>();
+  try {
+    for (let page = await pages.nextv(size); page.length > 0; page = await pages.nextv(size)) {
+      for (const [key, value] of page) entries.set(key, value);
+      await pause();
+    }
+    return entries;
+  } finally {
+    await pages.close();
+  }
+}
