@@ -20,6 +20,10 @@ export class SimulationRun {
     this.plan = new FaultPlan(this.scheduler, this.random, faults ?? null);
   }
 
+  get failure(): string | null {
+    return this.#failure;
+  }
+
   get hasFailed(): boolean {
     return this.#failure !== null;
   }

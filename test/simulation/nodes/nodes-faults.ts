@@ -50,7 +50,10 @@ export class NodesFaults {
   /** Skips the remaining steps of running faults: everything was healed. */
   end(): void {
     this.#isOver = true;
-    this.#deps.twin.stop();
+    const { twin, land, clients, machines } = this.#deps;
+    twin.stop();
+    for (const { name } of clients)
+      for (const { address } of machines) land.delay(name, address, 0);
   }
 
   #planMachines(): void {
@@ -132,7 +135,7 @@ export class NodesFaults {
   }
 
   #planClients(): void {
-    const { plan, swarm, clients, scheduler } = this.#deps;
+    const { plan, swarm, clients, scheduler, land, note } = this.#deps;
     plan.every('vanish', swarm.vanishMs, (draw) => {
       const client = clients[draw.below(clients.length)];
       client?.vanish();
@@ -141,6 +144,14 @@ export class NodesFaults {
     plan.every('client pause', swarm.clientPauseMs, (draw) => {
       const clock = clients[draw.below(clients.length)]?.clock ?? null;
       if (clock !== null) clock.pausedUntilMs = scheduler.nowMs + draw.below(3_000);
+    });
+    plan.every('late', swarm.lateMs, (draw) => {
+      const name = clients[draw.below(clients.length)]?.name ?? '';
+      const { address, number } = this.#victim(draw);
+      const byMs = 20 + draw.below(600);
+      land.delay(name, address, byMs);
+      note(`messages of ${name} to node ${number} are ${byMs} ms late`);
+      this.#later(draw.below(1_000), () => land.delay(name, address, 0));
     });
   }
 

@@ -13,6 +13,7 @@ import { checkTwins, scanned, twins } from '../engine/engine-client.js';
 import { location } from '../engine/engine-disk.js';
 import type { SimulationOptions, SimulationResult } from '../simulation-result.js';
 import { SimulationRun } from '../simulation-run.js';
+import { IsolationHistory } from './isolation-user.js';
 import { NodeTwin } from './node-twin.js';
 import { NodesFaults } from './nodes-faults.js';
 import { NodesOperator } from './nodes-operator.js';
@@ -79,6 +80,7 @@ export class NodesSimulation {
       scheduler,
       random,
       recorder: this.#recorder,
+      isolation: new IsolationHistory({ ...run, protocol: swarm.protocol ?? 'two-phase' }),
       keys: this.#keys,
       nextProcess: () => this.#processes++,
       answered: () => {
@@ -89,7 +91,7 @@ export class NodesSimulation {
     this.#clients = Array.from({ length: swarm.clients }, (_, at) => {
       const own: NodesUser[] = [];
       const client = this.#newClient(`client ${at + 1}`, own, kernel);
-      own.push(...usersOf(at, () => client.store, used));
+      own.push(...usersOf(at, client, used));
       users.push(...own);
       return client;
     });

@@ -5,6 +5,7 @@
 import { KiB } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { ProtocolName } from '../../../src/transaction/index.js';
+import { checksAllReads } from './isolation-user.js';
 
 export interface NodesSwarm {
   /** That found the cluster. */
@@ -45,6 +46,8 @@ export interface NodesSwarm {
   /** A client ends without a word. */
   readonly vanishMs: number;
   readonly clientPauseMs: number;
+  /** The messages of a client to one node are late. */
+  readonly lateMs: number;
   readonly diskErrorMs: number;
   readonly fullDiskMs: number;
   /** Syncs take up to 200 times as long. */
@@ -127,6 +130,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
     moveMs: every(spares > 0 && has(), 500, 3_000),
     copyMs: never,
     twinMs: never,
+    lateMs: never,
     splitMs: never,
     protocol: protocols[random.below(protocols.length)] ?? null,
     transactions: has(0.25) ? 100 : 0,
@@ -140,7 +144,8 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
   const copyMs = every(has(0.3), 500, 3_000);
   // An operator who removes a node removes no copy of it.
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
-  return { ...drawn, splitMs, copyMs, twinMs };
+  const lateMs = every(checksAllReads && drawn.transactions > 0 && drawn.onlyNode === 0, 200, 800);
+  return { ...drawn, splitMs, copyMs, twinMs, lateMs };
 }
 
 /** Without the faults that all nodes have in common. */

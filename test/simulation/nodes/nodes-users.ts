@@ -1,12 +1,18 @@
 /** The workloads of client processes, and their final checks. */
 
+import type { ClientStore } from '../../../src/client/client-store.js';
 import type { Random } from '../../../src/io/index.js';
-import type { RoutedStore } from '../../../src/router/index.js';
 import type { HistoryRecorder } from '../../linearizability/history-recorder.js';
 import type { KeyValueInput, KeyValueOutput } from '../../linearizability/key-value-model.js';
 import { EngineClient } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 import { TransactionUser } from '../transactions/transaction-user.js';
+import {
+  checksAllReads,
+  type IsolationHistory,
+  IsolationUser,
+  type UserProcess,
+} from './isolation-user.js';
 import { LargeValueUser } from './large-value-user.js';
 import type { NodesSwarm } from './nodes-swarm.js';
 import { WatchUser } from './watch-user.js';
@@ -18,7 +24,7 @@ export interface NodesUser {
   /** The process is gone: nobody answers. */
   lost(): void;
   /** Throws what is wrong when all is healed. */
-  check?(store: RoutedStore): Promise<unknown>;
+  check?(store: ClientStore): Promise<unknown>;
 }
 
 export interface UsersDeps {
@@ -26,18 +32,16 @@ export interface UsersDeps {
   readonly scheduler: Scheduler;
   readonly random: Random;
   readonly recorder: HistoryRecorder<KeyValueInput, KeyValueOutput>;
+  readonly isolation: IsolationHistory;
   readonly keys: readonly string[];
   readonly nextProcess: () => number;
   readonly answered: () => void;
   readonly fail: (error: unknown) => void;
 }
 
-/** The users of one client process; `store` is null while it is not connected. */
-export function usersOf(
-  client: number,
-  store: () => RoutedStore | null,
-  deps: UsersDeps,
-): NodesUser[] {
+/** The users of one client process. */
+export function usersOf(client: number, process: UserProcess, deps: UsersDeps): NodesUser[] {
+  const store = () => process.store;
   const { swarm, random, scheduler, fail } = deps;
   const { thinkMs, valueBytesMax, protocol, onlyNode, transactions } = swarm;
   const users: NodesUser[] = Array.from({ length: swarm.users }, (_, user) => {
@@ -52,7 +56,10 @@ export function usersOf(
       mayDoubtCommits: true,
     });
   });
-  if (client === 0 && transactions > 0) {
+  if (checksAllReads && transactions > 0) {
+    const seats = [0, 1, 2].map((seat) => seat * swarm.clients + client);
+    users.push(new IsolationUser(deps.isolation, process, seats));
+  } else if (client === 0 && transactions > 0) {
     users.push(new TransactionUser({ random, scheduler, transactions, store, fail }));
   }
   if (client === 0 && swarm.hasLargeValues) {

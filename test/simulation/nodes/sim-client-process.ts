@@ -1,5 +1,6 @@
 /** A process of users: a client of the cluster with a router of its own, which may vanish. */
 import { codeOf } from '../../../src/base/index.js';
+import type { ClientStore } from '../../../src/client/client-store.js';
 import { openClientStore } from '../../../src/client/open-client-store.js';
 import {
   backgroundFilesOver,
@@ -9,7 +10,6 @@ import {
   systemNames,
 } from '../../../src/io/index.js';
 import type { Kernel } from '../../../src/kernel/index.js';
-import type { RoutedStore } from '../../../src/router/index.js';
 import { MemoryFileSystem } from '../../doubles/index.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
@@ -36,7 +36,7 @@ const openMs = 100;
 export class SimClientProcess {
   readonly #deps: ClientProcessDeps;
   #life: SimLife | null = null;
-  #store: RoutedStore | null = null;
+  #store: ClientStore | null = null;
 
   constructor(deps: ClientProcessDeps) {
     this.#deps = deps;
@@ -52,7 +52,7 @@ export class SimClientProcess {
   }
 
   /** Null before it is connected. */
-  get store(): RoutedStore | null {
+  get store(): ClientStore | null {
     return this.#store;
   }
 

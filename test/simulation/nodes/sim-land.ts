@@ -29,6 +29,8 @@ export class SimLand implements SocketLinks {
   readonly #open = new Set<SimSocket>();
   /** Links that carry nothing. */
   readonly #cut = new Set<string>();
+  /** Milliseconds that links take in addition. */
+  readonly #late = new Map<string, number>();
   /** Machines without power. */
   readonly #dark = new Set<string>();
 
@@ -47,6 +49,16 @@ export class SimLand implements SocketLinks {
 
   delayMs(): number {
     return this.#deps.random.float() * this.#deps.delayMaxMs;
+  }
+
+  lateMs(from: string, to: string): number {
+    return this.#late.size === 0 ? 0 : (this.#late.get(linkOf(from, to)) ?? 0);
+  }
+
+  /** Everything that is sent from here to there takes so much longer. */
+  delay(from: string, to: string, byMs: number): void {
+    if (byMs === 0) this.#late.delete(linkOf(from, to));
+    else this.#late.set(linkOf(from, to), byMs);
   }
 
   dialOf(life: SimLife): Dial {

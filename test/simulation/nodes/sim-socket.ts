@@ -17,6 +17,7 @@ export interface SocketLinks {
   readonly bufferBytes: number;
   at(atMs: number, task: () => void): void;
   delayMs(): number;
+  lateMs(from: string, to: string): number;
   isBlocked(from: string, to: string): boolean;
   /** The other end of a connection that is asked for, or null when nobody listens there. */
   accepted(client: SimSocket, address: string): SimSocket | null;
@@ -123,7 +124,8 @@ export class SimSocket extends EventEmitter implements ByteSocket {
 
   #push(bytes: Buffer | null): void {
     const { nowMs } = this.#links;
-    const dueMs = this.#batchDueMs ?? nowMs + this.#links.delayMs();
+    const lateMs = this.#links.lateMs(this.life.host, this.#to);
+    const dueMs = this.#batchDueMs ?? nowMs + this.#links.delayMs() + lateMs;
     if (this.#isCorked) this.#batchDueMs = dueMs;
     const lastMs = this.#segments.at(-1)?.dueMs ?? nowMs;
     this.#segments.push({ bytes, dueMs: Math.max(lastMs, dueMs) });
