@@ -176,7 +176,7 @@ async function leaderOf(db: Scene['db'], shard: number): Promise<number> {
 }
 
 /** Asks each node until the one that leads the metadata shard has done it. */
-async function change({ addresses }: NodeProcesses, wanted: ClusterChange): Promise<void> {
+export async function change({ addresses }: NodeProcesses, wanted: ClusterChange): Promise<void> {
   const client = new RpcClient({ certificates: null, timers: nodeTimers() });
   const calls = addresses.map((address) => new MetadataClient(client.channel(address)));
   const errors: string[] = [];

@@ -10,7 +10,7 @@
  *   mustBeClean(await listAppend(db, load));                        // strictly serializable
  *   mustBeClean(await listAppend(db, load), 'snapshot');            // allows write skew only
  *
- * api-client.ts mixes transactions with every other call of the public API; observations.ts judges it.
+ * api-client.ts mixes transactions with all other calls of the API; observations.ts judges that.
  * Histories that were recorded elsewhere: `findAnomalies(transactionsOf(history))`.
  */
 import { assert } from '../../src/base/index.js';

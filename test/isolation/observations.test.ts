@@ -11,7 +11,7 @@ import { historyOf } from './written-history.js';
 const namesOf = (anomalies: readonly { name: AnomalyName }[]) => anomalies.map(({ name }) => name);
 
 // biome-ignore format: a table
-const levels: readonly (readonly [string, readonly string[], AnomalyName, 'snapshot' | 'none'])[] = [
+const levels: readonly (readonly [string, string[], AnomalyName, 'snapshot' | 'none'])[] = [
   ['a scan misses an acknowledged transaction',
     ['0-1 x+1 y+1', '2-3 x=[] y=[]'], 'G-single-realtime', 'none'],
   ['a scan shows a write without one that was acknowledged before it',
@@ -65,8 +65,8 @@ const emptyScan: Observation = {
 // biome-ignore format: a table
 const observed: readonly (readonly [string, readonly Observation[], readonly AnomalyName[]])[] = [
   ['a put whose client was killed need not be seen', [begun, emptyScan], []],
-  ['an acknowledged one must', [begun, { ...begun, outcome: 'committed', returnedAt: 1 }, emptyScan],
-    ['G-single-realtime']],
+  ['an acknowledged one must',
+    [begun, { ...begun, outcome: 'committed', returnedAt: 1 }, emptyScan], ['G-single-realtime']],
   ['a list under two keys', [{ ...emptyScan, torn: ['x'] }], ['torn']],
   ['whole transfers', [{ kind: 'audit', call: 'scan', balances: [['a', '-2'], ['b', '2']] }], []],
   ['half a transfer', [{ kind: 'audit', call: 'scan', balances: [['a', '-1']] }], ['invariant']],

@@ -1,5 +1,5 @@
 /**
- * Lists as keys of a store. A fixed list has one key. A moving list has two, and each append deletes
+ * Lists as keys of a store. A fixed list has one key. A moving list has two: each append deletes
  * one and writes the other. So every read of it depends on an absent key, which comes and goes.
  *
  * All clients use the lists of one generation, then those of the next: lists stay short, and their

@@ -106,6 +106,8 @@ export function checkDeadFiles(tree: Tree): string[] {
   const commands = [
     'test/run.ts',
     'test/cluster.ts',
+    'test/isolation/nodes/client-child.ts',
+    'test/isolation/nodes/detours.ts',
     'test/promises/replicas-changing.ts',
     'test/promises/connect-changing.ts',
     'test/sweep.ts',
