@@ -43,6 +43,7 @@ const registry = {
   THEMIS_CALL_UNKNOWN: { retryable: false, status: 'UNIMPLEMENTED' }, // The node does not implement the call; it runs another version of Themis.
   THEMIS_CERTIFICATE_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // A certificate, its key or a revocation list cannot be used; the message names the file.
   THEMIS_CLOSED: { retryable: false, status: 'UNAVAILABLE' }, // The component was closed before or during the call.
+  THEMIS_CLUSTER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another cluster answers at the addresses of the nodes; nothing was sent to it. Connect again.
   THEMIS_CONFIG_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // An option is unknown, of the wrong type or out of range.
   THEMIS_DEADLINE_EXCEEDED: { retryable: true, status: 'DEADLINE_EXCEEDED', outcome: 'unknown' }, // The work did not finish in the time given.
   THEMIS_DEVICES_TOO_FEW: { retryable: true, status: 'UNAVAILABLE' }, // Too few usable devices for a write; nothing of it was kept.
@@ -107,6 +108,8 @@ export interface ErrorHints {
   readonly retryAfterMs?: number | undefined;
   /** False when the other end has received nothing of the call. */
   readonly wasSent?: false | undefined;
+  /** The connection was given up because nothing arrived on it. */
+  readonly wasSilent?: true | undefined;
 }
 
 /** Names of the system's errors by the negative number that Node reports. */

@@ -1,138 +1,64 @@
 /** The store of a cluster whose nodes are all behind connections. */
-import { isThemisError, must } from '../base/index.js';
+import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { groupOf, readSlots } from '../metadata/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
-import type { SagaMeter } from '../saga/index.js';
-import { RelayedPort, RemoteNode, RemoteShard } from '../session/index.js';
+import { defineSagaMetrics } from '../saga/index.js';
+import type { RemoteNode, RemoteShard } from '../session/index.js';
 import type { Health, StoreStatus } from '../shard/index.js';
+import type { StoreCursor } from '../state/index.js';
+import { arenaText } from '../store/index.js';
+import type { MetricsArena } from '../telemetry/index.js';
+import { defineConflicts } from '../transaction/index.js';
+import { CallTimeout } from './call-timeout.js';
 import { healthOf, type NodeAnswer, statusOf } from './cluster-report.js';
-import type { ClusterTracker } from './cluster-tracker.js';
-import { NearReads, type NearReadsDeps, type NearReplica } from './near-reads.js';
-import { NodeDialer } from './node-dialer.js';
+import { firstSlots } from './first-slots.js';
+import { NearReads, type NearReadsDeps } from './near-reads.js';
+import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
+import { SessionMetrics } from './session-metrics.js';
 
-export interface ClientStoreDeps {
-  readonly view: ClusterTracker;
+export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
   readonly kernel: Kernel;
-  readonly clock: Clock;
-  readonly timers: Timers;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
-  /** A session with the node at an address; it ends with an error when there is none. */
-  readonly openSession: (address: string) => FramePort;
+  readonly policy: CallPolicy;
+  /** Metrics of this client; each node serves its own. */
+  readonly arena: MetricsArena;
+  /** See ConnectOptions. */
+  readonly timeoutMs?: number | undefined;
   /** Closes the transport of the sessions. */
   readonly close: () => Promise<void>;
-  /** Metrics of this client in Prometheus' text format; each node serves its own. */
-  readonly metrics: () => Promise<string>;
-  readonly sagaMeter: SagaMeter;
-  readonly conflicted: () => void;
   /** Null: the leader of a shard answers all reads. */
   readonly near: NearReadsDeps | null;
 }
 
-interface KnownNode {
-  readonly node: RemoteNode;
-  readonly address: string;
-  readonly dialer: NodeDialer;
-}
-
-/** The nodes that are known, and their shards. */
-class RemoteNodes {
-  readonly #deps: ClientStoreDeps;
-  readonly #nodes = new Map<number, KnownNode>();
-  readonly #shards = new Map<string, RemoteShard>();
-
-  constructor(deps: ClientStoreDeps) {
-    this.#deps = deps;
-  }
-
-  /** A group at each node that may have a replica of it. */
-  servicesOf(group: number): RemoteShard[] {
-    return this.replicasOf(group).map(({ service }) => service);
-  }
-
-  replicasOf(group: number): NearReplica[] {
-    const { nodes, shards } = this.#deps.view.newest;
-    const members = shards.find(({ shard }) => shard === groupOf(group))?.nodes;
-    const asked = nodes.filter(({ node }) => members?.includes(node) ?? true);
-    return asked.map(({ node, address, zone }) => {
-      return { address, zone, service: this.#shardAt(node, address, group) };
-    });
-  }
-
-  all(): RemoteNode[] {
-    return this.#deps.view.newest.nodes.map(({ node, address }) => this.#nodeAt(node, address));
-  }
-
-  close(): void {
-    for (const { node } of this.#nodes.values()) node.close();
-  }
-
-  #shardAt(number: number, address: string, group: number): RemoteShard {
-    const key = `${number} ${address} ${group}`;
-    let shard = this.#shards.get(key);
-    if (shard === undefined) {
-      shard = new RemoteShard(this.#nodeAt(number, address), group);
-      this.#shards.set(key, shard);
-    }
-    return shard;
-  }
-
-  #relaysTo(number: number): (() => FramePort)[] {
-    return [...this.#nodes.values()]
-      .filter(({ node, dialer }) => node.number !== number && dialer.isOpen)
-      .map(
-        ({ node }) =>
-          () =>
-            new RelayedPort(node.caller(), number),
-      );
-  }
-
-  #nodeAt(number: number, address: string): RemoteNode {
-    const known = this.#nodes.get(number);
-    if (known?.address === address) return known.node;
-    known?.node.close();
-    const { clock, timers, hold, openSession, view } = this.#deps;
-    const dialer = new NodeDialer({
-      clock,
-      openDirect: () => openSession(address),
-      relays: () => this.#relaysTo(number),
-    });
-    const connect = () => dialer.connect();
-    const node = new RemoteNode({ number, timers, hold, connect, lost: () => view.refresh() });
-    this.#nodes.set(number, { node, address, dialer });
-    return node;
-  }
-}
+type ArgumentsOf<
+  Method extends 'get' | 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'iterate',
+> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
   readonly #deps: ClientStoreDeps;
   readonly #nodes: RemoteNodes;
   readonly #metadata: ShardLeader;
+  readonly #timeout: CallTimeout | null;
 
-  /** Throws THEMIS_UNAVAILABLE when the metadata shard has no leader that answers. */
+  /** Throws THEMIS_UNAVAILABLE when no replica of the metadata shard answers. */
   static async open(deps: ClientStoreDeps): Promise<ClientStore> {
-    const nodes = new RemoteNodes(deps);
-    const { timers, hold, view } = deps;
+    const nodes = new RemoteNodes({ ...deps, metrics: new SessionMetrics(deps.arena) });
+    const { timers, hold, view, policy } = deps;
     const metadata = new ShardLeader({
       group: 0,
       services: () => nodes.servicesOf(0),
       timers,
       hold,
+      policy,
       leaderWaitMs: limits.leaderWaitMs,
       leaderMissing: () => view.refresh(),
     });
     try {
-      const slots = await readSlots(async (key) => {
-        const at = { kind: 'newest' } as const;
-        return (await metadata.call((service) => service.getMany([key], at)))[0];
-      });
-      const source = new DirectorySlots(metadata, must(slots, 'a cluster that answers has a map'));
+      const source = new DirectorySlots(metadata, await firstSlots(metadata));
       const store = new ClientStore(deps, nodes, metadata, source);
-      // Iterators and snapshots are taken at once, at leaders that are known.
-      await store.whenServed();
+      // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
+      await Promise.all(store.leaders.map((leader) => leader.seek(limits.clientLeadersMs)));
       return store;
     } catch (error) {
       metadata.close();
@@ -147,7 +73,8 @@ export class ClientStore extends RoutedStore {
     metadata: ShardLeader,
     source: DirectorySlots,
   ) {
-    const { kernel, clock, timers, hold, view } = deps;
+    const { kernel, clock, timers, hold, view, policy, arena, timeoutMs } = deps;
+    const timeout = timeoutMs === undefined ? null : new CallTimeout(timers, timeoutMs);
     const services = (shard: number): RemoteShard[] => nodes.servicesOf(shard);
     const replicas = {
       newest: () => view.newest,
@@ -160,17 +87,49 @@ export class ClientStore extends RoutedStore {
       clock,
       timers,
       hold,
+      policy,
+      leaderWaitMs: timeout?.leaderWaitMs ?? limits.leaderWaitMs,
       services,
       source,
       leaderMissing: () => view.refresh(),
       connected: (service) => service,
       readNear,
-      sagaMeter: deps.sagaMeter,
-      conflicted: deps.conflicted,
+      sagaMeter: defineSagaMetrics(arena),
+      conflicted: defineConflicts(arena),
     });
     this.#deps = deps;
     this.#nodes = nodes;
     this.#metadata = metadata;
+    this.#timeout = timeout;
+  }
+
+  override get(...taken: ArgumentsOf<'get'>): ReturnType<RoutedStore['get']> {
+    return this.#inTime(super.get(...taken));
+  }
+
+  override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
+    return this.#inTime(super.getMany(...taken));
+  }
+
+  override stat(...taken: ArgumentsOf<'stat'>): ReturnType<RoutedStore['stat']> {
+    return this.#inTime(super.stat(...taken));
+  }
+
+  override put(...taken: ArgumentsOf<'put'>): Promise<void> {
+    return this.#inTime(super.put(...taken));
+  }
+
+  override delete(...taken: ArgumentsOf<'delete'>): Promise<void> {
+    return this.#inTime(super.delete(...taken));
+  }
+
+  override write(...taken: ArgumentsOf<'write'>): Promise<void> {
+    return this.#inTime(super.write(...taken));
+  }
+
+  override iterate(...taken: ArgumentsOf<'iterate'>): StoreCursor {
+    const cursor = super.iterate(...taken);
+    return this.#timeout?.ofCursor(cursor) ?? cursor;
   }
 
   async status(): Promise<StoreStatus> {
@@ -182,7 +141,8 @@ export class ClientStore extends RoutedStore {
   }
 
   metrics(): Promise<string> {
-    return this.#deps.metrics();
+    this.#nodes.countConnections();
+    return arenaText(this.#deps.arena);
   }
 
   async takeSnapshot(): Promise<void> {
@@ -197,16 +157,24 @@ export class ClientStore extends RoutedStore {
     await this.#deps.close();
   }
 
-  /** An unreachable node is reported with its error. */
-  #reports(): Promise<NodeAnswer[]> {
-    const asked = this.#nodes.all().map(async (node): Promise<NodeAnswer> => {
-      try {
-        return { node: node.number, report: await node.report() };
-      } catch (error) {
-        if (!isThemisError(error)) throw error;
-        return { node: node.number, report: null, why: error.message };
-      }
-    });
-    return Promise.all(asked);
+  #inTime<T>(call: Promise<T>): Promise<T> {
+    return this.#timeout?.of(call) ?? call;
+  }
+
+  /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
+  async #reports(): Promise<NodeAnswer[]> {
+    const asked = new Map(this.#nodes.all().map((node) => [node, answerOf(node)]));
+    await this.#deps.view.update();
+    return Promise.all(this.#nodes.all().map((node) => asked.get(node) ?? answerOf(node)));
+  }
+}
+
+/** An unreachable node is reported with its error. */
+async function answerOf(node: RemoteNode): Promise<NodeAnswer> {
+  try {
+    return { node: node.number, report: await node.report() };
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    return { node: node.number, report: null, why: error.message };
   }
 }

@@ -1,7 +1,7 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
 import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Timers } from '../io/index.js';
+import type { TimerHandle, Timers } from '../io/index.js';
 
 /** A node's description of its cluster. */
 export interface ClusterDescription {
@@ -18,13 +18,15 @@ export interface ClusterDescription {
 
 export interface ClusterTrackerDeps {
   readonly timers: Timers;
-  /** Asks any node. */
+  /** Asks any node; after the first answer, any node of the same cluster. */
   readonly describe: () => Promise<ClusterDescription>;
   readonly changed: (description: ClusterDescription) => void;
 }
 
 export class ClusterTracker {
   readonly #deps: ClusterTrackerDeps;
+  readonly #regular: TimerHandle;
+  #asking: Promise<void> | null = null;
   #newest: ClusterDescription;
   #isRefreshing = false;
   #isClosed = false;
@@ -38,6 +40,8 @@ export class ClusterTracker {
     this.#deps = deps;
     this.#newest = newest;
     deps.changed(newest);
+    // An idle client must not outlive all the nodes in its list.
+    this.#regular = deps.timers.every(limits.clientDescribeEveryMs, () => this.refresh());
   }
 
   get newest(): ClusterDescription {
@@ -49,23 +53,30 @@ export class ClusterTracker {
     if (this.#isRefreshing || this.#isClosed) return;
     this.#isRefreshing = true;
     this.#deps.timers.after(limits.clientRefreshMs, () => {
-      this.#ask().finally(() => {
+      this.update().finally(() => {
         this.#isRefreshing = false;
       });
     });
   }
 
+  /** Resolves when a node has described the cluster, or none answers. */
+  update(): Promise<void> {
+    this.#asking ??= this.#ask().finally(() => {
+      this.#asking = null;
+    });
+    return this.#asking;
+  }
+
   close(): void {
     this.#isClosed = true;
+    this.#regular.cancel();
   }
 
   async #ask(): Promise<void> {
     if (this.#isClosed) return;
     try {
       const found = await this.#deps.describe();
-      // A node of another cluster may have taken the address of one that is gone.
-      const isSame = found.clusterId === this.#newest.clusterId;
-      if (!isSame || found.revision <= this.#newest.revision) return;
+      if (found.revision <= this.#newest.revision) return;
       this.#newest = found;
       this.#deps.changed(found);
     } catch (error) {

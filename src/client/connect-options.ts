@@ -1,6 +1,12 @@
 /** Options of `connect`, checked once. */
 import { ThemisError } from '../base/index.js';
-import { type EncodingOption, limits, nearestWord } from '../config/index.js';
+import {
+  type BalancerName,
+  balancerNames,
+  type EncodingOption,
+  limits,
+  nearestWord,
+} from '../config/index.js';
 
 export interface ConnectOptions {
   /** Encodings as in abstract-level; 'utf8' by default. */
@@ -16,6 +22,13 @@ export interface ConnectOptions {
   readonly readPreference?: 'leader' | 'nearest' | undefined;
   /** How old the answer of the nearest replica may be, in milliseconds. Default 1000. */
   readonly maxStalenessMs?: number | undefined;
+  /** Chooses the node for calls that need no leader. Default 'power-of-two'. */
+  readonly balancer?: BalancerName | undefined;
+  /**
+   * Longest time of a read, a write or a step of an iterator, retries included, in milliseconds.
+   * By default a call waits 10 seconds for a leader, and without a limit for one that is alive.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 const known = [
@@ -26,6 +39,8 @@ const known = [
   'zone',
   'readPreference',
   'maxStalenessMs',
+  'balancer',
+  'timeoutMs',
 ];
 
 /** Returns the places of nodes (discovery/resolver-of.ts). Throws THEMIS_CONFIG_INVALID. */
@@ -49,12 +64,22 @@ export function validateConnectOptions(
     throw invalid('Give certificates, or { insecure: true } for nodes on 127.0.0.1; one of both.');
   }
   checkReads(options);
+  checkCalls(options);
   const isList = typeof endpoints === 'string' && !/^(file|dns|srv|etcds?):/.test(endpoints);
   const places = isList ? endpoints.split(',') : [endpoints].flat();
   if (places.length > 0 && places.every((place) => typeof place === 'string' && place !== '')) {
     return places.map((place) => place.trim());
   }
   throw invalid('The first argument names nodes: ["host:port", ...].');
+}
+
+function checkCalls({ balancer, timeoutMs }: ConnectOptions): void {
+  if (balancer !== undefined && !balancerNames.includes(balancer)) {
+    throw invalid(`balancer is one of ${balancerNames.join(', ')}.`);
+  }
+  if (timeoutMs === undefined) return;
+  if (Number.isInteger(timeoutMs) && timeoutMs > 0 && timeoutMs <= limits.callTimeoutMsMax) return;
+  throw invalid(`timeoutMs is a whole number from 1 to ${limits.callTimeoutMsMax}.`);
 }
 
 function checkReads({ zone, readPreference, maxStalenessMs }: ConnectOptions): void {

@@ -3,10 +3,13 @@
  *
  *   connect          checks options, and opens the store
  *   client-store     the router over the shards of remote nodes
- *   cluster-tracker  the nodes of the cluster, refreshed when one cannot be reached
+ *   node-finder      asks any node for a description of the cluster
+ *   cluster-tracker  the newest description, refreshed when a node cannot be reached
+ *   remote-nodes     a session with each node, by the routes that node-dialer chooses
  *
  * Invariants: a client holds no state but sessions; its view of the cluster is a hint, and the
- * nodes refuse outdated calls. May import: everything below it (base to rpc).
+ * nodes refuse outdated calls. Nothing is sent on a session before its node has named the client's
+ * cluster. May import: everything below it (base to rpc).
  */
 export { connect, connectWithin } from './connect.js';
 export type { ConnectOptions } from './connect-options.js';

@@ -5,16 +5,17 @@
  * cut off either refuses or has data that is new enough.
  */
 import { isThemisError, must } from '../base/index.js';
-import { limits } from '../config/index.js';
+import { type BalancerName, limits } from '../config/index.js';
 import { Balancer } from '../discovery/index.js';
 import type { Clock, Random } from '../io/index.js';
 import { Deadline, type PeerCalls } from '../resilience/index.js';
-import type { ShardLeader } from '../router/index.js';
+import { peerName, type ShardLeader } from '../router/index.js';
 import type { RemoteShard } from '../session/index.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
 export interface NearReadsDeps {
   readonly maxStalenessMs: number;
+  readonly balancer: BalancerName;
   /** Replicas there come first; null for a client without a zone. */
   readonly zone: string | null;
   readonly clock: Clock;
@@ -23,7 +24,6 @@ export interface NearReadsDeps {
 }
 
 export interface NearReplica {
-  readonly address: string;
   readonly zone: string;
   readonly service: RemoteShard;
 }
@@ -64,7 +64,7 @@ export class NearReads {
       return await shard.getMany(keys);
     } catch (error) {
       if (!isThemisError(error) || !error.retryable) throw error;
-      return leader.call((service) => service.getMany(keys, { kind: 'newest' }));
+      return leader.read((service) => service.getMany(keys, { kind: 'newest' }));
     }
   }
 }
@@ -81,12 +81,12 @@ class NearShard {
   #asking: Promise<Proof> | null = null;
 
   constructor(deps: NearReadsDeps, replicas: ReplicaSource, leader: ShardLeader) {
-    const { zone, clock, random } = deps;
+    const { balancer: name, zone, clock, random } = deps;
     this.#deps = deps;
     this.#replicas = replicas;
     this.#leader = leader;
     const stream = random.stream(`replicas of ${leader.group}`);
-    this.#balancer = new Balancer({ name: 'power-of-two', zone, clock, random: stream });
+    this.#balancer = new Balancer({ name, zone, clock, random: stream });
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
@@ -94,7 +94,6 @@ class NearShard {
     this.#look();
     const { calls, clock } = this.#deps;
     return calls.run({
-      methods: 'read',
       deadline: Deadline.after(clock, limits.nearReadMs),
       peers: this.#balancer,
       send: async ({ peer }) => {
@@ -107,7 +106,9 @@ class NearShard {
     const newest = this.#replicas.newest();
     if (newest === this.#seen) return;
     this.#seen = newest;
-    const replicas = this.#replicas.replicasOf(this.#leader.group);
+    const replicas = this.#replicas.replicasOf(this.#leader.group).map((replica) => {
+      return { ...replica, address: peerName(replica.service) };
+    });
     this.#balancer.update(replicas);
     for (const { address, service } of replicas) this.#services.set(address, service);
   }
@@ -132,7 +133,7 @@ class NearShard {
   }
 
   async #ask(askedMs: number): Promise<Proof> {
-    const version = await this.#leader.call((service) => service.confirm());
+    const version = await this.#leader.read((service) => service.confirm());
     const proof = { askedMs, version };
     this.#proofs = [...this.#proofs, proof];
     return proof;

@@ -1,104 +1,97 @@
 /**
- * How a client reaches a node: by a connection of its own, or through other nodes while none can be
- * made. Other nodes may reach a leader from which the client is cut off.
+ * Chooses the routes of a client to one node. The node's own address comes first. The others are
+ * used when that has failed for `relayAfterMs`, or has never worked and there are forwarded ones:
+ *
+ *   forwarded  an address given to `connect` that the cluster does not list, and that leads there
+ *   relayed    through another node, reached by either kind of address
  */
 import { limits } from '../config/index.js';
-import type { Clock, FrameListener, FramePort } from '../io/index.js';
+import type { Clock, FramePort, Timers } from '../io/index.js';
+import { CheckedPort, type NodeRoute } from '../session/index.js';
+
+export interface NamedRoute extends NodeRoute {
+  readonly kind: 'own' | 'forwarded' | 'relayed';
+  /** The address, or the node, that it goes through. */
+  readonly through: string;
+}
 
 export interface NodeDialerDeps {
   readonly clock: Clock;
-  readonly openDirect: () => FramePort;
-  /** Connections through each of the other nodes that answer. */
-  readonly relays: () => readonly (() => FramePort)[];
+  readonly timers: Timers;
+  readonly own: NamedRoute;
+  /** Routes through forwarded addresses. */
+  readonly entrances: () => readonly NamedRoute[];
+  /** Routes through the other nodes that answer. */
+  readonly relays: () => readonly NamedRoute[];
 }
 
 export class NodeDialer {
   readonly #deps: NodeDialerDeps;
-  /** When the first of the attempts began that failed since the node answered last. */
+  /** The route of the newest connection; null if that failed. */
+  #used: NamedRoute | null = null;
+  #hasOwnWorked = false;
+  /** When the first of the attempts began that failed since the node's own address worked. */
   #failingSinceMs: number | null = null;
-  #triedMs = Number.NEGATIVE_INFINITY;
-  #failedRelays = 0;
+  /** Until then a detour that works comes first. */
+  #detourUntilMs = 0;
+  #detourMs: number = limits.relayLastsMs;
+  #attempts = 0;
 
   constructor(deps: NodeDialerDeps) {
     this.#deps = deps;
   }
 
-  /** The node answered, and no attempt has failed since. */
-  get isOpen(): boolean {
-    return this.#failingSinceMs === null && this.#triedMs > Number.NEGATIVE_INFINITY;
+  /** The newest connection reached the node without a relay, so it can relay for others. */
+  get canRelay(): boolean {
+    return this.#used !== null && this.#used.kind !== 'relayed';
   }
 
   connect(): FramePort {
-    const nowMs = this.#deps.clock.monotonicMs();
-    const relays = this.#isCutOff(nowMs) ? this.#deps.relays() : [];
-    const open = relays[this.#failedRelays % (relays.length + 1)];
-    if (open !== undefined) {
-      return new WatchedPort(open(), (hasAnswered) => {
-        if (!hasAnswered) this.#failedRelays += 1;
-      });
-    }
-    this.#failedRelays = 0;
-    this.#triedMs = nowMs;
-    return new WatchedPort(this.#deps.openDirect(), (hasAnswered) => {
-      if (hasAnswered) this.#failingSinceMs = null;
+    const { clock, timers, own } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const detours = this.#detours(nowMs);
+    const isOwnFirst = nowMs >= this.#detourUntilMs || !this.#isUsed(detours[0]);
+    const routes = isOwnFirst
+      ? [own, ...detours]
+      : [...detours.slice(0, 1), own, ...detours.slice(1)];
+    const settled = (route: NamedRoute | null): void => {
+      this.#used = route;
+      if (route === own) this.#ownWorked();
       else this.#failingSinceMs ??= nowMs;
-    });
-  }
-
-  #isCutOff(nowMs: number): boolean {
-    const sinceMs = this.#failingSinceMs;
-    if (sinceMs === null || nowMs - sinceMs < limits.relayAfterMs) return false;
-    return nowMs - this.#triedMs < limits.relayLastsMs;
-  }
-}
-
-/** Reports once whether a frame arrived before the connection ended. */
-class WatchedPort implements FramePort {
-  readonly #port: FramePort;
-  #report: ((hasAnswered: boolean) => void) | null;
-
-  constructor(port: FramePort, report: (hasAnswered: boolean) => void) {
-    this.#port = port;
-    this.#report = report;
-  }
-
-  get listener(): FrameListener {
-    return this.#port.listener;
-  }
-
-  set listener(listener: FrameListener) {
-    this.#port.listener = {
-      received: (frame) => {
-        this.#reportOnce(true);
-        listener.received(frame);
-      },
-      drained: () => listener.drained(),
-      ended: (error) => {
-        this.#reportOnce(false);
-        listener.ended(error);
-      },
+      if (route !== null && route !== own && isOwnFirst) this.#keepDetour(nowMs);
     };
+    return new CheckedPort({ timers, routes, settled });
   }
 
-  send(frame: Uint8Array): boolean {
-    return this.#port.send(frame);
+  /** The one that was used last comes first; the others rotate. */
+  #detours(nowMs: number): NamedRoute[] {
+    const { entrances, relays } = this.#deps;
+    const isCutOff = nowMs - (this.#failingSinceMs ?? nowMs) >= limits.relayAfterMs;
+    if (this.#hasOwnWorked && !isCutOff) return [];
+    const forwarded = entrances();
+    if (!isCutOff && forwarded.length === 0) return [];
+    const all = [...forwarded, ...relays()];
+    const others = all.filter((route) => !this.#isUsed(route));
+    const from = others.length > limits.detoursMax ? this.#attempts++ % others.length : 0;
+    const rotated = [...others.slice(from), ...others.slice(0, from)];
+    return [...all.filter((route) => this.#isUsed(route)), ...rotated.slice(0, limits.detoursMax)];
   }
 
-  pause(): void {
-    this.#port.pause();
+  #isUsed(route: NamedRoute | undefined): boolean {
+    const used = this.#used;
+    return used !== null && route?.kind === used.kind && route.through === used.through;
   }
 
-  resume(): void {
-    this.#port.resume();
+  #ownWorked(): void {
+    this.#hasOwnWorked = true;
+    this.#failingSinceMs = null;
+    this.#detourUntilMs = 0;
+    this.#detourMs = limits.relayLastsMs;
   }
 
-  end(): void {
-    this.#report = null;
-    this.#port.end();
-  }
-
-  #reportOnce(hasAnswered: boolean): void {
-    this.#report?.(hasAnswered);
-    this.#report = null;
+  /** An address that drops packets costs `relayAfterMs` each time, so it is tried ever less. */
+  #keepDetour(nowMs: number): void {
+    this.#detourUntilMs = nowMs + this.#detourMs;
+    this.#detourMs = Math.min(2 * this.#detourMs, limits.relayLastsMsMax);
   }
 }

@@ -1,5 +1,5 @@
 /** Builds the router of a client, and all that it needs to reach nodes. */
-import { hostPortOf, isLoopback, isThemisError, ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ResolverDeps } from '../discovery/index.js';
 import {
@@ -16,15 +16,14 @@ import {
   type Timers,
 } from '../io/index.js';
 import { type Kernel, loadKernel } from '../kernel/index.js';
-import { clusterOf, type Dial, type NodeCall, NodeCalls, RpcClient } from '../rpc/index.js';
-import { defineSagaMetrics } from '../saga/index.js';
+import { CallPolicy, PeerCalls } from '../resilience/index.js';
+import { clusterOf, type Dial, RpcClient, statusOf } from '../rpc/index.js';
 import { CertificateFolder } from '../security/index.js';
-import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
-import { defineConflicts } from '../transaction/index.js';
 import { ClientStore } from './client-store.js';
-import { type ClusterDescription, ClusterTracker } from './cluster-tracker.js';
+import { ClusterTracker } from './cluster-tracker.js';
 import type { ConnectOptions } from './connect-options.js';
+import { checkLoopback, NodeFinder } from './node-finder.js';
 
 /** The clock, files and names that a client uses. */
 export interface ClientMachine extends ResolverDeps {
@@ -92,78 +91,59 @@ function unanswered(places: readonly string[], cause: unknown): ThemisError {
 
 async function openOnce(
   places: readonly string[],
-  { certificates: path, zone: own, readPreference, maxStalenessMs }: ConnectOptions,
+  options: ConnectOptions,
   machine: ClientMachine,
 ): Promise<ClientStore> {
   const { clock, timers, files, random, hold, kernel, dial } = machine;
+  const { certificates: path, zone = null, balancer = 'power-of-two', timeoutMs } = options;
   const certificates =
     path === undefined
       ? null
       : await CertificateFolder.open({ path, kind: 'client', files, clock, timers });
   const arena = new MetricsArena();
-  const zone = own ?? null;
+  const policy = new CallPolicy({ clock, timers, random, arena });
+  const peers = new PeerCalls(policy, hold);
   const client = new RpcClient({ certificates, timers, dial });
-  let calls: NodeCalls | null = null;
+  const closing: { close(): void }[] = certificates === null ? [client] : [client, certificates];
   const close = async (): Promise<void> => {
-    client.close();
-    await calls?.close(0);
-    certificates?.close();
+    for (const one of closing) one.close();
   };
   try {
-    const opened = await NodeCalls.open({
+    const finder = new NodeFinder({
       ...machine,
-      places,
-      balancer: 'power-of-two',
-      zone,
-      certificates,
-      arena,
+      ...{ places, balancer, zone, peers },
+      isEncrypted: certificates !== null,
+      ask: (address, signal) => clusterOf(client.shared(address), signal),
     });
-    calls = opened;
+    closing.push(finder);
+    await finder.start();
     const view = await ClusterTracker.open({
       timers,
-      describe: () => opened.run(description),
-      changed: ({ nodes }) => opened.update(nodes),
+      describe: () => finder.describe(),
+      changed: (cluster) => finder.update(cluster),
     });
+    closing.push(view);
+    const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
+    const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
-      view,
-      kernel,
-      clock,
-      timers,
-      hold,
+      ...{ view, kernel, clock, timers, hold, policy, arena, timeoutMs, close },
+      given: () => finder.given,
       openSession: (address) => {
-        if (certificates === null) checkEncrypted(address);
+        if (certificates === null) checkLoopback(address);
         return client.shared(address).openSession();
       },
-      metrics: () => arenaText(arena),
-      sagaMeter: defineSagaMetrics(arena),
-      conflicted: defineConflicts(arena),
-      close,
-      near:
-        readPreference === 'nearest'
-          ? {
-              maxStalenessMs: maxStalenessMs ?? limits.staleReadMs,
-              zone,
-              clock,
-              random,
-              calls: opened.peers,
-            }
-          : null,
+      identify: async (address) => {
+        const channel = client.shared(address);
+        const [{ clusterId }, { node }] = await Promise.all([
+          clusterOf(channel),
+          statusOf(channel),
+        ]);
+        return { clusterId, node };
+      },
+      near: readPreference === 'nearest' ? near : null,
     });
   } catch (error) {
     await close();
     throw error;
   }
-}
-
-const description: NodeCall<ClusterDescription> = {
-  methods: 'read',
-  timeoutMs: limits.clientDescribeMs,
-  send: (channel, { signal }) => clusterOf(channel, signal),
-};
-
-/** Throws THEMIS_CONFIG_INVALID for a node on another machine that certificates are needed for. */
-function checkEncrypted(address: string): void {
-  if (isLoopback(hostPortOf(address)?.host ?? '')) return;
-  const message = `${address} would be called without encryption; give certificates.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

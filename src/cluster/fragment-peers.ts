@@ -1,14 +1,14 @@
 /** The other nodes of the cluster that keep fragments of large values. */
 import { ThemisError } from '../base/index.js';
-import type { Clock, FramePort, Timers } from '../io/index.js';
+import type { FramePort } from '../io/index.js';
 import type { NodeRecord } from '../metadata/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import { RemoteFragments, RemoteNode } from '../session/index.js';
 import { heldByServer } from './node-links.js';
 
 export interface FragmentPeersDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly openSession: (address: string) => FramePort;
+  readonly policy: CallPolicy;
+  readonly openSession: (peer: NodeRecord) => FramePort;
   /** All other nodes of the cluster. */
   readonly records: () => readonly NodeRecord[];
   readonly isHeard: (record: NodeRecord) => boolean;
@@ -38,7 +38,7 @@ export class FragmentPeers {
   /** Opens a session with a node. Throws THEMIS_UNAVAILABLE for an unknown one. */
   open(number: number): FramePort {
     const record = this.#deps.records().find(({ node }) => node === number);
-    if (record !== undefined) return this.#deps.openSession(record.address);
+    if (record !== undefined) return this.#deps.openSession(record);
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node knows no other node ${number}.`);
   }
 
@@ -51,11 +51,11 @@ export class FragmentPeers {
     const known = this.#peers.get(number);
     if (known?.record.address === address && known.record.state === state) return known;
     known?.remote.close();
-    const { clock, timers, openSession, isHeard } = this.#deps;
-    const connect = (): FramePort => openSession(address);
+    const { policy, openSession, isHeard } = this.#deps;
+    const connect = (): FramePort => openSession(record);
     const remote = new RemoteNode({
       number,
-      timers,
+      timers: policy.timers,
       hold: heldByServer,
       connect,
       lost: () => undefined,
@@ -64,8 +64,7 @@ export class FragmentPeers {
       remote,
       isLeaving: state === 'DRAINING',
       isHeard: () => isHeard(record),
-      clock,
-      timers,
+      policy,
     });
     const peer = { record, remote, fragments };
     this.#peers.set(number, peer);

@@ -2,6 +2,7 @@
 import type { MemberName } from '../consensus/index.js';
 import type { NodeMembership, NodeRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
+import type { NodeIdentity } from '../session/index.js';
 import { membersOf } from './directory-upkeep.js';
 
 export function otherNodes(known: NodeMembership | null): readonly NodeRecord[] {
@@ -45,4 +46,8 @@ export function placedGroups(
     const isWanted = shard?.members.includes(known.self.node) === true;
     return isWanted || group.isServing ? group : { ...group, role: 'none' };
   });
+}
+
+export function identityOf(membership: NodeMembership | null): NodeIdentity | null {
+  return membership && { clusterId: membership.clusterId, node: membership.self.node };
 }

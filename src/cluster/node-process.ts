@@ -1,7 +1,13 @@
 /** A running node and its phases, from listening to stopped. */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { memoryFramePorts, type Network, packageVersion, type TimerHandle } from '../io/index.js';
+import {
+  type FramePort,
+  memoryFramePorts,
+  type Network,
+  packageVersion,
+  type TimerHandle,
+} from '../io/index.js';
 import type {
   FoundingPlan,
   GroupMembers,
@@ -15,7 +21,9 @@ import {
   type NodeFolder,
   type ReplicaSummary,
 } from '../node/index.js';
-import { noGuard, ServedNode } from '../session/index.js';
+import { CallPolicy } from '../resilience/index.js';
+import { noGuard, peerPort, ServedNode } from '../session/index.js';
+import { MetricsArena } from '../telemetry/index.js';
 import { Deferred } from './deferred.js';
 import { DirectoryLeader } from './directory-leader.js';
 import { PlaceFinder } from './find-place.js';
@@ -26,6 +34,7 @@ import { KnownJournals } from './known-journals.js';
 import {
   addressesOf,
   addressOf,
+  identityOf,
   otherNodes,
   placedGroups,
   sharesShard,
@@ -60,6 +69,7 @@ export class NodeProcess implements RunningNode {
   readonly #ready = new Deferred<void>();
   readonly #stopped = new Deferred<Error | null>();
   readonly #calls: ServedNode;
+  readonly #policy: CallPolicy;
   readonly #peers: FragmentPeers;
   readonly #journals = new KnownJournals(() => {
     if (this.#engine === null) return null;
@@ -80,22 +90,23 @@ export class NodeProcess implements RunningNode {
 
   constructor(deps: NodeProcessDeps) {
     const { folder, membership, environment } = deps;
-    const { links, clock, timers, nodeLostMs } = environment;
+    const { links, clock, timers, random, nodeLostMs } = environment;
     this.#deps = deps;
     const record = new MembershipRecord(membership, (next) => folder.write(next));
     record.changed = () => this.#learned();
     this.#record = record;
     this.#watch = new TopologyWatch(record);
+    this.#policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
     this.#peers = new FragmentPeers({
-      clock,
-      timers,
-      openSession: (address) => links.openSession(address),
+      policy: this.#policy,
+      openSession: (peer) => this.#openSession(peer),
       records: () => otherNodes(record.current),
       isHeard: (record) => this.#isReachable(record),
     });
     this.#calls = new ServedNode({
       timers,
       hold: heldByServer,
+      identity: () => identityOf(record.current),
       serviceOf: (group) => this.#engine?.serviceOf(group),
       engine: () => this.#opened(),
       report: () => {
@@ -294,15 +305,16 @@ export class NodeProcess implements RunningNode {
   /** Reads and writes for clients that call any node. */
   #routed(): NodeStore {
     const engine = this.#running();
-    const { links, clock, timers } = this.#deps.environment;
+    const { clock, timers } = this.#deps.environment;
     this.#store ??= new NodeStore({
       kernel: engine.kernel,
       clock,
       timers,
+      policy: this.#policy,
       engine,
       membership: () => this.#record.membership,
       refresh: () => this.#gossip.round(),
-      openSession: (address) => links.openSession(address),
+      openSession: (peer) => this.#openSession(peer),
       openOwnSession: () => {
         const [near, far] = memoryFramePorts(timers);
         this.#calls.serve(far, noGuard);
@@ -310,6 +322,12 @@ export class NodeProcess implements RunningNode {
       },
     });
     return this.#store;
+  }
+
+  #openSession({ node, address }: Pick<NodeRecord, 'node' | 'address'>): FramePort {
+    const { links, timers } = this.#deps.environment;
+    const { clusterId } = this.#record.membership;
+    return peerPort(timers, { clusterId, node }, () => links.openSession(address));
   }
 
   /** Other nodes need its fragments while it waits for leaders. */

@@ -7,6 +7,7 @@ import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import { RoutedStore } from '../router/index.js';
 import { RemoteNode, RemoteShard } from '../session/index.js';
 import type { ShardService } from '../shard/index.js';
@@ -16,11 +17,12 @@ export interface NodeStoreDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
   readonly timers: Timers;
+  readonly policy: CallPolicy;
   readonly engine: NodeEngine;
   readonly membership: () => NodeMembership;
   /** Resolves after a round of gossip. */
   readonly refresh: () => Promise<void>;
-  readonly openSession: (address: string) => FramePort;
+  readonly openSession: (peer: NodeAddress) => FramePort;
   /** A session with this node: transactions call local and remote shards in the same way. */
   readonly openOwnSession: () => FramePort;
 }
@@ -45,7 +47,8 @@ export class NodeStore extends RoutedStore {
       if (known?.address === address) return known;
       known?.node.close();
       const isOwn = number === membership().self.node;
-      const connect = (): FramePort => (isOwn ? openOwnSession() : openSession(address));
+      const connect = (): FramePort =>
+        isOwn ? openOwnSession() : openSession({ node: number, address });
       const node = new RemoteNode({
         number,
         timers,
@@ -72,6 +75,7 @@ export class NodeStore extends RoutedStore {
       clock,
       timers,
       hold: heldByServer,
+      policy: deps.policy,
       leases: engine.leases,
       services: (shard) => {
         const { shards, nodes } = membership();

@@ -1,7 +1,7 @@
-/** Bounds of calls to other processes: retries, breakers, connections, discovery. */
+/** Bounds of calls to other processes: retries, breakers, overload, discovery. */
 import { KiB, MiB } from '../base/index.js';
 
-/** Retries of a call to a peer. */
+/** Retries of a read that any of several nodes can answer. */
 export const retriesMax = 3;
 /** Upper bound of the random delay before the first retry; doubles with each further one. */
 export const retryDelayMs = 100;
@@ -23,25 +23,38 @@ export const breakerFailures = 5;
 export const breakerWindowMs = 60_000;
 /** How long a breaker stays open; the shorter time applies if a call has no other peer. */
 export const breakerOpenMs = 30_000;
-export const breakerLastResortMs = 1_000;
+export const breakerLastResortMs = 250;
 /** Successes that close a half-open breaker. */
 export const breakerSuccesses = 2;
 /** A timeout shorter than this does not count as a failure of the peer. */
 export const breakerTimeoutMsMin = 1_000;
 /** Breakers of a client that are not closed, or have recorded failures. */
 export const breakersMax = 1_024;
-/** Connections of a client. */
-export const connectionsMax = 100;
-/** Concurrent calls on one connection. */
-export const connectionCallsMax = 100;
-/** Calls that may wait for a connection. */
-export const leasesWaitingMax = 4_096;
-/** Interval between checks of a connection. */
-export const connectionCheckEveryMs = 30_000;
-/** Timeout of such a check. */
-export const connectionCheckMs = 10_000;
-/** How long an idle connection is kept. */
-export const connectionIdleMs = 300_000;
+/** Upper bound of the first pause before a call goes to a leader again; doubles with each. */
+export const leaderRetryMs = 2;
+/** Upper bound of that pause after doubling. */
+export const leaderRetryMsMax = 250;
+/** Upper bound of that pause for a retry beyond the budget. */
+export const unbudgetedRetryMs = 1_000;
+/** Times that a session is attached without any answer to its writes before they fail. */
+export const fruitlessAttachmentsMax = 32;
+/** A leader that answers nothing for this long, and for four usual answers, is suspected. */
+export const leaderSilenceMs = 100;
+/** Longest interval at which its replicas are then asked for another leader. */
+export const leaderSilenceMsMax = 1_600;
+/** Interval in which the calls to a shard are counted. */
+export const loadIntervalMs = 100;
+/** A queue is overloaded when it has grown for so many intervals, to a wait of `overloadWaitMs`. */
+export const overloadIntervals = 5;
+export const overloadWaitMs = 250;
+/** An overloaded queue is then kept to this wait, plus two usual answers. */
+export const overloadedWaitMs = 15;
+/** Calls that an overloaded queue always takes. */
+export const overloadedCallsMin = 16;
+/** An overload is over after this long without a refusal. */
+export const overloadEndsMs = 1_000;
+/** Upper bound of the option `timeoutMs`. */
+export const callTimeoutMsMax = 2 ** 31 - 1;
 /** Penalty that a failed call adds to a peer's latency. */
 export const failureCostMs = 1_000;
 /** Half-life of a peer's latency estimate while it gets no calls. */

@@ -2,6 +2,8 @@
  * config: every bound (limits) and the options of the public API, validated once and frozen.
  * May import: base.
  */
+
+export { type BalancerName, balancerNames } from './balancer-names.js';
 export { environment } from './environment.js';
 export * as limits from './limits.js';
 export { memoryBytes } from './memory.js';

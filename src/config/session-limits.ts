@@ -20,8 +20,15 @@ export const clientIdleMs = 1_000;
 export const clientRefreshMs = 250;
 /** A client that cannot reach a node for this long relays its calls through other nodes. */
 export const relayAfterMs = 1_000;
-/** How long it relays before it tries the node directly again. */
+/** How long it relays before it tries the node directly again; doubles with each failure. */
 export const relayLastsMs = 60_000;
+export const relayLastsMsMax = 3_600_000;
+/** Untried routes that one attempt to connect takes beside the node's own address. */
+export const detoursMax = 4;
+/** How long `connect` waits for the leaders of shards before it returns without some. */
+export const clientLeadersMs = 2_000;
+/** Interval at which a client asks for the nodes of its cluster, whether or not a call failed. */
+export const clientDescribeEveryMs = 60_000;
 /** Longest time that a shard holds back answers while a client takes versions of several shards. */
 export const shardPauseMs = 500;
 /** Default of `maxStalenessMs` for reads at the nearest replica. */

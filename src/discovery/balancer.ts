@@ -1,4 +1,5 @@
 /** Chooses among the current endpoints, by one strategy. */
+import type { BalancerName } from '../config/index.js';
 import type { Clock, RandomStream } from '../io/index.js';
 import type { CallOutcome, PeerChoice } from '../resilience/index.js';
 import type { Endpoint } from './endpoint.js';
@@ -9,10 +10,6 @@ import { roundRobin } from './round-robin.js';
 import { sticky } from './sticky.js';
 import type { Strategy } from './strategy.js';
 import { zoneAware } from './zone-aware.js';
-
-export const balancerNames = ['power-of-two', 'round-robin', 'least-loaded', 'sticky'] as const;
-
-export type BalancerName = (typeof balancerNames)[number];
 
 export interface BalancerOptions {
   readonly name: BalancerName;

@@ -9,7 +9,7 @@
  * Invariant: a lookup that fails takes no endpoint away.
  * May import: base, config, io, resilience.
  */
-export { Balancer, type BalancerName, balancerNames } from './balancer.js';
+export { Balancer } from './balancer.js';
 export { Discovery } from './discovery.js';
 export type { Endpoint } from './endpoint.js';
 export { EtcdAnnouncement } from './etcd-announcement.js';

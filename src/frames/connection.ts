@@ -16,6 +16,8 @@ export interface ConnectionDeps {
   readonly timers: Timers;
   /** How long the other end may be silent, in milliseconds. Default limits.callerIdleMs. */
   readonly idleMs?: number;
+  /** Sent in the hello; the other end reads it with `greetingOf`, or ignores it. */
+  readonly greeting?: Uint8Array;
 }
 
 export interface ConnectionListener {
@@ -70,6 +72,7 @@ export class Connection {
     const hello = this.out.begin(kinds.hello, mark);
     hello.u8(protocols.oldest);
     hello.u8(protocols.newest);
+    if (deps.greeting !== undefined) hello.rest(deps.greeting);
     this.out.end();
   }
 
@@ -193,6 +196,14 @@ export class Connection {
     this.#parts.clear();
     this.#listener.ended(error);
   }
+}
+
+/** The greeting in the first frame of a connection; null if its hello has none. */
+export function greetingOf(frame: Buffer): BodyReader | null {
+  const start = headBytes + 2;
+  if (frame.length <= start || frame[4] !== kinds.hello) return null;
+  const end = Math.min(frame.length, headBytes + frame.readUInt32LE(0));
+  return end > start ? bodyReader().reset(frame, start, end) : null;
 }
 
 /** Throws THEMIS_MESSAGE_INVALID unless the frame consists of whole messages. */

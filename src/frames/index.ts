@@ -44,5 +44,6 @@ export {
   varint,
   varintOrNull,
 } from './codec.js';
+export { greetingOf } from './connection.js';
 export { RelayedCalls } from './relayed-calls.js';
 export { type Resource, Resources } from './resources.js';

@@ -3,7 +3,8 @@
  *
  *   | length u32 | kind u8 | number u32 | body |
  *
- *   hello     first of both ends; `number` is the mark: | oldest protocol u8 | newest u8 |
+ *   hello     first of both ends; `number` is the mark: | oldest protocol u8 | newest u8 |, then
+ *             an optional greeting that the layer above defines
  *   call      `number` is chosen by the caller; | method u8 | arguments |
  *   done      calls from `number` on succeeded and answer nothing: | count u32 |
  *   answer    the result of a call

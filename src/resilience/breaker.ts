@@ -6,8 +6,8 @@
  *   open        calls are refused for 30 seconds.
  *   half-open   one probe at a time. Two successes close the breaker, a failure opens it again.
  *
- * A call that has no other peer left may probe after a second. So a cluster that restarts is found
- * again at once, and an unreachable one gets a call a second.
+ * A call that has no other peer left may probe after 250 ms. So a cluster that restarts is found
+ * again at once, and an unreachable one gets four calls a second.
  */
 import { limits } from '../config/index.js';
 

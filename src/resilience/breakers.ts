@@ -1,4 +1,4 @@
-/** The breakers of all peers, one for each class of methods. Healthy peers take no memory. */
+/** The breakers of all peers. Healthy peers take no memory. */
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import {
@@ -10,7 +10,6 @@ import {
   settle,
 } from './breaker.js';
 import type { CallMetrics } from './call-metrics.js';
-import type { MethodClass } from './method-class.js';
 
 export class Breakers {
   readonly #clock: Clock;
@@ -23,29 +22,31 @@ export class Breakers {
     this.#metrics = metrics;
   }
 
+  isOpen(peer: string): boolean {
+    return this.#states.get(peer)?.kind === 'open';
+  }
+
   /** Every call that is not refused is settled once. */
-  admit(peer: string, methods: MethodClass, isLastResort: boolean): Admission {
+  admit(peer: string, isLastResort: boolean): Admission {
     if (this.#states.size === 0) return 'call';
-    const key = keyOf(peer, methods);
-    const before = this.#states.get(key);
+    const before = this.#states.get(peer);
     if (before === undefined) return 'call';
     const { admission, state } = admit(before, this.#clock.monotonicMs(), isLastResort);
-    this.#set(key, before, state);
+    this.#set(peer, before, state);
     return admission;
   }
 
-  settle(peer: string, methods: MethodClass, admission: Admission, outcome: CallOutcome): void {
+  settle(peer: string, admission: Admission, outcome: CallOutcome): void {
     if (this.#states.size === 0 && outcome !== 'failure') return;
-    const key = keyOf(peer, methods);
-    const before = this.#states.get(key) ?? closedBreaker;
-    this.#set(key, before, settle(before, admission, outcome, this.#clock.monotonicMs()));
+    const before = this.#states.get(peer) ?? closedBreaker;
+    this.#set(peer, before, settle(before, admission, outcome, this.#clock.monotonicMs()));
   }
 
-  #set(key: string, before: BreakerState, state: BreakerState): void {
+  #set(peer: string, before: BreakerState, state: BreakerState): void {
     if (state === before) return;
     const isClean = state.kind === 'closed' && state.failuresMs.length === 0;
-    if (isClean) this.#states.delete(key);
-    else this.#states.set(key, state);
+    if (isClean) this.#states.delete(peer);
+    else this.#states.set(peer, state);
     if (this.#states.size > limits.breakersMax) this.#forgetOldest();
     if (state.kind === before.kind) return;
     if (state.kind === 'open') this.#metrics.breakersOpened.inc();
@@ -61,8 +62,4 @@ export class Breakers {
   #count(kind: BreakerState['kind']): number {
     return [...this.#states.values()].filter((state) => state.kind === kind).length;
   }
-}
-
-function keyOf(peer: string, methods: MethodClass): string {
-  return `${methods} ${peer}`;
 }

@@ -2,7 +2,6 @@
 import { type ErrorCode, errorCodes, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { CallOutcome } from './breaker.js';
-import type { MethodClass } from './method-class.js';
 
 /** Redirects come from a healthy peer. Only a router can find the right one. */
 const redirects: ReadonlySet<ErrorCode> = new Set(['THEMIS_NOT_LEADER', 'THEMIS_SLOT_MOVED']);
@@ -17,15 +16,14 @@ export function outcomeOf(error: unknown, isAborted: boolean, tookMs: number): C
 }
 
 /** A read may be retried whether or not the peer executed it. */
-export function isRepeatable(error: unknown, methods: MethodClass): boolean {
+export function isRepeatable(error: unknown): boolean {
   if (!isThemisError(error) || redirects.has(error.code)) return false;
-  const isDoneOrNot = errorCodes[error.code].outcome === 'unknown';
-  return methods === 'read' ? error.retryable || isDoneOrNot : error.retryable && !isDoneOrNot;
+  return error.retryable || errorCodes[error.code].outcome === 'unknown';
 }
 
 /** The error for the caller when no retry is left. A read never has an unknown outcome. */
-export function finalFailure(error: unknown, methods: MethodClass): unknown {
-  if (methods !== 'read' || !isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) return error;
+export function finalFailure(error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) return error;
   return new ThemisError('THEMIS_UNAVAILABLE', error.message, error);
 }
 

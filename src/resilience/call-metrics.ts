@@ -1,23 +1,23 @@
 /** Metrics of retries, hedges and breakers. No label names a peer: there may be many. */
 import type { Counter, Gauge, MetricsArena } from '../telemetry/index.js';
-import type { MethodClass } from './method-class.js';
 
 export interface CallMetrics {
-  readonly retries: Readonly<Record<MethodClass, Counter>>;
+  readonly retries: Readonly<Record<'read' | 'write', Counter>>;
   readonly hedges: Readonly<Record<'won' | 'lost', Counter>>;
   readonly budgetRefusals: Counter;
+  readonly overloadRefusals: Counter;
   readonly breakersOpened: Counter;
   readonly openBreakers: Gauge;
   readonly halfOpenBreakers: Gauge;
 }
 
 export function defineCallMetrics(arena: MetricsArena): CallMetrics {
-  const retries = (methods: MethodClass): Counter =>
+  const retries = (methods: string): Counter =>
     arena.counter('themis_rpc_retries_total', 'Calls to peers that were sent again.', { methods });
   const hedges = (result: string): Counter =>
     arena.counter(
       'themis_rpc_hedges_total',
-      'Reads sent to a second peer because the first was late.',
+      'Times that other peers were asked because the first was late.',
       { result },
     );
   const breakers = (state: string): Gauge =>
@@ -27,7 +27,11 @@ export function defineCallMetrics(arena: MetricsArena): CallMetrics {
     hedges: { won: hedges('won'), lost: hedges('lost') },
     budgetRefusals: arena.counter(
       'themis_rpc_budget_refusals_total',
-      'Retries and hedges that were not sent because their budget was used up.',
+      'Retries and hedges that were dropped or postponed because their budget was used up.',
+    ),
+    overloadRefusals: arena.counter(
+      'themis_rpc_overload_refusals_total',
+      'Calls that were refused because their shard answers more slowly than calls arrive.',
     ),
     breakersOpened: arena.counter(
       'themis_rpc_breakers_opened_total',

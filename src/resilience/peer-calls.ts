@@ -1,29 +1,24 @@
 /**
- * Calls to peers that may be slow, overloaded or gone. A call has one deadline. Within it:
+ * Reads that any of several peers can answer. A read has one deadline. Within it:
  *
  *   choose a peer whose breaker admits the call -> send -> answer
- *     a read without answer after the 95th percentile: send it to a second peer as well
+ *     no answer after the 95th percentile: send it to a second peer as well
  *     a transient failure: wait with full jitter, and begin again with another peer
  *
  * Invariants:
  * - The promise settles by the deadline, and retries never outlast it.
  * - Retries and hedges together stay within the budget.
- * - A write is sent again only when the failure says that it had no effect.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Clock, pause, type Random, type RandomStream, type Timers } from '../io/index.js';
+import { pause } from '../io/index.js';
 import { CallAttempt } from './attempt.js';
-import { retryDelayMs } from './backoff.js';
 import type { CallOutcome } from './breaker.js';
-import { Breakers } from './breakers.js';
 import { finalFailure, isRepeatable, outcomeOf, retryAfterMs } from './call-failure.js';
-import type { CallMetrics } from './call-metrics.js';
+import type { CallPolicy } from './call-policy.js';
 import type { Deadline } from './deadline.js';
 import { hedge, type Sent } from './hedge.js';
 import { LatencyWindow } from './latency-window.js';
-import type { MethodClass } from './method-class.js';
-import { RetryBudget } from './retry-budget.js';
 
 /** A read that is slower than this quantile is also sent to a second peer. */
 const hedgeShare = 0.95;
@@ -38,40 +33,21 @@ export interface PeerChoice {
 }
 
 export interface PeerCall<T> {
-  readonly methods: MethodClass;
   readonly deadline: Deadline;
   readonly peers: PeerChoice;
   readonly send: (attempt: CallAttempt) => Promise<T>;
 }
 
-export interface PeerCallsDeps {
-  readonly clock: Clock;
-  readonly timers: Timers;
-  readonly random: Random;
-  readonly metrics: CallMetrics;
-  /** Keeps the process alive until the returned function is called. */
-  readonly hold: () => () => void;
-}
-
 export class PeerCalls {
-  readonly #clock: Clock;
-  readonly #timers: Timers;
-  readonly #random: RandomStream;
-  readonly #metrics: CallMetrics;
-  readonly #budget: RetryBudget;
-  readonly #breakers: Breakers;
+  readonly #policy: CallPolicy;
   readonly #readLatency = new LatencyWindow(hedgeShare, limits.firstHedgeMs);
   readonly #hold: () => () => void;
   #running = 0;
   #release: () => void = () => undefined;
 
-  constructor({ clock, timers, random, metrics, hold }: PeerCallsDeps) {
-    this.#clock = clock;
-    this.#timers = timers;
-    this.#random = random.stream('retries');
-    this.#metrics = metrics;
-    this.#budget = new RetryBudget(clock);
-    this.#breakers = new Breakers(clock, metrics);
+  /** `hold` keeps the process alive until the function that it returns is called. */
+  constructor(policy: CallPolicy, hold: () => () => void) {
+    this.#policy = policy;
     this.#hold = hold;
   }
 
@@ -88,21 +64,21 @@ export class PeerCalls {
   }
 
   async #runAll<T>(call: PeerCall<T>): Promise<T> {
-    this.#budget.countCall();
+    this.#policy.countCall();
     const tried = new Set<string>();
     for (let retry = 0; ; retry++) {
       try {
         return await this.#tryOnce(call, tried);
       } catch (error) {
-        if (retry === limits.retriesMax || !isRepeatable(error, call.methods)) {
-          throw finalFailure(error, call.methods);
+        if (retry === limits.retriesMax || !isRepeatable(error)) {
+          throw finalFailure(error);
         }
-        const delayMs = Math.ceil(retryAfterMs(error) + retryDelayMs(this.#random, retry));
-        if (delayMs >= call.deadline.leftMs || !this.#takeBudget()) {
-          throw finalFailure(error, call.methods);
+        const delayMs = Math.ceil(retryAfterMs(error) + this.#policy.peerPauseMs(retry));
+        if (delayMs >= call.deadline.leftMs || !this.#policy.takeBudget()) {
+          throw finalFailure(error);
         }
-        await pause(this.#timers, delayMs);
-        this.#metrics.retries[call.methods].inc();
+        await pause(this.#policy.timers, delayMs);
+        this.#policy.metrics.retries.read.inc();
       }
     }
   }
@@ -113,34 +89,33 @@ export class PeerCalls {
       const message = 'No node takes calls now; check that the nodes run, then retry.';
       return Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
     }
-    if (call.methods !== 'read') return first.answer;
-    return hedge(this.#timers, {
+    return hedge(this.#policy.timers, {
       first,
       delayMs: this.#readLatency.percentileMs,
       sendSecond: () => this.#sendSecond(call, tried),
-      ended: (winner) => this.#metrics.hedges[winner === 'second' ? 'won' : 'lost'].inc(),
+      ended: (winner) => this.#policy.metrics.hedges[winner === 'second' ? 'won' : 'lost'].inc(),
     });
   }
 
   /** Hedges only to an untried peer: a slow one does not need more work. */
   #sendSecond<T>(call: PeerCall<T>, tried: Set<string>): Sent<T> | null {
-    if (call.peers.choose(tried) === null || !this.#takeBudget()) return null;
+    if (call.peers.choose(tried) === null || !this.#policy.takeBudget()) return null;
     return this.#send(call, tried, false);
   }
 
   /** Sends to an untried peer. If all were tried and `mayRepeat` is set, reuses one. */
   #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): Sent<T> | null {
-    const { methods, peers } = call;
+    const { peers } = call;
     const sendBy = (avoided: Set<string>, isLastResort: boolean): Sent<T> | null => {
       for (;;) {
         const peer = peers.choose(avoided);
         if (peer === null) return null;
         avoided.add(peer);
-        const admission = this.#breakers.admit(peer, methods, isLastResort);
+        const admission = this.#policy.breakers.admit(peer, isLastResort);
         if (admission === 'refused') continue;
         tried.add(peer);
         return this.#sendTo(call, peer, (outcome) => {
-          this.#breakers.settle(peer, methods, admission, outcome);
+          this.#policy.breakers.settle(peer, admission, outcome);
         });
       }
     };
@@ -150,34 +125,28 @@ export class PeerCalls {
   }
 
   #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): Sent<T> {
-    const { deadline, methods, peers, send } = call;
-    const beganMs = this.#clock.monotonicMs();
+    const { deadline, peers, send } = call;
+    const beganMs = this.#policy.clock.monotonicMs();
     const attempt = new CallAttempt(peer, deadline);
     peers.began(peer);
     const end = (outcome: CallOutcome): void => {
-      const tookMs = this.#clock.monotonicMs() - beganMs;
+      const tookMs = this.#policy.clock.monotonicMs() - beganMs;
       // The time of a read that lost to its hedge is a lower bound of its latency.
       const isMeasured = outcome === 'success' || attempt.isAborted;
-      if (methods === 'read' && isMeasured) this.#readLatency.observe(tookMs);
+      if (isMeasured) this.#readLatency.observe(tookMs);
       settled(outcome);
       peers.ended(peer, tookMs, outcome);
     };
-    const answer = attempt.run(this.#timers, send).then(
+    const answer = attempt.run(this.#policy.timers, send).then(
       (value) => {
         end('success');
         return value;
       },
       (error: unknown) => {
-        end(outcomeOf(error, attempt.isAborted, this.#clock.monotonicMs() - beganMs));
+        end(outcomeOf(error, attempt.isAborted, this.#policy.clock.monotonicMs() - beganMs));
         throw error;
       },
     );
     return { answer, abort: () => attempt.abort() };
-  }
-
-  #takeBudget(): boolean {
-    const isLeft = this.#budget.take();
-    if (!isLeft) this.#metrics.budgetRefusals.inc();
-    return isLeft;
   }
 }

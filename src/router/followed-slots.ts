@@ -9,6 +9,7 @@ import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { pause, RunDeadline, type Timers } from '../io/index.js';
 import type { SlotMap } from '../metadata/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import type { WriteOperation } from '../shard/index.js';
 import type { LeftWrite, SessionWriter } from './session-writer.js';
 
@@ -21,6 +22,8 @@ export interface SlotSource {
 export interface FollowedSlotsDeps {
   readonly source: SlotSource;
   readonly timers: Timers;
+  /** See ShardLeaderDeps. */
+  readonly policy?: CallPolicy | undefined;
   /** Resolves when the shard's leader is found; some calls do not wait for that. */
   readonly found: (shard: number) => Promise<void>;
   /** Undefined for a shard that was never written to. */
@@ -29,7 +32,7 @@ export interface FollowedSlotsDeps {
   readonly write: (operations: readonly WriteOperation[]) => Promise<void>;
 }
 
-/** Interval between two reads of the map, in milliseconds. */
+/** Interval between two reads of the map without a policy, in milliseconds. */
 const pollMs = 5;
 
 export class FollowedSlots {
@@ -121,16 +124,16 @@ export class FollowedSlots {
   }
 
   async #whenNewer(former: SlotMap): Promise<SlotMap> {
-    const { source, timers } = this.#deps;
+    const { source, timers, policy } = this.#deps;
     const deadline = new RunDeadline(timers, limits.leaderWaitMs);
     try {
-      for (;;) {
+      for (let retry = 0; ; retry++) {
         if (this.#isClosed) throw closedMeanwhile();
         await source.refresh();
         const { slots } = source;
         if (slots.version > former.version) return slots;
         if (deadline.isPassed) throw stillMoving();
-        await pause(timers, pollMs);
+        await pause(timers, policy?.leaderPauseMs(retry, false) ?? pollMs);
       }
     } finally {
       deadline.cancel();

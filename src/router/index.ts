@@ -5,4 +5,4 @@
 export { DirectorySlots } from './directory-slots.js';
 export { RoutedStore } from './routed-store.js';
 export { SessionWriter } from './session-writer.js';
-export { ShardLeader } from './shard-leader.js';
+export { peerName, ShardLeader } from './shard-leader.js';

@@ -105,6 +105,7 @@ export class RoutedStore implements Routed {
     this.#followed = new FollowedSlots({
       source,
       timers,
+      policy: deps.policy,
       found: (shard) => this.routeTo(shard).leader.whenFound(),
       writerOf: (shard) => this.#routes.get(shard)?.writer,
       write: (operations) => this.#writeMoved(operations),
@@ -229,7 +230,7 @@ export class RoutedStore implements Routed {
 
   stat(key: Uint8Array): Promise<ValueStat | undefined> {
     return this.#followed.call(() => {
-      return this.routeTo(this.#shardOf(key)).leader.call((service) => service.stat(key));
+      return this.routeTo(this.#shardOf(key)).leader.read((service) => service.stat(key));
     });
   }
 
@@ -381,7 +382,7 @@ export class RoutedStore implements Routed {
     const { leader } = this.routeTo(shard);
     const { readNear = null } = this.#deps;
     if (readNear !== null) return readNear(leader, keys);
-    return leader.call((service) => service.getMany(keys, newest));
+    return leader.read((service) => service.getMany(keys, newest));
   }
 
   /** The route to a shard, whether or not the slot map names it. */

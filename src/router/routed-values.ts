@@ -67,6 +67,7 @@ export class RoutedValues implements BlobSink {
         return;
       } catch (error) {
         if (!isLost(error) || attempt >= attemptsMax) throw error;
+        await leader.backOff(attempt, error);
       }
     }
   }

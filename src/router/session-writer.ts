@@ -8,6 +8,7 @@
  */
 import { assert, errorCodes, isThemisError, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
+import type { LoadLimit } from '../resilience/index.js';
 import {
   checkedBytes,
   type SessionPlace,
@@ -46,6 +47,8 @@ export interface LeftWrite extends Pick<UnansweredWrite, 'resolve' | 'reject'> {
 export interface SessionWriterDeps {
   /** Called when the shard has given slots away; the owner must then call `leave`. */
   readonly moved: () => void;
+  /** Counts the writes, and refuses them past saturation. */
+  readonly load?: LoadLimit | null;
   /** Memory of writes without an answer. */
   readonly bytesMax?: number;
   /** Writes of one session. */
@@ -58,6 +61,7 @@ const trimmedMin = 256;
 export class SessionWriter {
   readonly #leader: ShardLeader;
   readonly #moved: SessionWriterDeps['moved'];
+  readonly #load: LoadLimit | null;
   readonly #bytesMax: number;
   readonly #sequenceMax: number;
   readonly #kept = new KeptOperations();
@@ -72,6 +76,9 @@ export class SessionWriter {
   #client: number | null = null;
   #attached: SessionAttachment | null = null;
   #isAttaching = false;
+  /** Attachments that were lost since a write was answered, and the reason for the last. */
+  #losses = 0;
+  #loss: unknown = null;
   /** Of the newest write that has a number. */
   #sequence = 0;
   /** Of the newest write that was sent and not refused. */
@@ -88,6 +95,12 @@ export class SessionWriter {
     this.#moved = deps.moved;
     this.#bytesMax = deps.bytesMax ?? limits.writersWaitingBytesMax;
     this.#sequenceMax = deps.sequenceMax ?? limits.sessionWritesMax;
+    this.#load = deps.load ?? null;
+    if (this.#load === null) return;
+    // The former leader may stay silent until its connection fails.
+    leader.onFound((service) => {
+      if (this.#attached !== null && this.#attached.service !== service) this.#detach();
+    });
   }
 
   /** Writes an atomic batch once. Its bytes may change when the call has returned. */
@@ -96,8 +109,11 @@ export class SessionWriter {
     const commandBytes = checkedBytes(operations, limits.commandBytesMax);
     const bytes = commandBytes + limits.writerWaitingBytes;
     if (this.#open > 0 && this.#bytes + bytes > this.#bytesMax) throw this.#overloaded();
-    const command = this.#kept.keep(operations, commandBytes);
     const hasValues = operations.some(({ type }) => type === 'blob');
+    // Barriers, and manifests of values that are stored already, add no load worth refusing.
+    const refusal = hasValues || operations.length === 0 ? null : (this.#load?.refusal() ?? null);
+    if (refusal !== null) throw refusal;
+    const command = this.#kept.keep(operations, commandBytes);
     return new Promise((resolve, reject) => {
       const open = { sequence: 0, sentTo: null, isAnswered: false };
       const write: UnansweredWrite = { command, bytes, hasValues, resolve, reject, ...open };
@@ -105,6 +121,7 @@ export class SessionWriter {
       this.#open++;
       this.#bytes += bytes;
       this.#leader.asked();
+      this.#load?.began();
       if (this.#isOver) return;
       if (this.#attached === null) void this.#attach();
       else this.#send(this.#attached, write, operations);
@@ -172,7 +189,7 @@ export class SessionWriter {
       if (this.#sequence === this.#sequenceMax) return;
       write.sequence = ++this.#sequence;
       this.#sent++;
-    }
+    } else this.#leader.countRetries('write');
     const { sequence } = write;
     const after = this.#after;
     this.#after = sequence;
@@ -188,15 +205,17 @@ export class SessionWriter {
   }
 
   #failed(attached: SessionAttachment, write: UnansweredWrite, error: unknown): void {
-    const isRefused = !isThemisError(error) || errorCodes[error.code].outcome !== 'unknown';
-    if (isRefused && write.sentTo === attached) write.sentTo = null;
+    if (isRefusal(error) && write.sentTo === attached) write.sentTo = null;
     // The session was attached again meanwhile, and that attachment settles the write.
     if (this.#attached !== attached) return;
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) {
       this.#endShard();
       this.#moved();
-    } else if (mayBeRepeated(error)) this.#detach();
-    else if (this.#end(write)) write.reject(error);
+    } else if (mayBeRepeated(error)) {
+      this.#losses++;
+      this.#loss = error;
+      this.#detach();
+    } else if (this.#end(write)) write.reject(error);
   }
 
   /** Attaches again, to find out which writes are in the shard's log. */
@@ -213,6 +232,8 @@ export class SessionWriter {
     this.#bytes -= write.bytes;
     this.#trimAnswered();
     this.#leader.answered();
+    this.#load?.ended();
+    this.#losses = 0;
     if (write.sequence !== 0) this.#sent--;
     assert(this.#sent >= 0 && this.#sent <= this.#open, 'sent writes are among the open ones');
     assert(this.#open > 0 || this.#bytes === 0, 'no memory is counted without an open write');
@@ -256,9 +277,12 @@ export class SessionWriter {
   }
 
   async #attachNext(): Promise<void> {
+    if (this.#losses > 1) await this.#leader.backOff(this.#losses, this.#loss);
+    if (!this.#mustAttach) return;
     const waiting = this.#unanswered();
     const client = this.#client;
     try {
+      if (this.#losses >= limits.fruitlessAttachmentsMax) throw keepsFailing(this.#loss);
       await this.#leader.call(async (service) => {
         const place = await service.attachSession(client);
         await this.#keepValues(service, place);
@@ -328,12 +352,23 @@ export class SessionWriter {
   }
 }
 
+/** A leader refuses a write of an evicted session before it proposes it. */
+function isRefusal(error: unknown): boolean {
+  if (!isThemisError(error) || error.code === 'THEMIS_SESSION_EXPIRED') return true;
+  return errorCodes[error.code].outcome !== 'unknown';
+}
+
 /** Another leader, or the same one when the session is attached again, may take the write. */
 function mayBeRepeated(error: unknown): boolean {
   if (!isThemisError(error)) return false;
   const { code } = error;
   const isElsewhere = code === 'THEMIS_NOT_LEADER' || code === 'THEMIS_UNAVAILABLE';
   return isElsewhere || code === 'THEMIS_SESSION_GAP' || errorCodes[code].outcome === 'unknown';
+}
+
+function keepsFailing(cause: unknown): ThemisError {
+  const message = 'The leader of the shard was lost each time that it got the write; retry later.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
 }
 
 function outcomeUnknown(cause: unknown): ThemisError {

@@ -1,10 +1,19 @@
 /**
  * Finds the node that leads a shard, and calls it. Some errors name the next leader; otherwise all
- * nodes are probed until one answers.
+ * nodes are probed until one answers. Every retry of the router goes through here.
+ *
+ * With a policy, for nodes behind connections:
+ *
+ *   retry     the first one goes as soon as a leader is known, later ones after a random pause
+ *   hedge     while the leader is silent the other nodes are probed; if one leads, open reads and
+ *             writes go there without waiting for the first connection to fail
+ *   breaker   a node that keeps failing is probed four times a second, and hints to it are ignored
+ *   overload  reads and writes are refused while they arrive faster than the leader answers
  */
 import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
-import type { ShardService } from '../shard/index.js';
+import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
+import { foreignCause, type ShardService } from '../shard/index.js';
 
 export interface ShardLeaderDeps {
   readonly group: number;
@@ -17,6 +26,8 @@ export interface ShardLeaderDeps {
   readonly leaderWaitMs: number;
   /** Called repeatedly while none of the nodes leads: the shard may have moved to others. */
   readonly leaderMissing?: (() => void) | undefined;
+  /** Absent where all nodes are in this process. */
+  readonly policy?: CallPolicy | undefined;
 }
 
 interface LeaderWaiter {
@@ -25,19 +36,34 @@ interface LeaderWaiter {
   readonly deadline: RunDeadline;
 }
 
-/** Maximum pause between two rounds of probes, in milliseconds. */
-const pauseMsMax = 32;
+interface LeaderLoad {
+  readonly reads: LoadLimit;
+  readonly writes: LoadLimit;
+  readonly silence: SilenceWatch;
+}
+
+/** The pause between two rounds of probes doubles up to this, in milliseconds. */
+const probePauseMs = 32;
+/** Rounds that outlast an election. After them a policy probes less often. */
+const electionRounds = 64;
+const outagePauseMs = 128;
 
 export class ShardLeader {
   readonly #deps: ShardLeaderDeps;
   readonly #hold: EventLoopHold;
   readonly #waiters = new Set<LeaderWaiter>();
+  readonly #load: LeaderLoad | null;
+  /** Each sends an open read again. */
+  readonly #reads = new Set<() => void>();
+  readonly #onFound = new Set<(service: ShardService) => void>();
+  /** Nodes with a pending probe of a hedge. */
+  readonly #hedged = new Set<ShardService>();
   /** The node that answered last, or that an error named. */
   #leader: ShardService | null = null;
   #isNamed = false;
   #isSearching = false;
-  /** Why a node did not answer the last search. */
-  #probeFailure: ThemisError | null = null;
+  /** Why nodes did not answer their last probe, by number. */
+  readonly #probeFailures = new Map<number, ThemisError>();
   #calls = 0;
   #isClosed = false;
 
@@ -45,6 +71,12 @@ export class ShardLeader {
     const { timers, hold } = deps;
     this.#deps = deps;
     this.#hold = new EventLoopHold({ timers, hold, isAsked: () => this.#calls > 0 });
+    this.#load = deps.policy === undefined ? null : this.#loadUnder(deps.policy);
+  }
+
+  /** Counts the open writes of the router; null without a policy. */
+  get writes(): LoadLimit | null {
+    return this.#load?.writes ?? null;
   }
 
   get group(): number {
@@ -83,6 +115,7 @@ export class ShardLeader {
   asked(): void {
     this.#calls++;
     this.#hold.keep();
+    this.#deps.policy?.countCall();
   }
 
   answered(): void {
@@ -95,6 +128,50 @@ export class ShardLeader {
     await this.call((service) => service.getMany([], { kind: 'newest' }));
   }
 
+  /** Looks for the leader for `waitMs` at most; resolves with whether one is known. */
+  async seek(waitMs: number): Promise<boolean> {
+    this.asked();
+    try {
+      // Calls report why there is none.
+      return (this.#leader ?? (await this.#found(waitMs).catch(() => null))) !== null;
+    } finally {
+      this.answered();
+    }
+  }
+
+  /** Calls back whenever a probe finds the leader. */
+  onFound(listener: (service: ShardService) => void): void {
+    this.#onFound.add(listener);
+  }
+
+  /**
+   * `call` for a short read that leaves nothing open at the node: it may be refused with
+   * THEMIS_OVERLOADED, and may run at two nodes at once.
+   */
+  read<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
+    if (this.#load === null) return this.call(work);
+    const { reads } = this.#load;
+    const refusal = reads.refusal();
+    if (refusal !== null) return Promise.reject(refusal);
+    return new Promise((resolve, reject) => {
+      const end = (): void => {
+        if (this.#reads.delete(send)) reads.ended();
+      };
+      const answered = (value: T): void => {
+        end();
+        resolve(value);
+      };
+      const failed = (error: unknown): void => {
+        end();
+        reject(error);
+      };
+      const send = (): void => void this.call(work).then(answered, failed);
+      this.#reads.add(send);
+      reads.began();
+      send();
+    });
+  }
+
   /** Calls the leader, and the next one when it has lost its leadership before the answer. */
   async call<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
     this.asked();
@@ -105,6 +182,7 @@ export class ShardLeader {
           return await work(known);
         } catch (error) {
           if (!this.isLost(known, error)) throw error;
+          this.countRetries('read');
         }
       }
       return await this.#callNext(work);
@@ -122,19 +200,33 @@ export class ShardLeader {
     const { leader } = error.hints;
     const named = this.services.find(({ node }) => node === leader && node !== service.node);
     // Follows one hint only: it may have come from a node that is cut off.
-    this.#leader = this.#isNamed ? null : (named ?? null);
+    this.#leader = this.#isNamed || named === undefined || this.#isFailing(named) ? null : named;
     this.#isNamed = this.#leader !== null;
     return true;
   }
 
-  /** Waits, in milliseconds, before the leader is asked again. */
+  /** Waits before the leader is asked again: `pauseMs`, or with a policy at least half of it. */
   pause(pauseMs: number): Promise<void> {
-    return pause(this.#deps.timers, pauseMs);
+    const { timers, policy } = this.#deps;
+    return pause(timers, policy?.jittered(pauseMs) ?? pauseMs);
+  }
+
+  /** Waits as the policy asks after `failures` in a row of one call, the last with `error`. */
+  async backOff(failures: number, error: unknown): Promise<void> {
+    const { timers, policy } = this.#deps;
+    if (policy === undefined || failures < 2) return;
+    const hasNodeFailed = isThemisError(error) && nodeFailures.has(error.code);
+    await pause(timers, policy.leaderPauseMs(failures - 2, hasNodeFailed));
+  }
+
+  countRetries(methods: 'read' | 'write'): void {
+    this.#deps.policy?.metrics.retries[methods].inc();
   }
 
   close(): void {
     this.#isClosed = true;
     this.#hold.release();
+    this.#load?.silence.stop();
     for (const { reject, deadline } of this.#waiters) {
       deadline.cancel();
       reject(closed());
@@ -145,14 +237,17 @@ export class ShardLeader {
   async #callNext<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
     const deadline = new RunDeadline(this.#deps.timers, this.#deps.leaderWaitMs);
     try {
-      for (;;) {
-        const service = this.#leader ?? (await this.#found());
+      for (let failures = 1; ; failures++) {
+        const service = this.#leader ?? (await this.#found(this.#deps.leaderWaitMs));
         try {
           return await work(service);
         } catch (error) {
           if (!this.isLost(service, error)) throw error;
           if (this.#isClosed) throw closed();
           if (deadline.isPassed) throw this.#unavailable(error);
+          this.countRetries('read');
+          await this.backOff(failures, error);
+          if (this.#isClosed) throw closed();
         }
       }
     } finally {
@@ -160,11 +255,10 @@ export class ShardLeader {
     }
   }
 
-  #found(): Promise<ShardService> {
+  #found(waitMs: number): Promise<ShardService> {
     if (this.#isClosed) return Promise.reject(closed());
     return new Promise((resolve, reject) => {
-      const { timers, leaderWaitMs } = this.#deps;
-      const deadline = new RunDeadline(timers, leaderWaitMs, () => {
+      const deadline = new RunDeadline(this.#deps.timers, waitMs, () => {
         this.#waiters.delete(waiter);
         reject(this.#unavailable());
       });
@@ -174,55 +268,106 @@ export class ShardLeader {
     });
   }
 
-  /** Probes each node with an empty read at the newest version, which only a leader answers. */
   async #search(): Promise<void> {
     assert(!this.#isSearching, 'one search runs at a time');
     this.#isSearching = true;
+    const { policy, leaderMissing } = this.#deps;
     /** Nodes with a pending probe; some answer late or never. */
     const asked = new Set<ShardService>();
-    for (let pauseMs = 1; this.#waiters.size > 0; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
-      for (const service of this.services) {
-        if (asked.has(service)) continue;
-        asked.add(service);
-        service.getMany([], { kind: 'newest' }).then(
-          () => {
-            asked.delete(service);
-            this.#leads(service);
-          },
-          (error: unknown) => {
-            asked.delete(service);
-            if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#probeFailure = error;
-          },
-        );
-      }
+    for (let round = 0; this.#waiters.size > 0; round++) {
+      for (const service of this.services) void this.#probe(service, asked);
+      const isOutage = policy !== undefined && round >= electionRounds;
+      const pauseMs = isOutage ? outagePauseMs : Math.min(2 ** round, probePauseMs);
       await this.pause(pauseMs);
-      if (pauseMs === pauseMsMax && this.#waiters.size > 0) this.#deps.leaderMissing?.();
+      if (pauseMs >= probePauseMs && this.#waiters.size > 0) leaderMissing?.();
     }
     this.#isSearching = false;
   }
 
+  /**
+   * Sends an empty read at the newest version, which only a leader answers, unless the node is
+   * among `asked` or its breaker refuses. Resolves with whether the node leads.
+   */
+  async #probe(service: ShardService, asked: Set<ShardService>): Promise<boolean> {
+    if (asked.has(service)) return false;
+    const breakers = this.#deps.policy?.breakers;
+    // Any node may be the only one that can answer.
+    const admission = breakers?.admit(peerName(service), true) ?? 'call';
+    if (admission === 'refused') return false;
+    let failure: ThemisError | null = null;
+    asked.add(service);
+    try {
+      await service.getMany([], { kind: 'newest' });
+      this.#leads(service);
+      return true;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_UNAVAILABLE')) failure = error;
+      return false;
+    } finally {
+      asked.delete(service);
+      breakers?.settle(peerName(service), admission, failure === null ? 'success' : 'failure');
+      if (failure === null) this.#probeFailures.delete(service.node);
+      else this.#probeFailures.set(service.node, failure);
+    }
+  }
+
   #leads(service: ShardService): void {
+    const former = this.#leader;
     this.#leader = service;
     this.#isNamed = false;
-    this.#probeFailure = null;
     for (const { resolve, deadline } of this.#waiters) {
       deadline.cancel();
       resolve(service);
     }
     this.#waiters.clear();
+    if (this.#load === null || this.#isClosed) return;
+    if (former !== null && former !== service) for (const send of this.#reads) send();
+    for (const listener of this.#onFound) listener(service);
   }
 
-  #unavailable(cause: unknown = this.#probeFailure): ThemisError {
-    const nodes = this.services.map(({ node }) => node).join(', ');
-    const why = this.#probeFailure === null ? '' : ` ${this.#probeFailure.message}`;
+  #loadUnder(policy: CallPolicy): LeaderLoad {
+    const busy = (): void => silence.start();
+    const reads = policy.newLimit(`Reads of shard ${this.group}`, busy);
+    const writes = policy.newLimit(`Writes to shard ${this.group}`, busy);
+    const silence = new SilenceWatch(policy.timers, [reads, writes], () => {
+      void this.#hedge(policy);
+    });
+    return { reads, writes, silence };
+  }
+
+  async #hedge(policy: CallPolicy): Promise<void> {
+    const others = this.services.filter((service) => service !== this.#leader);
+    if (this.#isSearching || others.length === 0 || !policy.takeBudget()) return;
+    const leads = await Promise.all(others.map((one) => this.#probe(one, this.#hedged)));
+    policy.metrics.hedges[leads.includes(true) ? 'won' : 'lost'].inc();
+  }
+
+  #isFailing(service: ShardService): boolean {
+    return this.#deps.policy?.breakers.isOpen(peerName(service)) === true;
+  }
+
+  #unavailable(cause?: unknown): ThemisError {
+    const nodes = this.services.map(({ node }) => node);
+    const failures = nodes.map((node) => this.#probeFailures.get(node));
+    const [foreign = null, ...others] = failures.map(foreignCause);
+    if (foreign !== null && !others.includes(null)) return foreign;
+    const failure = failures.find((one) => one !== undefined);
+    const why = failure === undefined ? '' : ` ${failure.message}`;
     return new ThemisError(
       'THEMIS_UNAVAILABLE',
-      `Group ${this.group} has no leader that answers (asked: nodes ${nodes}); a majority that ` +
-        `agrees is needed.${why} Nothing was done; retry, or bring nodes back.`,
-      cause,
+      `Group ${this.group} has no leader that answers (asked: nodes ${nodes.join(', ')}); a ` +
+        `majority that agrees is needed.${why} Nothing was done; retry, or bring nodes back.`,
+      cause ?? failure,
     );
   }
 }
+
+/** The name of a node at the breakers. */
+export function peerName({ node }: Pick<ShardService, 'node'>): string {
+  return `Node ${node}`;
+}
+
+const nodeFailures: ReadonlySet<string> = new Set(['THEMIS_UNAVAILABLE', 'THEMIS_OUTCOME_UNKNOWN']);
 
 /** Whether another node may answer the call that failed with this error. */
 export function isLeaderLost(error: unknown): error is ThemisError {

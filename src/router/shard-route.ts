@@ -1,6 +1,7 @@
 /** A router's route to one shard: calls to its leader, ordered writes, commits. */
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import type { ShardService } from '../shard/index.js';
 import { SessionWriter } from './session-writer.js';
 import { ShardLeader } from './shard-leader.js';
@@ -20,14 +21,22 @@ export interface RouteDeps {
   readonly services: (shard: number) => readonly ShardService[];
   /** See ShardLeaderDeps. */
   readonly leaderMissing?: () => void;
+  readonly policy?: CallPolicy;
+  readonly leaderWaitMs?: number;
 }
 
 /** `moved` is called when the shard refuses a write because it gave the slot away. */
 export function routeOf(shard: number, deps: RouteDeps, moved: () => void): Route {
-  const { services, timers, hold, leaderMissing } = deps;
-  const { leaderWaitMs } = limits;
-  const ofShard = { group: shard, services: () => services(shard) };
+  const {
+    services,
+    timers,
+    hold,
+    leaderMissing,
+    policy,
+    leaderWaitMs = limits.leaderWaitMs,
+  } = deps;
+  const ofShard = { group: shard, services: () => services(shard), policy };
   const leader = new ShardLeader({ ...ofShard, timers, hold, leaderWaitMs, leaderMissing });
-  const writer = new SessionWriter(leader, { moved });
+  const writer = new SessionWriter(leader, { moved, load: leader.writes });
   return { leader, writer, commits: new TransactionWrites(leader) };
 }

@@ -4,7 +4,6 @@
  *   RpcServer    runs methods; shardingService() and others make them of handlers
  *   RpcClient    makes channels, each to one peer: calls, and sessions that carry frames
  *   GrpcNetwork  packets between nodes
- *   NodeCalls    calls to whichever node of a cluster can answer
  *
  * Invariants:
  * - Errors cross the network with their code. A call ends exactly once, by its deadline at the
@@ -17,7 +16,6 @@
 export { clusterOf, type KnownCluster, statusOf } from './client/cluster-questions.js';
 export type { Dial } from './client/dial.js';
 export { MetadataClient } from './client/metadata-client.js';
-export { type NodeCall, NodeCalls, type NodeCallsOptions } from './client/node-calls.js';
 export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
 export { GrpcNetwork } from './network/grpc-network.js';

@@ -3,7 +3,8 @@ import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ExpectedFragment, FragmentName } from '../device/index.js';
 import { type Caller, remoteCalls } from '../frames/index.js';
-import { type Clock, pause, type Timers } from '../io/index.js';
+import { pause } from '../io/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import type { FragmentNode, SealedBytes, SealedRoom } from '../shard/index.js';
 import { methods } from './calls.js';
 import { type FragmentCalls, fragmentCalls, fragmentName } from './fragment-calls.js';
@@ -15,8 +16,7 @@ export interface RemoteFragmentsDeps {
   readonly isLeaving: boolean;
   /** Whether the node's heartbeats arrive; on a busy machine they may pause briefly. */
   readonly isHeard: () => boolean;
-  readonly clock: Clock;
-  readonly timers: Timers;
+  readonly policy: CallPolicy;
 }
 
 export class RemoteFragments implements FragmentNode {
@@ -42,8 +42,8 @@ export class RemoteFragments implements FragmentNode {
   }
 
   get isReachable(): boolean {
-    const { clock, isHeard } = this.#deps;
-    const nowMs = clock.monotonicMs();
+    const { policy, isHeard } = this.#deps;
+    const nowMs = policy.clock.monotonicMs();
     if (isHeard()) this.#heardMs = nowMs;
     return nowMs - this.#heardMs <= limits.fragmentNodeSilentMs;
   }
@@ -74,7 +74,8 @@ export class RemoteFragments implements FragmentNode {
 
   /** Reconnects while the node is reachable; every call is safe to repeat. */
   async #call<T>(work: (caller: Caller) => Promise<T>): Promise<T> {
-    const { remote, clock, timers } = this.#deps;
+    const { remote, policy } = this.#deps;
+    const { clock, timers } = policy;
     const beganMs = clock.monotonicMs();
     for (;;) {
       try {
@@ -85,7 +86,7 @@ export class RemoteFragments implements FragmentNode {
         const isLate = clock.monotonicMs() - beganMs > limits.fragmentNodeSilentMs;
         if (!isLost || isLate) throw error;
       }
-      await pause(timers, limits.rpcReconnectMs);
+      await pause(timers, policy.jittered(limits.rpcReconnectMs));
     }
   }
 }

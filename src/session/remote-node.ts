@@ -2,6 +2,7 @@
  * A remote node. The connection is made on demand, and closed when idle: an open one would keep the
  * process alive.
  */
+import type { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Caller } from '../frames/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
@@ -16,7 +17,7 @@ export interface RemoteNodeDeps {
   readonly hold: () => () => void;
   readonly connect: () => FramePort;
   /** Called when the connection ends without `close`. */
-  readonly lost: () => void;
+  readonly lost: (error: ThemisError) => void;
 }
 
 export class RemoteNode {
@@ -33,16 +34,22 @@ export class RemoteNode {
     return this.#deps.number;
   }
 
+  /** Of the connection; it is `busy` while calls wait for answers. */
+  get state(): 'closed' | 'idle' | 'busy' {
+    if (this.#caller === null) return 'closed';
+    return this.#caller.openCalls > 0 ? 'busy' : 'idle';
+  }
+
   /** The current connection; connects if there is none. */
   caller(): Caller {
     this.#wasIdle = false;
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
     const caller = callerOver(this.#deps.connect(), this.#deps);
     this.#caller = caller;
-    caller.onEnd(() => {
+    caller.onEnd((error) => {
       if (this.#caller !== caller) return;
       this.#detach();
-      this.#deps.lost();
+      this.#deps.lost(error);
     });
     this.#idleChecks = this.#deps.timers.every(limits.clientIdleMs, () => this.#checkIdle());
     return caller;

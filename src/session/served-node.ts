@@ -2,7 +2,7 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { Answerer, type Handlers, jsonBody } from '../frames/index.js';
-import { type FramePort, packageVersion, type Timers } from '../io/index.js';
+import { type FramePort, memoryFramePorts, packageVersion, type Timers } from '../io/index.js';
 import type {
   NodeReport,
   ServedFragments,
@@ -13,6 +13,7 @@ import type {
 import { TransactionRunner, type TransactionShards } from '../transaction/index.js';
 import { methods, readNames, readOperations } from './calls.js';
 import { fragmentHandlers } from './fragment-calls.js';
+import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { commitHandlers } from './remote-commits.js';
 import { ServedCalls } from './served-calls.js';
 import { clusterValueHandlers } from './served-cluster-values.js';
@@ -20,7 +21,7 @@ import { pauseHandlers } from './served-pause.js';
 import { relayHandlers } from './served-relay.js';
 import type { ServedShard } from './served-shard.js';
 import { chunkHandlers } from './served-values.js';
-import { CallCheck, type SessionGuard } from './session-guard.js';
+import { CallCheck, noGuard, type SessionGuard } from './session-guard.js';
 import { shardHandlers } from './shard-calls.js';
 import { answerSpace } from './space-calls.js';
 
@@ -28,6 +29,8 @@ export interface ServedNodeDeps {
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
+  /** Null before the node has joined a cluster. */
+  readonly identity: () => NodeIdentity | null;
   /** The shard with this number; undefined when the node has none. */
   readonly serviceOf: (group: number) => ShardService | undefined;
   /** Throws THEMIS_UNAVAILABLE while the node does not take part. */
@@ -72,7 +75,7 @@ export class ServedNode {
       check.useShard(group);
       return this.#served(group);
     };
-    const { engine, openPeer } = this.#deps;
+    const { engine, identity } = this.#deps;
     const shardOf = (group: number): ServedShard => servedAt(group).shard;
     const calls = new ServedCalls({
       shardOf,
@@ -86,10 +89,11 @@ export class ServedNode {
       ...chunkHandlers(calls),
       ...clusterValueHandlers(() => engine().largeValues.values, calls),
       ...fragmentHandlers(() => engine().largeValues.fragments),
-      ...relayHandlers(openPeer, guard, calls),
+      ...relayHandlers((node) => this.#openRelayed(node), guard, calls),
     };
     const answerer = new Answerer(port, {
       timers: this.#deps.timers,
+      greeting: nodeGreeting(identity()),
       serve: (method, body) => {
         const handler = handlers[method] ?? refuse(method);
         check.begin(method);
@@ -125,6 +129,16 @@ export class ServedNode {
     const error = new ThemisError('THEMIS_UNAVAILABLE', message);
     for (const { transactions } of this.#shards.values()) transactions.close();
     for (const answerer of [...this.#open]) answerer.close(error);
+  }
+
+  /** A balanced address may lead a client to the very node that it asks for a relay to. */
+  #openRelayed(node: number): FramePort {
+    const { identity, openPeer, timers } = this.#deps;
+    if (node !== identity()?.node) return openPeer(node);
+    const [near, far] = memoryFramePorts(timers);
+    // The relay checks the client's rights.
+    this.serve(far, noGuard);
+    return near;
   }
 
   #handlersOf(servedAt: (group: number) => Served, guard: SessionGuard): Handlers {

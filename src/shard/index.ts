@@ -13,6 +13,7 @@ export {
   commitsOf,
   type LoggedChange,
 } from './change-page.js';
+export { foreignCause } from './foreign-cause.js';
 export type {
   FragmentNode,
   RepairFence,

@@ -3,8 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { ClientStore } from '../../src/client/client-store.js';
-import { ClusterTracker } from '../../src/client/cluster-tracker.js';
+import type { ClientStore } from '../../src/client/client-store.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,
@@ -13,12 +12,12 @@ import {
   nodeTimers,
   systemRandom,
 } from '../../src/io/index.js';
-import { loadKernel } from '../../src/kernel/index.js';
-import { defineCallMetrics, PeerCalls } from '../../src/resilience/index.js';
-import { silentSagaMeter } from '../../src/saga/index.js';
+import { CallPolicy, PeerCalls } from '../../src/resilience/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { NodeWorld } from '../cluster/node-world.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
+import { descriptionBy } from '../server/client-of.js';
+import { clientOver } from './client-over.js';
 
 const key = Buffer.from('k');
 const timers = nodeTimers();
@@ -48,38 +47,19 @@ async function onNearNode(
     );
     // A new cluster knows the zones of its nodes as soon as it has met them.
     await world.until(() => new Set(chosen.status().nodes.map(({ zone }) => zone)).size === 3);
-    const { nodes, shards } = chosen.status();
+    const { nodes } = chosen.status();
     const { zone } = must(
       nodes.find(({ address }) => address === chosen.address),
       'the cluster knows its nodes',
     );
-    const view = await ClusterTracker.open({
-      timers,
-      changed: () => undefined,
-      describe: async () => ({
-        revision: 1,
-        clusterId: 'a',
-        nodes,
-        shards: shards.map(({ shard, members }) => ({ shard, nodes: members })),
-      }),
-    });
     const random = systemRandom();
     // In time that stands still no read is late, and sent to another node.
     const own = clock instanceof ManualClock ? memoryTimers(clock) : timers;
-    const metrics = defineCallMetrics(new MetricsArena());
-    const calls = new PeerCalls({ clock, timers: own, random, metrics, hold: holdProcess });
-    const client = await ClientStore.open({
-      view,
-      clock,
-      timers,
-      hold: holdProcess,
-      kernel: loadKernel().kernel,
+    const policy = new CallPolicy({ clock, timers: own, random, arena: new MetricsArena() });
+    const calls = new PeerCalls(policy, holdProcess);
+    const client = await clientOver(() => descriptionBy(chosen), {
       openSession: (address) => world.land.openSession(address),
-      close: async () => undefined,
-      metrics: async () => '',
-      sagaMeter: silentSagaMeter,
-      conflicted: () => undefined,
-      near: { maxStalenessMs, zone, clock, random, calls },
+      near: { maxStalenessMs, balancer: 'power-of-two', zone, clock, random, calls },
     });
     try {
       await run({ world, client, near: chosen.address });

@@ -35,34 +35,40 @@ test('another node passes the calls on to a leader that a client cannot reach', 
   await store.close();
 });
 
-test('the node between checks what the client may do', async () => {
-  const { store, nodes } = await serveCluster(newDisk(), clusterOptions());
-  const leader = must(store.cluster.leaderOf(1), 'it leads').node.self.node;
-  const asked: string[] = [];
-  const guard = {
-    caller: 'a test',
-    authorize: (call: string): void => {
-      asked.push(call);
-      if (call === 'mark' || call === 'changeMetadata')
-        throw new ThemisError('THEMIS_PERMISSION_DENIED', 'only reads');
-    },
-    ended: () => undefined,
-  };
-  const [near, far] = memoryFramePorts({ defer: setImmediate });
-  nodes[leader % 3]?.serve(far, guard);
-  const options = { timers: nodeTimers(), hold: holdProcess, lost: () => undefined };
-  const between = new RemoteNode({ ...options, number: (leader % 3) + 1, connect: () => near });
-  const connect = () => new RelayedPort(between.caller(), leader);
-  const relayed = new RemoteNode({ ...options, number: leader, connect });
-  const [shard, metadata] = [new RemoteShard(relayed, 1), new RemoteShard(relayed, 0)];
-  assert.ok((await shard.confirm()) >= 0);
-  assert.is(await shard.mark().catch(codeOf), 'THEMIS_PERMISSION_DENIED');
-  assert.is(await relayed.takeSnapshot().catch(codeOf), 'THEMIS_PERMISSION_DENIED');
-  assert.is(await metadata.attachSession(null).catch(codeOf), 'THEMIS_PERMISSION_DENIED');
-  assert.ok(asked.includes('changeMetadata'));
-  relayed.close();
-  between.close();
-  await store.close();
-});
+for (const [whom, distance] of [
+  ['another node', 1],
+  ['itself', 0],
+] as const) {
+  test(`a node that relays to ${whom} checks what the client may do`, async () => {
+    const { store, nodes } = await serveCluster(newDisk(), clusterOptions());
+    const leader = must(store.cluster.leaderOf(1), 'it leads').node.self.node;
+    const asked: string[] = [];
+    const guard = {
+      caller: 'a test',
+      authorize: (call: string): void => {
+        asked.push(call);
+        if (call === 'mark' || call === 'changeMetadata')
+          throw new ThemisError('THEMIS_PERMISSION_DENIED', 'only reads');
+      },
+      ended: () => undefined,
+    };
+    const [near, far] = memoryFramePorts({ defer: setImmediate });
+    const relay = (leader - 1 + distance) % 3;
+    nodes[relay]?.serve(far, guard);
+    const options = { timers: nodeTimers(), hold: holdProcess, lost: () => undefined };
+    const between = new RemoteNode({ ...options, number: relay + 1, connect: () => near });
+    const connect = () => new RelayedPort(between.caller(), leader);
+    const relayed = new RemoteNode({ ...options, number: leader, connect });
+    const [shard, metadata] = [new RemoteShard(relayed, 1), new RemoteShard(relayed, 0)];
+    assert.ok((await shard.confirm()) >= 0);
+    assert.is(await shard.mark().catch(codeOf), 'THEMIS_PERMISSION_DENIED');
+    assert.is(await relayed.takeSnapshot().catch(codeOf), 'THEMIS_PERMISSION_DENIED');
+    assert.is(await metadata.attachSession(null).catch(codeOf), 'THEMIS_PERMISSION_DENIED');
+    assert.ok(asked.includes('changeMetadata'));
+    relayed.close();
+    between.close();
+    await store.close();
+  });
+}
 
 test.run();

@@ -1,23 +1,16 @@
 /** A cluster of three nodes in memory that clients reach over connections in memory. */
 
 import { must } from '../../src/base/index.js';
-import { ClientStore } from '../../src/client/client-store.js';
-import { type ClusterDescription, ClusterTracker } from '../../src/client/cluster-tracker.js';
+import type { ClientStore } from '../../src/client/client-store.js';
+import type { ClusterDescription } from '../../src/client/cluster-tracker.js';
 import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import type { ValidatedOptions } from '../../src/config/index.js';
-import {
-  type FramePort,
-  holdProcess,
-  memoryFramePorts,
-  nodeClock,
-  nodeTimers,
-} from '../../src/io/index.js';
-import { loadKernel } from '../../src/kernel/index.js';
-import { silentSagaMeter } from '../../src/saga/index.js';
+import { type FramePort, holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
 import { noGuard, ServedNode } from '../../src/session/index.js';
 import type { NodeReport } from '../../src/shard/index.js';
 import { type ClusterDisk, openOnDisk } from '../engine/cluster-world.js';
 import { lastingLeases } from '../engine/lasting-leases.js';
+import { clientOver } from './client-over.js';
 
 const timers = nodeTimers();
 
@@ -51,6 +44,7 @@ export async function serveCluster(
     return new ServedNode({
       timers,
       hold: holdProcess,
+      identity: () => ({ clusterId: 'a', node: number }),
       serviceOf: (group) => cluster.servicesOf(group).find(({ node }) => node === number),
       engine: () => ({
         largeValues: must(cluster.nodes[number - 1], 'the node is open').largeValues,
@@ -79,14 +73,7 @@ export async function serveCluster(
       far.end();
       return near;
     };
-    const describe = async () => description;
-    const view = await ClusterTracker.open({ timers, describe, changed: () => undefined });
-    const { kernel } = loadKernel();
-    const [close, metrics] = [async () => undefined, async () => ''];
-    const conflicted = () => undefined;
-    const rest = { close, metrics, near: null, sagaMeter: silentSagaMeter, conflicted };
-    const process = { clock: nodeClock(), timers, hold: holdProcess };
-    return ClientStore.open({ view, kernel, ...process, openSession, ...rest });
+    return clientOver(() => description, { openSession });
   };
   return { store, nodes, connect };
 }

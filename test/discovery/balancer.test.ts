@@ -1,7 +1,8 @@
 /** Which peer each strategy takes, for peers that differ in speed, load and zone. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Balancer, type BalancerName, balancerNames } from '../../src/discovery/index.js';
+import { type BalancerName, balancerNames } from '../../src/config/index.js';
+import { Balancer } from '../../src/discovery/index.js';
 import { seededRandom } from '../../src/io/index.js';
 import { ManualClock } from '../doubles/index.js';
 

@@ -14,7 +14,6 @@ import {
   codeOf,
   fill,
   marked,
-  outcome,
   refused,
   type Topic,
   type Trial,
@@ -149,6 +148,9 @@ export const client: Topic = {
         { readPreference: 'random' },
         { maxStalenessMs: 5 },
         { readPreference: 'nearest', maxStalenessMs: 0 },
+        { balancer: 'random' },
+        { timeoutMs: 0 },
+        { timeoutMs: '5' },
         { replicas: 3 },
       ]) {
         await refused('THEMIS_CONFIG_INVALID', clientOf(trial, addresses, wrong(options)));
@@ -167,24 +169,25 @@ export const client: Topic = {
 
   'each documented balancer can be chosen': onNodes(
     async (trial, { addresses }) => {
-      for (const balancer of ['power-of-two', 'round-robin', 'least-loaded', 'sticky']) {
-        await refused('ok', clientOf(trial, addresses, wrong({ balancer })));
+      for (const balancer of ['power-of-two', 'round-robin', 'least-loaded', 'sticky'] as const) {
+        await refused('ok', clientOf(trial, addresses, { balancer }));
       }
     },
     ['connect'],
   ),
 
-  'a put is refused or stored after the cluster was founded anew': onNodes(
+  'a put is refused after the cluster was founded anew': onNodes(
     async (trial) => {
       const nodes = trial.own(await Nodes.found(1));
-      const [old, [a]] = [await clientOf(trial, nodes.addresses), trial.keys];
+      const old = await clientOf(trial, nodes.addresses, { timeoutMs: 1_500 });
+      const [a] = trial.keys;
       await old.put(a, 'in the first cluster');
       await nodes.stop(0, 'wiped');
       await nodes.start(0);
       const fresh = await clientOf(trial, nodes.addresses);
       for (const value of times(5, String)) await fresh.put(a, value);
-      const isAcknowledged = (await outcome(old.put(a, 'late')).catch(codeOf)) === 'ok';
-      assert.is(await fresh.get(a), isAcknowledged ? 'late' : '4');
+      await refused('THEMIS_CLUSTER_FOREIGN', old.put(a, 'late'));
+      assert.is(await fresh.get(a), '4');
     },
     ['connect'],
   ),

@@ -56,11 +56,6 @@ export const knownFailures: readonly KnownFailure[] = [
     wrong: 'A snapshot does not look for the next leader.',
     isRace: true,
   },
-  {
-    promises: ['client: a put is refused or stored after the cluster was founded anew'],
-    forms: ['connect'],
-    wrong: 'The client takes over the session of another one, and its put is dropped as a repeat.',
-  },
 
   {
     promises: [
@@ -246,10 +241,5 @@ export const knownFailures: readonly KnownFailure[] = [
     promises: ['backup: versions after a restore are above all earlier ones'],
     forms: everywhere,
     wrong: 'A restored store counts from the beginning.',
-  },
-  {
-    promises: ['client: each documented balancer can be chosen'],
-    forms: ['connect'],
-    wrong: 'connect has no option balancer.',
   },
 ];

@@ -55,7 +55,7 @@ test('failures open it, and successes close it again', () => {
   }
 });
 
-test('a call that has no other peer probes after a second', () => {
+test('a call that has no other peer probes within a second', () => {
   assert.is(after('----- +', true).admitted, 'cccccr');
   assert.is(after('----- 1 +', true).admitted, 'cccccp');
 });

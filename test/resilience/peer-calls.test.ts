@@ -4,14 +4,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { type ErrorCode, isThemisError, ThemisError } from '../../src/base/index.js';
 import { seededRandom } from '../../src/io/index.js';
-import {
-  type CallAttempt,
-  Deadline,
-  defineCallMetrics,
-  type MethodClass,
-  PeerCalls,
-  type PeerChoice,
-} from '../../src/resilience/index.js';
+import type { CallAttempt } from '../../src/resilience/attempt.js';
+import { CallPolicy, Deadline, PeerCalls, type PeerChoice } from '../../src/resilience/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { VirtualTime } from './virtual-time.js';
 
@@ -38,8 +32,8 @@ class World {
       };
     };
     const { clock, timers } = this.time;
-    const metrics = defineCallMetrics(this.arena);
-    this.calls = new PeerCalls({ clock, timers, random: seededRandom(seed), metrics, hold });
+    const policy = new CallPolicy({ clock, timers, random: seededRandom(seed), arena: this.arena });
+    this.calls = new PeerCalls(policy, hold);
   }
 
   /** Peers in the order of their names. */
@@ -53,16 +47,16 @@ class World {
     },
   };
 
-  call(methods: MethodClass, timeoutMs = 5_000): Promise<string> {
+  call(timeoutMs = 5_000): Promise<string> {
     const deadline = Deadline.after(this.time.clock, timeoutMs);
     const send = (attempt: CallAttempt): Promise<string> => this.#answer(attempt);
-    return this.calls.run({ methods, deadline, peers: this.peers, send });
+    return this.calls.run({ deadline, peers: this.peers, send });
   }
 
   /** The peer that answered, or the code of the error. */
-  async result(methods: MethodClass, timeoutMs?: number): Promise<string> {
+  async result(timeoutMs?: number): Promise<string> {
     try {
-      return await this.time.until(this.call(methods, timeoutMs));
+      return await this.time.until(this.call(timeoutMs));
     } catch (error) {
       return isThemisError(error) ? error.code : 'an unknown error';
     }
@@ -83,22 +77,19 @@ class World {
   }
 }
 
-test('what is sent again, and where, depends on the failure and on the call', async () => {
-  const cases: readonly (readonly [MethodClass, ErrorCode, string, string])[] = [
-    ['read', 'THEMIS_UNAVAILABLE', 'b', 'ab'],
-    ['write', 'THEMIS_UNAVAILABLE', 'b', 'ab'],
-    ['read', 'THEMIS_OVERLOADED', 'b', 'ab'],
-    ['read', 'THEMIS_DEADLINE_EXCEEDED', 'b', 'ab'],
-    ['write', 'THEMIS_DEADLINE_EXCEEDED', 'THEMIS_DEADLINE_EXCEEDED', 'a'],
-    ['write', 'THEMIS_OUTCOME_UNKNOWN', 'THEMIS_OUTCOME_UNKNOWN', 'a'],
-    ['read', 'THEMIS_OUTCOME_UNKNOWN', 'b', 'ab'],
-    ['read', 'THEMIS_NOT_LEADER', 'THEMIS_NOT_LEADER', 'a'],
-    ['read', 'THEMIS_KEY_TOO_LARGE', 'THEMIS_KEY_TOO_LARGE', 'a'],
+test('what is sent again, and where, depends on the failure', async () => {
+  const cases: readonly (readonly [ErrorCode, string, string])[] = [
+    ['THEMIS_UNAVAILABLE', 'b', 'ab'],
+    ['THEMIS_OVERLOADED', 'b', 'ab'],
+    ['THEMIS_DEADLINE_EXCEEDED', 'b', 'ab'],
+    ['THEMIS_OUTCOME_UNKNOWN', 'b', 'ab'],
+    ['THEMIS_NOT_LEADER', 'THEMIS_NOT_LEADER', 'a'],
+    ['THEMIS_KEY_TOO_LARGE', 'THEMIS_KEY_TOO_LARGE', 'a'],
   ];
-  for (const [methods, code, result, sent] of cases) {
+  for (const [code, result, sent] of cases) {
     const world = new World({ a: { ms: 1, code }, b: { ms: 1 } });
-    assert.is(await world.result(methods), result, `${methods} ${code}`);
-    assert.is(world.sent.join(''), sent, `${methods} ${code}`);
+    assert.is(await world.result(), result, code);
+    assert.is(world.sent.join(''), sent, code);
     assert.is(world.count('themis_rpc_retries_total'), sent.length - 1);
   }
 });
@@ -114,36 +105,36 @@ test('a peer that asks for a pause gets it', async () => {
   };
   world.behaviours.set('a', 'hang');
   const deadline = Deadline.after(clock, 1_000);
-  await world.time.until(world.calls.run({ methods: 'write', deadline, peers: world.peers, send }));
+  await world.time.until(world.calls.run({ deadline, peers: world.peers, send }));
   const pauseMs = (sentMs[1] as number) - (sentMs[0] as number);
   assert.ok(pauseMs >= 700 && pauseMs <= 800, String(pauseMs));
 });
 
 test('a single peer is asked again, four times at most', async () => {
   const world = new World({ a: { ms: 1, code: 'THEMIS_UNAVAILABLE' } });
-  assert.is(await world.result('write'), 'THEMIS_UNAVAILABLE');
+  assert.is(await world.result(), 'THEMIS_UNAVAILABLE');
   assert.is(world.sent.join(''), 'aaaa');
 });
 
 test('a read that found no peer has no unknown outcome', async () => {
   const world = new World({ a: { ms: 1, code: 'THEMIS_OUTCOME_UNKNOWN' } });
-  assert.is(await world.result('read'), 'THEMIS_UNAVAILABLE');
+  assert.is(await world.result(), 'THEMIS_UNAVAILABLE');
   assert.is(world.sent.join(''), 'aaaa');
 });
 
-test('a peer that hangs costs a write its deadline and no more', async () => {
+test('a peer that hangs costs a read its deadline and no more', async () => {
   const world = new World({ a: 'hang', b: { ms: 1 } });
-  assert.is(await world.result('write', 700), 'THEMIS_DEADLINE_EXCEEDED');
+  assert.is(await world.result(700), 'THEMIS_DEADLINE_EXCEEDED');
   assert.is(world.time.clock.monotonicMs(), 700);
   assert.equal(world.aborted, ['a']);
 });
 
 test('a late read goes to a second peer, as soon as it is unusually late', async () => {
   const world = new World({ a: { ms: 10 }, b: { ms: 3 } });
-  for (let i = 0; i < 64; i++) assert.is(await world.result('read'), 'a');
+  for (let i = 0; i < 64; i++) assert.is(await world.result(), 'a');
   world.behaviours.set('a', 'hang');
   const beganMs = world.time.clock.monotonicMs();
-  assert.is(await world.result('read'), 'b');
+  assert.is(await world.result(), 'b');
   assert.is(world.time.clock.monotonicMs() - beganMs, 10 + 1 + 3);
   assert.equal(world.aborted, ['a']);
   const [won, lost] = world.arena.read('themis_rpc_hedges_total').series;
@@ -152,43 +143,43 @@ test('a late read goes to a second peer, as soon as it is unusually late', async
 
 test('a peer that names another one stays in use', async () => {
   const world = new World({ a: { ms: 1, code: 'THEMIS_NOT_LEADER' } });
-  for (let i = 0; i < 20; i++) assert.is(await world.result('write'), 'THEMIS_NOT_LEADER');
+  for (let i = 0; i < 20; i++) assert.is(await world.result(), 'THEMIS_NOT_LEADER');
   assert.is(world.sent.length, 20);
 });
 
 test('a peer that fails is left alone, and asked again when it may be well', async () => {
   const world = new World({ a: { ms: 1, code: 'THEMIS_UNAVAILABLE' }, b: { ms: 1 } });
-  for (let i = 0; i < 8; i++) assert.is(await world.result('write'), 'b');
+  for (let i = 0; i < 8; i++) assert.is(await world.result(), 'b');
   assert.is(world.sent.filter((peer) => peer === 'a').length, 5);
   assert.is(world.count('themis_rpc_breakers'), 1);
   world.behaviours.set('a', { ms: 1 });
-  assert.is(await world.result('write'), 'b');
+  assert.is(await world.result(), 'b');
   await world.time.pass(30_000);
-  for (let i = 0; i < 3; i++) assert.is(await world.result('write'), 'a');
+  for (let i = 0; i < 3; i++) assert.is(await world.result(), 'a');
   assert.is(world.count('themis_rpc_breakers'), 0);
 });
 
 test('when all peers were gone, one that is back is found within seconds', async () => {
   const gone = { ms: 1, code: 'THEMIS_UNAVAILABLE' } as const;
   const world = new World({ a: gone, b: gone });
-  for (let i = 0; i < 10; i++) assert.is(await world.result('write'), 'THEMIS_UNAVAILABLE');
+  for (let i = 0; i < 10; i++) assert.is(await world.result(), 'THEMIS_UNAVAILABLE');
   world.behaviours.set('b', { ms: 1 });
   await world.time.pass(1_000);
-  await world.result('write'); // Without budget for a retry it may end at `a`.
-  assert.is(await world.result('write'), 'b');
+  await world.result(); // Without budget for a retry it may end at `a`.
+  assert.is(await world.result(), 'b');
 });
 
 test('callers in a hurry do not open breakers', async () => {
   const world = new World({ a: { ms: 50 } });
   for (let i = 0; i < 20; i++) {
-    assert.is(await world.result('write', 10), 'THEMIS_DEADLINE_EXCEEDED');
+    assert.is(await world.result(10), 'THEMIS_DEADLINE_EXCEEDED');
   }
-  assert.is(await world.result('write'), 'a');
+  assert.is(await world.result(), 'a');
 });
 
 test('retries in an outage stay within the budget', async () => {
   const world = new World({ a: { ms: 1, code: 'THEMIS_OVERLOADED' } });
-  const calls = Array.from({ length: 1_000 }, () => world.call('read').catch(() => 'failed'));
+  const calls = Array.from({ length: 1_000 }, () => world.call().catch(() => 'failed'));
   await world.time.until(Promise.all(calls));
   assert.is(world.sent.length, 1_000 + 100 + 10);
   assert.ok(world.count('themis_rpc_budget_refusals_total') > 0);
@@ -203,22 +194,21 @@ const behaviour: fc.Arbitrary<Behaviour> = fc.oneof(
 
 test('every call settles by its deadline, and leaves nothing behind', async () => {
   const call = fc.record({
-    methods: fc.constantFrom<MethodClass>('read', 'write'),
     timeoutMs: fc.integer({ min: 1, max: 3_000 }),
     gapMs: fc.integer({ min: 0, max: 500 }),
   });
   const run = async (
     behaviours: Record<string, Behaviour>,
-    calls: readonly { methods: MethodClass; timeoutMs: number; gapMs: number }[],
+    calls: readonly { timeoutMs: number; gapMs: number }[],
     seed: number,
   ): Promise<void> => {
     const world = new World(behaviours, seed);
     const { clock } = world.time;
     const settled = [];
-    for (const { methods, timeoutMs, gapMs } of calls) {
+    for (const { timeoutMs, gapMs } of calls) {
       const deadlineMs = clock.monotonicMs() + timeoutMs;
       const check = (): void => assert.ok(clock.monotonicMs() <= deadlineMs + 1, 'in time');
-      settled.push(world.call(methods, timeoutMs).then(check, check));
+      settled.push(world.call(timeoutMs).then(check, check));
       await world.time.pass(gapMs);
     }
     await world.time.until(Promise.all(settled));

@@ -96,6 +96,8 @@ export class PlayedNodes {
         check('write');
         const last = this.taken.findLast(({ client }) => client === write.client)?.sequence;
         const newest = last ?? this.newest.get(write.client);
+        if (!this.newest.has(write.client))
+          throw new ThemisError('THEMIS_SESSION_EXPIRED', 'evicted');
         if (write.after !== newest) throw new ThemisError('THEMIS_SESSION_GAP', 'a gap');
         const { refusal } = this;
         this.refusal = null;

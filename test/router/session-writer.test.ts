@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
+import { limits } from '../../src/config/index.js';
 import { lookMs } from '../../src/io/event-loop-hold.js';
 import { seededRandom } from '../../src/io/index.js';
 import { SessionWriter, type SessionWriterDeps } from '../../src/router/session-writer.js';
@@ -88,6 +89,31 @@ test('after an eviction only writes that were sent have an unknown outcome', asy
   nodes.commit();
   await nodes.pass();
   assert.equal(outcomes, ['sent THEMIS_SESSION_EXPIRED', 'unsent written']);
+});
+
+test('a write that is refused because its idle session was evicted goes to a new one', async () => {
+  const { nodes, put, outcomes } = world();
+  put('before');
+  await nodes.pass();
+  nodes.commit();
+  nodes.newest.delete(1);
+  nodes.newest.set(7, 0);
+  for (const key of ['a', 'b']) put(key);
+  await nodes.pass(5);
+  nodes.commit();
+  await nodes.pass();
+  assert.equal(outcomes, ['before written', 'a written', 'b written']);
+  assert.equal(nodes.log, ['before', 'a', 'b']);
+});
+
+test('a write that loses its leader every time is given up', async () => {
+  const { nodes, put, outcomes } = world();
+  put('a');
+  for (let losses = 0; losses <= limits.fruitlessAttachmentsMax; losses++) {
+    await nodes.pass(1);
+    nodes.lose(0, 1);
+  }
+  assert.equal(outcomes, ['a THEMIS_OUTCOME_UNKNOWN']);
 });
 
 test('a session whose numbers are used up is followed by another one', async () => {

@@ -16,6 +16,7 @@ function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => vo
   };
   const served = new ServedNode({
     ...shared,
+    identity: () => null,
     serviceOf: (): ShardService | undefined => undefined,
     engine: unused,
     report: unused,

@@ -18,7 +18,7 @@ export const layers: readonly (readonly Layer[])[] = [
   [
     { folder: 'kernel', what: 'arithmetic over bytes: portable TypeScript, addon, loader' },
     { folder: 'frames', what: 'calls over a connection that carries frames' },
-    { folder: 'resilience', what: 'deadline, retry budget, breaker, pool of connections' },
+    { folder: 'resilience', what: 'deadline, retry budget, breaker, limit of load' },
     { folder: 'security', what: 'certificates, identities of peers, who may do what' },
     { folder: 'pool', what: 'threads, and the typed protocol with their workers' },
   ],

@@ -1,0 +1,196 @@
+/** The nodes of a client's cluster, the routes to them, and their shards. */
+import type { ThemisError } from '../base/index.js';
+import type { Clock, FramePort, Timers } from '../io/index.js';
+import { groupOf } from '../metadata/index.js';
+import {
+  CheckedPort,
+  checkCluster,
+  checkIdentity,
+  type NodeIdentity,
+  RelayedPort,
+  RemoteNode,
+  RemoteShard,
+} from '../session/index.js';
+import type { ClusterTracker } from './cluster-tracker.js';
+import type { NearReplica } from './near-reads.js';
+import { type NamedRoute, NodeDialer } from './node-dialer.js';
+import type { SessionMetrics } from './session-metrics.js';
+
+export interface RemoteNodesDeps {
+  readonly view: ClusterTracker;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  readonly hold: () => () => void;
+  /** The addresses that were given to `connect`, or that its source lists now. */
+  readonly given: () => readonly string[];
+  /** A session with the node at an address; it ends with an error when there is none. */
+  readonly openSession: (address: string) => FramePort;
+  /** Asks a node of an earlier release, whose sessions begin without its identity. */
+  readonly identify: (address: string) => Promise<NodeIdentity>;
+  readonly metrics: SessionMetrics;
+}
+
+interface KnownNode {
+  readonly node: RemoteNode;
+  readonly address: string;
+  readonly dialer: NodeDialer;
+}
+
+/** A given address that the cluster does not list: a forwarded port, a load balancer, a name. */
+interface Entrance {
+  /** A session with whichever node answers there, for relays. */
+  readonly gateway: RemoteNode;
+  /** The node that answered there last; null before one has. */
+  node: number | null;
+}
+
+export class RemoteNodes {
+  readonly #deps: RemoteNodesDeps;
+  readonly #nodes = new Map<number, KnownNode>();
+  readonly #shards = new Map<string, RemoteShard>();
+  readonly #entrances = new Map<string, Entrance>();
+
+  constructor(deps: RemoteNodesDeps) {
+    this.#deps = deps;
+  }
+
+  /** A group at each node that may have a replica of it. */
+  servicesOf(group: number): RemoteShard[] {
+    return this.replicasOf(group).map(({ service }) => service);
+  }
+
+  replicasOf(group: number): NearReplica[] {
+    const { nodes, shards } = this.#deps.view.newest;
+    const members = shards.find(({ shard }) => shard === groupOf(group))?.nodes;
+    const asked = nodes.filter(({ node }) => members?.includes(node) ?? true);
+    return asked.map(({ node, address, zone }) => {
+      return { zone, service: this.#shardAt(node, address, group) };
+    });
+  }
+
+  all(): RemoteNode[] {
+    return this.#deps.view.newest.nodes.map(({ node, address }) => this.#nodeAt(node, address));
+  }
+
+  /** Updates the gauges of connections. */
+  countConnections(): void {
+    const gateways = [...this.#entrances.values()].map(({ gateway }) => gateway);
+    const all = [...[...this.#nodes.values()].map(({ node }) => node), ...gateways];
+    this.#deps.metrics.count(all.map(({ state }) => state));
+  }
+
+  close(): void {
+    for (const { node } of this.#nodes.values()) node.close();
+    for (const { gateway } of this.#entrances.values()) gateway.close();
+  }
+
+  #shardAt(number: number, address: string, group: number): RemoteShard {
+    const key = `${number} ${address} ${group}`;
+    let shard = this.#shards.get(key);
+    if (shard === undefined) {
+      shard = new RemoteShard(this.#nodeAt(number, address), group);
+      this.#shards.set(key, shard);
+    }
+    return shard;
+  }
+
+  #nodeAt(number: number, address: string): RemoteNode {
+    const known = this.#nodes.get(number);
+    if (known?.address === address) return known.node;
+    known?.node.close();
+    const { clock, timers, hold, view } = this.#deps;
+    const dialer = new NodeDialer({
+      clock,
+      timers,
+      own: this.#routeBy('own', address, number),
+      entrances: () => this.#entrancesTo(number),
+      relays: () => this.#relaysTo(number),
+    });
+    const connect = () => dialer.connect();
+    const lost = (error: ThemisError): void => {
+      view.refresh();
+      this.#deps.metrics.lost(error);
+    };
+    const node = new RemoteNode({ number, timers, hold, connect, lost });
+    this.#nodes.set(number, { node, address, dialer });
+    return node;
+  }
+
+  #entrancesTo(number: number): NamedRoute[] {
+    const entrances = [...this.#currentEntrances()];
+    const forwarded = entrances.filter(([, { node }]) => (node ?? number) === number);
+    return [
+      ...forwarded.map(([address]) => this.#routeBy('forwarded', address, number)),
+      ...entrances.map(([address, { gateway }]) => this.#relayBy(address, gateway, number)),
+    ];
+  }
+
+  #relaysTo(number: number): NamedRoute[] {
+    return [...this.#nodes.values()]
+      .filter(({ node, dialer }) => node.number !== number && dialer.canRelay)
+      .map(({ node }) => this.#relayBy(`node ${node.number}`, node, number));
+  }
+
+  #routeBy(kind: 'own' | 'forwarded', address: string, node: number): NamedRoute {
+    return {
+      kind,
+      through: address,
+      open: () => this.#deps.openSession(address),
+      check: async (sent) => {
+        const found = await this.#identityAt(address, sent);
+        checkIdentity(address, found, { clusterId: this.#clusterId, node });
+      },
+    };
+  }
+
+  #relayBy(through: string, relay: RemoteNode, node: number): NamedRoute {
+    return {
+      kind: 'relayed',
+      through,
+      open: () => new RelayedPort(relay.caller(), node),
+      // The relay is of this cluster, so its peer is trusted if it sends no identity.
+      check: (found) => {
+        const wanted = { clusterId: this.#clusterId, node };
+        checkIdentity(`The relay of ${through}`, found ?? wanted, wanted);
+      },
+    };
+  }
+
+  /** Drops the entrances that are no longer given, unless they are in use. */
+  #currentEntrances(): ReadonlyMap<string, Entrance> {
+    const { given, view } = this.#deps;
+    const listed = new Set(view.newest.nodes.map(({ address }) => address));
+    const unlisted = given().filter((address) => !listed.has(address));
+    for (const [address, { gateway }] of this.#entrances) {
+      if (!unlisted.includes(address) && gateway.state === 'closed')
+        this.#entrances.delete(address);
+    }
+    for (const address of unlisted) {
+      if (this.#entrances.has(address)) continue;
+      this.#entrances.set(address, { gateway: this.#gatewayAt(address), node: null });
+    }
+    return this.#entrances;
+  }
+
+  #gatewayAt(address: string): RemoteNode {
+    const { timers, hold, openSession } = this.#deps;
+    const check = async (sent: NodeIdentity | null): Promise<void> => {
+      checkCluster(address, (await this.#identityAt(address, sent)).clusterId, this.#clusterId);
+    };
+    const routes = [{ open: () => openSession(address), check }];
+    const connect = () => new CheckedPort({ timers, routes });
+    return new RemoteNode({ number: 0, timers, hold, connect, lost: () => undefined });
+  }
+
+  async #identityAt(address: string, sent: NodeIdentity | null): Promise<NodeIdentity> {
+    const found = sent ?? (await this.#deps.identify(address));
+    const entrance = this.#entrances.get(address);
+    if (entrance !== undefined && found.clusterId === this.#clusterId) entrance.node = found.node;
+    return found;
+  }
+
+  get #clusterId(): string {
+    return this.#deps.view.newest.clusterId;
+  }
+}

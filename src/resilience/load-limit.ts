@@ -1,0 +1,111 @@
+/**
+ * Refuses calls to a peer past its saturation, before they cost it anything. A queue is unlimited
+ * until it has kept growing for half a second: bursts and deep pipelines pass. From then on it
+ * takes as many calls as the peer answers within a short wait (Little's law), until a second has
+ * passed without a refusal.
+ */
+import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
+import type { Counter } from '../telemetry/index.js';
+import { QueueTrend } from './queue-trend.js';
+
+export interface LoadLimitDeps {
+  /** The calls of the queue, for messages: `Writes to shard 1`. */
+  readonly name: string;
+  readonly clock: Clock;
+  /** All queues of the caller: a fixed number of calls gathers in the slowest, which is no growth. */
+  readonly all: QueueTrend;
+  readonly refusals: Counter;
+  /** Called when a call enters the empty queue. */
+  readonly busy: () => void;
+}
+
+interface Overload {
+  readonly callsMax: number;
+  /** Shared by the refusals of an interval: a stack trace costs more than a call. */
+  readonly error: ThemisError;
+}
+
+/** Weight of a slower answer in the usual time. */
+const riseShare = 1 / 16;
+
+export class LoadLimit {
+  readonly #deps: LoadLimitDeps;
+  readonly #own = new QueueTrend();
+  #overload: Overload | null = null;
+  #refusedMs = 0;
+  /** When a call entered the empty queue; null after the next answer. */
+  #busyMs: number | null = null;
+  #usualMs: number | null = null;
+
+  constructor(deps: LoadLimitDeps) {
+    this.#deps = deps;
+  }
+
+  /** Calls without an answer. */
+  get open(): number {
+    return this.#own.open;
+  }
+
+  get answers(): number {
+    return this.#own.answers;
+  }
+
+  /** The time of an answer when no other call waits, in milliseconds. */
+  get usualMs(): number {
+    return this.#usualMs ?? 0;
+  }
+
+  /** The THEMIS_OVERLOADED for a further call, or null if it may begin. */
+  refusal(): ThemisError | null {
+    const { clock, all, refusals } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    all.advance(nowMs);
+    if (this.#own.advance(nowMs)) this.#adjust(nowMs);
+    if (this.#overload === null || this.#own.open < this.#overload.callsMax) return null;
+    this.#refusedMs = nowMs;
+    refusals.inc();
+    return this.#overload.error;
+  }
+
+  began(): void {
+    const { clock, all, busy } = this.#deps;
+    all.began();
+    this.#own.began();
+    if (this.#own.open > 1) return;
+    this.#busyMs = clock.monotonicMs();
+    busy();
+  }
+
+  /** Follows each `began`. */
+  ended(): void {
+    this.#deps.all.ended();
+    this.#own.ended();
+    if (this.#busyMs === null) return;
+    const tookMs = this.#deps.clock.monotonicMs() - this.#busyMs;
+    const usualMs = this.#usualMs ?? tookMs;
+    this.#usualMs = Math.min(tookMs, usualMs + (tookMs - usualMs) * riseShare);
+    this.#busyMs = null;
+  }
+
+  #adjust(nowMs: number): void {
+    const { isGrowing, open, rate } = this.#own;
+    const { all, name } = this.#deps;
+    const isSaturated = isGrowing && all.isGrowing && open > rate * limits.overloadWaitMs;
+    const lasts = this.#overload !== null && nowMs - this.#refusedMs < limits.overloadEndsMs;
+    if (!isSaturated && !lasts) {
+      this.#overload = null;
+      return;
+    }
+    const waitMs = limits.overloadedWaitMs + 2 * this.usualMs;
+    const message =
+      `${name} arrive faster than the ${Math.round(rate * 1000)} a second that are answered. ` +
+      'Nothing was done; await earlier calls, or retry later.';
+    const hints = { retryAfterMs: limits.loadIntervalMs };
+    this.#overload = {
+      callsMax: Math.max(limits.overloadedCallsMin, rate * waitMs),
+      error: new ThemisError('THEMIS_OVERLOADED', message, undefined, hints),
+    };
+  }
+}
