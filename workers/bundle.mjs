@@ -31,7 +31,7 @@ const { dependencies } = JSON.parse(readFileSync('package.json', 'utf8'));
 const shared = {
   bundle: true,
   // All other imports are bundled into the package.
-  external: [...Object.keys(dependencies), 'benchmark', '@grpc/grpc-js'],
+  external: [...Object.keys(dependencies), 'benchmark'],
   platform: 'node',
   target,
   outdir: folder,

@@ -43,6 +43,7 @@ export class MemoryLinks {
       requireNumber: () => undefined,
       findings: () => [],
       setServing: () => undefined,
+      finishCalls: async () => undefined,
       metricsText: async () => '',
       close: async () => {
         if (own !== null) this.#handlers.delete(own);

@@ -33,6 +33,11 @@ export interface NodeLinks {
   metricsText(): Promise<string>;
   /** Sets the status that health checks report. */
   setServing(isServing: boolean): void;
+  /**
+   * Refuses new calls of gRPC clients, and resolves when those in flight have ended: after `waitMs`
+   * with an unknown outcome. Sessions and the network go on.
+   */
+  finishCalls(waitMs: number): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -469,6 +469,8 @@ export class NodeProcess implements RunningNode {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
     this.#pollTimer?.cancel();
+    if (why === null) await environment.links.finishCalls(limits.rpcFinishMs);
+    else void environment.links.finishCalls(0);
     this.#gossip.close();
     this.#watch.close();
     this.#calls.close();

@@ -25,7 +25,7 @@ export const nodeStopMs = 5_000;
 export const rpcMessageBytesMax = commandBytesMax + 1 * MiB;
 /** Connections that a node serves at once. */
 export const rpcConnectionsMax = 16_384;
-/** How long the handshake of TLS may take, in milliseconds. */
+/** How long the handshake of TLS may take, and the first bytes after it, in milliseconds. */
 export const rpcHandshakeMs = 10_000;
 /** Time for a client to read the last answers of a connection that ends, in milliseconds. */
 export const rpcEndMs = 1_000;
@@ -47,14 +47,18 @@ export const rpcTimeoutMs = 60_000;
 export const rpcDeadlineCheckMs = 50;
 /** Bytes queued on one stream before its sender has to wait. */
 export const rpcWaitingBytesMax = 4 * MiB;
-/** Flow-control window of one stream. */
+/** Flow-control window of one stream of HTTP/2. */
 export const rpcWindowBytes = 4 * MiB;
 /** Flow-control window of a connection. */
 export const rpcConnectionWindowBytes = 16 * MiB;
 /** Longest headers of a call, in bytes. */
 export const rpcHeaderBytesMax = 32 * KiB;
-/** By how many a connection's cancelled calls may outnumber its completed ones. */
-export const rpcResetsMax = 1_000;
+/** Unread answers of one gRPC connection beyond which its new calls are refused. */
+export const rpcUnreadBytesMax = 256 * MiB;
+/** Connections without a call that a client keeps to one node. */
+export const rpcIdleMax = 4;
+/** How long a stopping node waits for calls in flight, in milliseconds. */
+export const rpcFinishMs = 3_000;
 /**
  * Interval between a client's pings. It drops a connection that has received nothing since the
  * previous ping.

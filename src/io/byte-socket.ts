@@ -13,14 +13,16 @@ export interface ByteSocket {
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
   on(event: 'drain' | 'close', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
+  off(event: 'data', listener: (chunk: Buffer) => void): unknown;
   once(event: 'close', listener: () => void): unknown;
+  pause(): unknown;
+  resume(): unknown;
   cork(): void;
   uncork(): void;
   write(chunk: Uint8Array): boolean;
   destroy(error?: Error): unknown;
-  /** Closes after flushing the written bytes. */
-  destroySoon(): void;
-  setTimeout(ms: number, callback: () => void): unknown;
+  /** Sends the end after the written bytes; the other end then closes. */
+  end(): unknown;
   setKeepAlive(isOn: boolean, idleMs: number): unknown;
   ref(): unknown;
   unref(): unknown;

@@ -17,6 +17,8 @@ import { Status } from './generated/google/rpc/status.js';
 import type { CallStatus } from './server-stream.js';
 import { statusCodes, statusNameOf } from './status-codes.js';
 
+/** The trailer of gRPC that has the google.rpc.Status. */
+export const detailsHeader = 'grpc-status-details-bin';
 const domain = 'themis';
 /** Clients refuse long headers, and a message is in them twice. */
 const messageCharactersMax = 1024;

@@ -15,11 +15,17 @@ export function peerText({ name, address }: Pick<Peer, 'name' | 'address'>): str
   return name === null ? address : `${name} (${address})`;
 }
 
+/** The headers of a request, by their names in lower case. */
+export type CallHeaders = { readonly ':path': string } & Readonly<
+  Record<string, string | undefined>
+>;
+
+/** A node names its start in this header. */
+export const startHeader = 'themis-start';
+
 export interface ServerStream {
-  readonly path: string;
+  readonly headers: CallHeaders;
   readonly peer: Peer;
-  /** A header of the request, in lower case. */
-  header(name: string): string | undefined;
   listener: ServerStreamListener;
   /** Longer messages end the call. */
   messageBytesMax: number;

@@ -165,6 +165,10 @@ export class GrpcLinks implements NodeLinks {
     this.#health.isServing = isServing;
   }
 
+  async finishCalls(waitMs: number): Promise<void> {
+    await this.#server?.finishCalls(waitMs);
+  }
+
   async close(): Promise<void> {
     this.#client.close();
     await this.#server?.stop();

@@ -1,233 +1,126 @@
 /** Servers that break the rules, go away or say nothing: how a call to them ends. */
-import type { Socket } from 'node:net';
+import { once } from 'node:events';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, messageOf, type ThemisError } from '../../src/base/index.js';
+import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { nodeTimers } from '../../src/io/index.js';
+import { greeting, recordKinds, statusBody } from '../../src/rpc/bare/records.js';
+import { statusOf } from '../../src/rpc/error-status.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
-import { frame, header, message, u32 } from './frames-by-hand.js';
+import { record } from './records-by-hand.js';
 import { startFixture } from './rpc-fixture.js';
 import { serve } from './server-by-hand.js';
 
 const service = ShardingServiceDefinition;
-const { methods } = service;
-const [data, headers, reset, push, ping, goAway, grow, more] = [0, 1, 3, 5, 6, 7, 8, 9] as const;
-const none = Buffer.alloc(0);
-const settings = frame(4, 0, 0);
-const status200 = Buffer.from([0x88]);
-const type = header('content-type', 'application/grpc');
+const { message, status, beat, farewell, open } = recordKinds;
 /** The value `a`. */
-const answer = message(Buffer.from([10, 1, 97]));
-const begun = frame(headers, 4, 1, status200, type);
-const value = frame(data, 0, 1, answer);
-const ended = frame(headers, 5, 1, header('grpc-status', '0'));
-
-function httpStatus(status: string): Buffer {
-  return Buffer.from(`\x08\x03${status}`);
-}
-
+const value = record(message, Buffer.of(10, 1, 97));
+const ended = record(status, Buffer.of(0));
+const refusal = statusBody(statusOf(new ThemisError('THEMIS_UNAUTHENTICATED', 'Revoked.')));
 const unknown = 'THEMIS_OUTCOME_UNKNOWN';
 
-const answers: readonly (readonly [name: string, frames: readonly Buffer[], outcome: string])[] = [
-  ['a good answer', [begun, value, ended], 'a'],
-  [
-    'an answer in frames of one byte',
-    [begun, ...[...answer].map((byte) => frame(data, 0, 1, Buffer.from([byte]))), ended],
-    'a',
-  ],
-  [
-    'padding',
-    [
-      frame(headers, 12, 1, Buffer.from([3]), status200, type, Buffer.alloc(3)),
-      frame(data, 8, 1, Buffer.from([4]), answer, Buffer.alloc(4)),
-      ended,
-    ],
-    'a',
-  ],
-  [
-    'headers in parts',
-    [frame(headers, 0, 1, status200), frame(more, 0, 1), frame(more, 4, 1, type), value, ended],
-    'a',
-  ],
-  [
-    'frames of a later version',
-    [frame(66, 0, 0, u32(1)), begun, frame(66, 0, 1), value, ended],
-    'a',
-  ],
-  ['a hint before the answer', [frame(headers, 4, 1, httpStatus('103')), begun, value, ended], 'a'],
-  ['GOAWAY behind the call', [frame(goAway, 0, 0, u32(1, 0)), begun, value, ended], 'a'],
-  ['GOAWAY before the call', [frame(goAway, 0, 0, u32(0, 0))], 'THEMIS_UNAVAILABLE'],
-  ['GOAWAY for too many calls', [frame(goAway, 0, 0, u32(0, 11))], 'THEMIS_OVERLOADED'],
-  ['a refused call', [frame(reset, 0, 1, u32(7))], 'THEMIS_UNAVAILABLE'],
-  ['a cancelled call', [frame(reset, 0, 1, u32(8))], unknown],
-  ['a call that failed', [begun, frame(reset, 0, 1, u32(2))], unknown],
-  [
-    'a status alone',
-    [frame(headers, 5, 1, status200, header('grpc-status', '8'))],
-    'THEMIS_OVERLOADED',
-  ],
-  [
-    'a status of a later version',
-    [begun, frame(headers, 5, 1, header('grpc-status', '99'))],
-    unknown,
-  ],
-  ['no status', [begun, value, frame(headers, 5, 1, header('x', 'y'))], unknown],
-  ['no status and no headers', [begun, frame(data, 1, 1, answer)], unknown],
-  ['a proxy without the page', [frame(headers, 5, 1, httpStatus('404'))], 'THEMIS_CALL_UNKNOWN'],
-  ['a proxy without a server', [frame(headers, 4, 1, httpStatus('503'))], 'THEMIS_UNAVAILABLE'],
-  ['no message', [begun, ended], unknown],
-  ['two messages', [begun, value, value, ended], unknown],
-  ['a truncated message', [begun, frame(data, 0, 1, message(none, 7)), ended], unknown],
-  ['an oversized message', [begun, frame(data, 0, 1, message(none, 2 ** 31))], unknown],
-  ['a compressed message', [begun, frame(data, 0, 1, message(none, 0, 1))], unknown],
-  [
-    'bytes that are no message',
-    [begun, frame(data, 0, 1, message(Buffer.alloc(9, 255))), ended],
-    unknown,
-  ],
-  ['another protocol', [Buffer.from('HTTP/1.1 400 Bad Request\r\n\r\n')], unknown],
-  ['a frame that is too long', [frame(data, 0, 1, Buffer.alloc(16_385))], unknown],
-  ['data of a call that was not made', [frame(data, 0, 3)], unknown],
-  ['headers of a call that was not made', [frame(headers, 5, 3, status200)], unknown],
-  ['headers that refer to nothing', [frame(headers, 5, 1, Buffer.from([0xff, 9]))], unknown],
-  [
-    'headers that never end',
-    [frame(headers, 0, 1), ...Array.from({ length: 1000 }, () => frame(more, 0, 1))],
-    unknown,
-  ],
-  ['a push', [frame(push, 4, 1, u32(2))], unknown],
-  ['a ping of seven bytes', [frame(ping, 0, 0, Buffer.alloc(7))], unknown],
-  ['a window that grows by nothing', [frame(grow, 0, 0, u32(0))], unknown],
-  ['a window that is too large', [frame(grow, 0, 0, u32(2 ** 31 - 1))], unknown],
+/** The server closes the connection after these bytes. */
+const answers: readonly (readonly [name: string, bytes: readonly Buffer[], outcome: string])[] = [
+  ['a good answer', [record(beat), value, record(beat), ended], 'a'],
+  ['a refusal', [record(status, refusal)], 'THEMIS_UNAUTHENTICATED'],
+  ['a farewell', [record(farewell, refusal)], 'THEMIS_UNAUTHENTICATED unsent'],
+  ['a code alone', [record(status, Buffer.of(8))], 'THEMIS_OVERLOADED'],
+  ['a code of a later version', [record(status, Buffer.of(99))], unknown],
+  ['nothing', [], unknown],
+  ['no status', [value], unknown],
+  ['an empty status', [value, record(status)], unknown],
+  ['no message', [ended], unknown],
+  ['two messages', [value, value, ended], unknown],
+  ['a cut message', [value.subarray(0, 6)], unknown],
+  ['an oversized message', [record(message, value, 2 ** 31)], unknown],
+  ['no protobuf', [record(message, Buffer.alloc(9, 255)), ended], unknown],
+  ['a record of clients', [record(open), value, ended], unknown],
 ];
 
-/** Resolves when the headers of a call have come. */
-function called(socket: Socket): Promise<void> {
-  let received = Buffer.alloc(0);
-  return new Promise((resolve) => {
-    const take = (chunk: Buffer): void => {
-      received = Buffer.concat([received, chunk]);
-      if (!hasCall(received)) return;
-      socket.off('data', take).resume();
-      resolve();
-    };
-    socket.on('data', take);
-  });
-}
-
-/** Sends the frames behind the headers of a call, and then ends the connection if asked. */
-function answering(frames: readonly Buffer[], isLast = false): (socket: Socket) => void {
-  return async (socket) => {
-    socket.write(settings);
-    await called(socket);
-    socket.write(Buffer.concat(frames));
-    if (isLast) socket.end();
-  };
-}
-
-function hasCall(received: Buffer): boolean {
-  for (let at = 24; at + 9 <= received.length; at += 9 + received.readUIntBE(at, 3)) {
-    if (received[at + 3] === headers) return true;
-  }
-  return false;
-}
-
 /** The value that came, or the code of the error. */
-async function outcome(channel: RpcChannel): Promise<string> {
+async function outcome(channel: RpcChannel, signal?: AbortSignal): Promise<string> {
   const request = { key: Buffer.from('a'), maxStalenessMs: 0 };
   try {
-    const found = await channel.call(service, methods.get, request, { timeoutMs: 30_000 });
-    return String(found.value);
+    const options = { timeoutMs: 30_000, signal };
+    return String((await channel.call(service, service.methods.get, request, options)).value);
   } catch (error) {
-    return String(codeOf(error));
+    return `${codeOf(error)}${(error as ThemisError).hints.wasSent === false ? ' unsent' : ''}`;
   }
 }
 
-test('what a server says decides how the call ends', async () => {
-  for (const [name, frames, expected] of answers) {
-    const { channel, close } = await serve(answering(frames), nodeTimers());
+test('the bytes of a server decide how a call ends', async () => {
+  for (const [name, bytes, expected] of answers) {
+    const { channel, close } = await serve((socket) => {
+      socket.resume().end(Buffer.concat([greeting, ...bytes]));
+    }, nodeTimers());
     assert.is(await outcome(channel), expected, name);
     await close();
   }
 });
 
-test('a call fails with its connection, and the next one makes another', async () => {
-  for (const frames of [[], [begun], [begun, value], [value.subarray(0, 11)]]) {
-    const { channel, sockets, close } = await serve(answering(frames, true), nodeTimers());
-    assert.is(await outcome(channel), unknown);
-    assert.is(await outcome(channel), unknown);
-    assert.is(sockets.length, 2);
-    await close();
-  }
-  const { channel, close } = await serve(() => undefined, nodeTimers());
+test('nothing is sent to a server that is absent, or speaks neither carrier', async () => {
+  const { channel, close } = await serve((socket) => {
+    socket.resume().end('HTTP/1.1 400 Bad Request\r\n\r\n');
+  }, nodeTimers());
+  assert.is(await outcome(channel), 'THEMIS_UNAVAILABLE unsent');
   await close();
-  assert.is(await outcome(channel), 'THEMIS_UNAVAILABLE', 'nobody listens');
+  assert.is(await outcome(channel), 'THEMIS_UNAVAILABLE unsent');
 });
 
-test('a server that says nothing is given up, before its settings and after', async () => {
-  const greetings = [
-    { greeting: none, isKnown: false, expected: /^There is no connection .* within 4000 ms\.$/ },
-    {
-      greeting: settings,
-      isKnown: true,
-      expected: /^The connection .* lost: .* within 2000 ms\.$/,
-    },
-  ];
-  for (const { greeting, isKnown, expected } of greetings) {
+test('a server that says nothing is given up, before its greeting and after', async () => {
+  const expected = [/^There is no connection .* 4000 ms\.$/, /^The connection .* 2000 ms\.$/];
+  for (const greets of [false, true]) {
     const clock = new ManualClock();
-    let begin = (): void => undefined;
-    const isBegun = new Promise<void>((resolve) => {
-      begin = resolve;
-    });
-    const { channel, close } = await serve(async (socket) => {
-      socket.write(greeting);
-      if (isKnown) await called(socket);
-      begin();
+    const { channel, sockets, close } = await serve((socket) => {
+      socket.once('data', () => greets && socket.write(greeting));
     }, memoryTimers(clock));
+    const errors: unknown[] = [];
     const port = channel.openSession();
-    const failure = new Promise((ended) => {
-      port.listener = { received: () => undefined, drained: () => undefined, ended };
-    });
-    let isOver = false;
-    failure.then(() => {
-      isOver = true;
-    });
-    await isBegun;
-    for (; !isOver; await new Promise(setImmediate)) clock.advance(limits.rpcKeepaliveMs);
-    const error = await failure;
-    assert.is(codeOf(error), 'THEMIS_UNAVAILABLE');
-    assert.match(messageOf(error), expected);
-    // The first session was never sent, so none of its writes can have happened.
-    assert.is((error as ThemisError).hints.wasSent, isKnown ? undefined : false);
-    assert.is(clock.nextAlarmMs(), null, 'no timer is left');
+    port.listener = { ...port.listener, ended: (error) => errors.push(error) };
+    const awaitedBytes = greeting.length + Number(greets);
+    while ((sockets[0]?.bytesRead ?? 0) < awaitedBytes) {
+      await new Promise(setImmediate);
+      clock.advance(0);
+    }
+    while (errors.length === 0) {
+      await new Promise(setImmediate);
+      clock.advance(limits.rpcKeepaliveMs);
+    }
+    assert.is(codeOf(errors[0]), 'THEMIS_UNAVAILABLE');
+    assert.match(messageOf(errors[0]), expected[Number(greets)] as RegExp);
+    assert.is((errors[0] as ThemisError).hints.wasSent, greets ? undefined : false);
     await close();
   }
 });
 
-test('an idle connection to a server that answers lives', async () => {
-  const clock = new ManualClock();
+test('a call that its caller gives up ends at both ends, and its connection goes on', async () => {
   const addresses = new Set<string>();
-  const { server, close } = await startFixture({
+  const controller = new AbortController();
+  let aborted: Promise<unknown> | null = null;
+  const fixture = await startFixture({
     handlers: {
-      get: async (_, { peer }) => {
+      get: async (_, { signal, peer }) => {
         addresses.add(peer.address);
+        aborted ??= once(signal, 'abort');
+        controller.abort();
+        await aborted;
         return { value: Buffer.from('a') };
       },
     },
   });
-  const client = new RpcClient({ certificates: null, timers: memoryTimers(clock) });
-  const channel = client.channel(`127.0.0.1:${server.port}`);
-  for (let i = 0; i < 10; i++) {
-    assert.is(await outcome(channel), 'a');
-    clock.advance(limits.rpcKeepaliveMs);
-    // The answer to the ping comes before that to the call.
-  }
-  assert.is(addresses.size, 1);
+  const client = new RpcClient({ certificates: null, timers: nodeTimers() });
+  const channel = client.channel(`127.0.0.1:${fixture.server.port}`);
+  assert.is(await outcome(channel, controller.signal), 'THEMIS_ABORTED');
+  assert.is(await outcome(channel, controller.signal), 'THEMIS_ABORTED');
+  await aborted;
+  for (let i = 0; i < 10; i++) assert.is(await outcome(channel), 'a');
+  // The second call may begin before the status of the first has come.
+  assert.ok(addresses.size <= 2);
   channel.close();
-  await close();
+  await fixture.close();
 });
 
 test.run();

@@ -6,6 +6,7 @@ import {
   nodeClock,
   nodeTimers,
   type ServeBytes,
+  type Timers,
 } from '../../src/io/index.js';
 import {
   healthService,
@@ -63,6 +64,7 @@ export interface FixtureOptions {
   readonly handlers?: Partial<ShardingHandlers>;
   readonly certificates?: CertificateFolder | null;
   readonly clock?: Clock;
+  readonly timers?: Timers;
   readonly interceptors?: readonly Interceptor[];
   /** Beside those of the fixture. */
   readonly methods?: readonly Method[];
@@ -74,6 +76,7 @@ export async function startFixture({
   handlers = {},
   certificates = null,
   clock = nodeClock(),
+  timers = nodeTimers(),
   interceptors = [],
   methods = [],
   serve,
@@ -86,7 +89,7 @@ export async function startFixture({
     port: 0,
     certificates,
     clock,
-    timers: nodeTimers(),
+    timers,
     interceptors,
     serve,
     refused,

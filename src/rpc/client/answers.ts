@@ -1,26 +1,28 @@
 /** The answers of a call in their order, received only as fast as they are taken. */
 import { Waiters } from '../../base/index.js';
-import type { ClientStreamListener, Http2ClientStream } from '../http2/http2-client-stream.js';
+import type { FrameListener } from '../../io/index.js';
+import type { ClientCall } from './client-call.js';
 
-export class Answers implements ClientStreamListener {
-  readonly #stream: Http2ClientStream;
-  readonly #waiting: Buffer[] = [];
+export class Answers implements FrameListener {
+  readonly #call: ClientCall;
+  readonly #waiting: Uint8Array[] = [];
   /** Null while the call is open. */
   #end: { readonly error: Error | null } | null = null;
   readonly #changes = new Waiters();
 
-  constructor(open: (listener: ClientStreamListener) => Http2ClientStream) {
-    this.#stream = open(this);
+  constructor(call: ClientCall) {
+    this.#call = call;
+    call.listener = this;
   }
 
   /** Null after the last answer. Rejects with the call's error. */
-  async next(): Promise<Buffer | null> {
+  async next(): Promise<Uint8Array | null> {
     for (;;) {
       const answer = this.#waiting.shift();
       if (answer !== undefined) return answer;
       if (this.#end !== null) break;
       const changed = this.#changes.wait();
-      this.#stream.resume();
+      this.#call.resume();
       await changed;
     }
     if (this.#end.error !== null) throw this.#end.error;
@@ -28,14 +30,12 @@ export class Answers implements ClientStreamListener {
   }
 
   cancel(): void {
-    this.#stream.cancel();
+    this.#call.cancel();
   }
 
-  accepted(): void {}
-
-  message(bytes: Buffer): void {
+  received(bytes: Uint8Array): void {
     this.#waiting.push(bytes);
-    this.#stream.pause();
+    this.#call.pause();
     this.#changes.wake();
   }
 

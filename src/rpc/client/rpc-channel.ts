@@ -1,30 +1,23 @@
 /**
- * A channel to one peer: one connection, opened on demand and reopened after a loss. The peer's
- * errors are thrown as ThemisError.
+ * A channel to one peer. Each open call has a connection of its own; a few idle ones are kept for
+ * the next calls. The peer's errors are thrown as ThemisError.
  */
-import { ThemisError } from '../../base/index.js';
-import type { FramePort, Timers } from '../../io/index.js';
-import { type Certificates, type ClientTls, followRevocations } from '../credentials.js';
+import { limits } from '../../config/index.js';
+import type { FramePort } from '../../io/index.js';
+import type { ClientTls } from '../credentials.js';
 import { FrameMessages } from '../frame-messages.js';
 import { HealthDefinition } from '../generated/grpc/health/v1/health.js';
 import { ShardingServiceDefinition } from '../generated/themis/v1/sharding.js';
-import { Http2ClientConnection } from '../http2/http2-client-connection.js';
-import type { ClientStreamListener, Http2ClientStream } from '../http2/http2-client-stream.js';
-import { unreadable } from '../http2/response-status.js';
+import { timeoutText } from '../server/grpc-timeout.js';
 import type { ServiceDefinition } from '../server/method.js';
+import { startHeader } from '../server-stream.js';
 import { Answers } from './answers.js';
-import { ClientPort } from './client-port.js';
-import type { Dial } from './dial.js';
+import { ClientCall, type ClientConnection, unreadable } from './client-call.js';
+import { Connector, type ConnectorOptions } from './connector.js';
 
-export interface RpcChannelOptions {
-  /** host:port. */
-  readonly address: string;
-  /** Null: plaintext. */
-  readonly certificates: Certificates | null;
+export interface RpcChannelOptions extends ConnectorOptions {
   /** Another object after certificates or revocations changed; null for plaintext. */
   readonly tls: () => ClientTls | null;
-  readonly timers: Timers;
-  readonly dial: Dial;
 }
 
 export interface CallOptions {
@@ -41,14 +34,15 @@ interface MethodDefinition<Request, Response> {
   readonly responseType: { decode(bytes: Uint8Array): Response };
 }
 
-interface Current {
-  readonly connection: Http2ClientConnection;
+/** Connections that were made with the same certificates, since the channel was last closed. */
+interface ConnectionSet {
   readonly tls: ClientTls | null;
+  readonly idle: Set<ClientConnection>;
 }
 
 export class RpcChannel {
   readonly #options: RpcChannelOptions;
-  #current: Current | null = null;
+  #current: ConnectionSet | null = null;
 
   constructor(options: RpcChannelOptions) {
     this.#options = options;
@@ -110,8 +104,10 @@ export class RpcChannel {
     start?: string,
     onOpen = (): void => undefined,
   ): FramePort {
-    const path = `/${service.fullName}/${name}`;
-    return new ClientPort((listener) => this.#open(path, listener, { start }), onOpen);
+    const call = new ClientCall({ ':path': `/${service.fullName}/${name}`, [startHeader]: start });
+    call.accepted = onOpen;
+    this.#begin(call);
+    return call;
   }
 
   /** Resolves when the peer answers. */
@@ -124,9 +120,11 @@ export class RpcChannel {
     );
   }
 
-  /** Closes the connection after the calls in flight. */
+  /** Closes the connections after the calls in flight. */
   close(): void {
-    this.#current?.connection.retire();
+    const idle = [...(this.#current?.idle ?? [])];
+    this.#current = null;
+    for (const connection of idle) connection.close();
   }
 
   #ask<Request>(
@@ -135,51 +133,41 @@ export class RpcChannel {
     request: Request,
     options: CallOptions,
   ): Answers {
-    return new Answers((listener) => {
-      const stream = this.#open(`/${service.fullName}/${name}`, listener, options);
-      stream.send(requestType.encode(request).finish());
-      stream.close();
-      return stream;
+    const timeoutMs = Math.max(0, Math.ceil(options.timeoutMs));
+    const call = new ClientCall({
+      ':path': `/${service.fullName}/${name}`,
+      'grpc-timeout': timeoutText(timeoutMs),
+      traceparent: options.traceparent,
     });
+    const answers = new Answers(call);
+    call.send(requestType.encode(request).finish());
+    call.end();
+    this.#begin(call);
+    call.expireAfter(timeoutMs, this.#options.timers);
+    return answers;
   }
 
-  #open(
-    path: string,
-    listener: ClientStreamListener,
-    options: Partial<CallOptions> & { readonly start?: string | undefined },
-  ): Http2ClientStream {
-    const { address: authority, timers } = this.#options;
-    const { connection, tls } = this.#connect();
-    const { traceparent, start } = options;
-    const timeoutMs =
-      options.timeoutMs === undefined ? null : Math.max(0, Math.ceil(options.timeoutMs));
-    const request = { isEncrypted: tls !== null, authority, path, timeoutMs, traceparent, start };
-    const stream = connection.open(request, listener);
-    if (timeoutMs !== null) stream.expireAfter(timeoutMs, timers);
-    return stream;
-  }
-
-  #connect(): Current {
-    const { address, certificates, timers, dial } = this.#options;
+  #begin(call: ClientCall): void {
     const tls = this.#options.tls();
-    if (this.#current !== null && this.#current.tls !== tls) this.close();
-    if (this.#current !== null) return this.#current;
-    const socket = dial(address, tls);
-    const connection = new Http2ClientConnection(socket, {
-      address,
-      timers,
-      onRetired: () => {
-        if (this.#current?.connection === connection) this.#current = null;
-      },
-    });
-    if (certificates !== null) {
-      const unfollow = followRevocations(certificates, [connection], () => {
-        socket.destroy(new ThemisError('THEMIS_UNAUTHENTICATED', 'its certificate is revoked'));
-      });
-      socket.once('close', unfollow);
+    if (this.#current?.tls !== tls) this.close();
+    this.#current ??= { tls, idle: new Set() };
+    const current = this.#current;
+    const { idle } = current;
+    for (const connection of idle) {
+      idle.delete(connection);
+      call.beginOn(connection);
+      return;
     }
-    this.#current = { connection, tls };
-    return this.#current;
+    const connector = new Connector(this.#options, tls, {
+      free: (connection) => {
+        if (call.beginOn(connection)) return;
+        if (this.#current === current && idle.size < limits.rpcIdleMax) idle.add(connection);
+        else connection.close();
+      },
+      closed: (connection) => idle.delete(connection),
+      failed: (error) => call.finish(error),
+    });
+    call.abandoned = () => connector.giveUp(null);
   }
 }
 
@@ -196,7 +184,7 @@ function cancelledBy(signal: AbortSignal | undefined, answers: Answers): () => v
 
 function decoded<Response>(
   { responseType }: Pick<MethodDefinition<never, Response>, 'responseType'>,
-  answer: Buffer,
+  answer: Uint8Array,
 ): Response {
   try {
     return responseType.decode(answer);

@@ -22,6 +22,7 @@ interface MethodMetrics {
 const types: Readonly<Record<Method['kind'], string>> = {
   unary: 'unary',
   list: 'server_stream',
+  feed: 'server_stream',
   port: 'bidi_stream',
 };
 

@@ -1,13 +1,13 @@
 /** Finds the method of each call, runs the interceptors, and ends calls at their deadline. */
-import { ThemisError } from '../../base/index.js';
+import { ThemisError, Waiters } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import { statusOf } from '../error-status.js';
-import { overloaded } from '../http2/partial-messages.js';
 import type { CallStatus, ServerStream } from '../server-stream.js';
 import { timeoutMsOf } from './grpc-timeout.js';
 import { ListRun } from './list-run.js';
 import type { Method } from './method.js';
+import { overloaded } from './partial-messages.js';
 import { ServerCall, type ServerCallDeps } from './server-call.js';
 import { StreamPort } from './stream-port.js';
 import { UnaryRun } from './unary-run.js';
@@ -34,6 +34,11 @@ export class CallRunner {
   /** Calls with a deadline. One timer scans them all: a timer for each would cost more. */
   readonly #timed = new Set<ServerCall>();
   readonly #timer: TimerHandle;
+  /** Calls that end by themselves. */
+  readonly #finite = new Map<ServerCall, ServerStream>();
+  readonly #finished = new Waiters();
+  /** Why such calls are refused; null while they are taken. */
+  #refusal: Error | null = null;
   #open = 0;
 
   constructor({ methods, interceptors, clock, timers }: CallRunnerOptions) {
@@ -46,6 +51,7 @@ export class CallRunner {
       ended: (call, status, error) => {
         this.#timed.delete(call);
         this.#open--;
+        if (this.#finite.delete(call) && this.#finite.size === 0) this.#finished.wake();
         for (const interceptor of this.#interceptors) interceptor.end?.(call, status, error);
       },
     };
@@ -55,12 +61,24 @@ export class CallRunner {
     this.#timer.cancel();
   }
 
+  /** Refuses further calls that end by themselves, and resolves when the open ones have ended. */
+  async refuse(reason: Error): Promise<void> {
+    this.#refusal = reason;
+    while (this.#finite.size > 0) await this.#finished.wait();
+  }
+
+  /** Ends the calls that `refuse` waits for. */
+  abandon(reason: Error): void {
+    for (const { listener } of this.#finite.values()) listener.failed(reason);
+  }
+
   run(stream: ServerStream): void {
-    const method = this.#methods.get(stream.path);
+    const path = stream.headers[':path'];
+    const method = this.#methods.get(path);
     let timeoutMs: number;
     try {
-      if (method === undefined) throw unknownCall(stream.path);
-      timeoutMs = timeoutMsOf(stream.header('grpc-timeout'));
+      if (method === undefined) throw unknownCall(path);
+      timeoutMs = timeoutMsOf(stream.headers['grpc-timeout']);
     } catch (error) {
       stream.finish(statusOf(error));
       return;
@@ -70,9 +88,13 @@ export class CallRunner {
     const call = new ServerCall(stream, timeoutMs, this.#deps);
     this.#open++;
     try {
-      call.peer.authorize(stream.path);
+      call.peer.authorize(path);
       if (this.#open > limits.rpcCallsMax) throw overloaded('This node has too many open calls');
       if (timeoutMs === 0) throw late('before the call began');
+      if (method.kind === 'unary' || method.kind === 'list') {
+        if (this.#refusal !== null) throw this.#refusal;
+        this.#finite.set(call, stream);
+      }
       for (const interceptor of this.#interceptors) interceptor.begin?.(call);
       if (timeoutMs !== Number.POSITIVE_INFINITY) this.#timed.add(call);
       start(method, stream, call);
@@ -95,6 +117,7 @@ function start(method: Method, stream: ServerStream, call: ServerCall): void {
       stream.listener = new UnaryRun(method, stream, call);
       break;
     case 'list':
+    case 'feed':
       stream.listener = new ListRun(method, stream, call);
       break;
     case 'port': {

@@ -18,3 +18,7 @@ export function timeoutMsOf(text: string | undefined): number {
   if (unit !== undefined && /^[0-9]{1,8}$/.test(digits)) return Number(digits) * unit;
   throw new ThemisError('THEMIS_MESSAGE_INVALID', `grpc-timeout cannot be "${text}".`);
 }
+
+export function timeoutText(wholeMs: number): string {
+  return `${Math.min(wholeMs, 99_999_999)}m`;
+}

@@ -6,14 +6,14 @@ import type { ServerCall } from './server-call.js';
 import { wrongCount } from './unary-run.js';
 
 export class ListRun implements ServerStreamListener {
-  readonly #method: MethodOf<'list'>;
+  readonly #method: MethodOf<'list' | 'feed'>;
   readonly #stream: ServerStream;
   readonly #call: ServerCall;
   #request: Buffer | null = null;
   /** For the next answer. */
   readonly #room = new Waiters();
 
-  constructor(method: MethodOf<'list'>, stream: ServerStream, call: ServerCall) {
+  constructor(method: MethodOf<'list' | 'feed'>, stream: ServerStream, call: ServerCall) {
     this.#method = method;
     this.#stream = stream;
     this.#call = call;

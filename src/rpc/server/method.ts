@@ -9,7 +9,11 @@ export type Method = { readonly path: string } & (
       readonly kind: 'unary';
       run(request: Buffer, call: ServerCall): Uint8Array | Promise<Uint8Array>;
     }
-  | { readonly kind: 'list'; run(request: Buffer, call: ServerCall): AsyncIterable<Uint8Array> }
+  | {
+      /** A `feed` is a list that only its caller ends. */
+      readonly kind: 'list' | 'feed';
+      run(request: Buffer, call: ServerCall): AsyncIterable<Uint8Array>;
+    }
   | {
       readonly kind: 'port';
       readonly messageBytesMax: number;
@@ -17,7 +21,7 @@ export type Method = { readonly path: string } & (
     }
 );
 
-export type MethodOf<Kind extends Method['kind']> = Extract<Method, { kind: Kind }>;
+export type MethodOf<Kind extends Method['kind']> = Method & { readonly kind: Kind };
 
 interface MessageCodec<T> {
   encode(message: T): { finish(): Uint8Array };
@@ -57,9 +61,10 @@ export function list<Request, Response>(
   service: ServiceDefinition,
   { name, requestType, responseType }: ServedMethodDefinition<Request, Response>,
   handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,
+  kind: 'list' | 'feed' = 'list',
 ): Method {
   return {
-    kind: 'list',
+    kind,
     path: `/${service.fullName}/${name}`,
     run: async function* (request, call) {
       for await (const response of handle(decoded(requestType, request), call)) {
@@ -67,6 +72,15 @@ export function list<Request, Response>(
       }
     },
   };
+}
+
+/** A list without an end, for which a stopping server does not wait. */
+export function feed<Request, Response>(
+  service: ServiceDefinition,
+  method: ServedMethodDefinition<Request, Response>,
+  handle: (request: Request, call: ServerCall) => AsyncIterable<Response>,
+): Method {
+  return list(service, method, handle, 'feed');
 }
 
 /** Messages both ways until one side ends the call. The port carries encoded messages. */

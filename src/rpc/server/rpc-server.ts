@@ -1,9 +1,20 @@
-/** A listening gRPC server: plaintext, or TLS with certificates on both sides. */
+/**
+ * The listener of a node: plaintext, or TLS with certificates on both sides. It passes each socket
+ * to its carrier: `themis/1` on the bare socket, or HTTP/2 by grpc-js.
+ */
 import type { AddressInfo } from 'node:net';
-import { createServer as createTlsServer } from 'node:tls';
+import { createServer as createTlsServer, TLSSocket } from 'node:tls';
 import { codeOf, isLoopback, messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { type ByteServer, type ByteSocket, type ServeBytes, serveSockets } from '../../io/index.js';
+import {
+  type ByteServer,
+  type ByteSocket,
+  type ServeBytes,
+  serveSockets,
+  type TimerHandle,
+} from '../../io/index.js';
+import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
+import { bareProtocol } from '../bare/records.js';
 import {
   type Certificates,
   certifiedPeer,
@@ -11,9 +22,11 @@ import {
   followRevocations,
   serverTls,
 } from '../credentials.js';
-import { Http2ServerConnection } from '../http2/http2-server-connection.js';
-import { PartialMessages } from '../http2/partial-messages.js';
+import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
+import type { GrpcCarrier } from './grpc-carrier.js';
+import { PartialMessages } from './partial-messages.js';
+import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
 
 export interface RpcServerOptions extends CallRunnerOptions {
   readonly host: string;
@@ -21,7 +34,7 @@ export interface RpcServerOptions extends CallRunnerOptions {
   readonly port: number;
   /** Null: plaintext, which only loopback addresses may serve. */
   readonly certificates: Certificates | null;
-  /** For plaintext. Default: sockets of this machine. */
+  /** Sockets of a simulation, for plaintext and `themis/1`. Default: those of this machine. */
   readonly serve?: ServeBytes | undefined;
   /**
    * Called for each connection that was not accepted: there are too many, or accept(2) failed.
@@ -30,36 +43,58 @@ export interface RpcServerOptions extends CallRunnerOptions {
   readonly refused?: (() => void) | undefined;
 }
 
+interface AcceptedSocket {
+  readonly socket: ByteSocket;
+  /** Null until the first bytes have named the carrier. */
+  connection: ServerConnection | null;
+}
+
 export class RpcServer {
   readonly #options: RpcServerOptions;
   readonly #server: ByteServer;
   readonly #runner: CallRunner;
-  readonly #connections = new Set<Http2ServerConnection>();
+  readonly #grpc: GrpcCarrier | null;
+  readonly #accepted = new Set<AcceptedSocket>();
+  readonly #looks: TimerHandle;
   readonly #partialMessages = new PartialMessages();
   readonly #unfollow: () => void = () => undefined;
+  #isStopped = false;
 
   static async listen(options: RpcServerOptions): Promise<RpcServer> {
     if (options.certificates === null && !isLoopback(options.host)) {
       const message = `${options.host} is no loopback address; give certificates to serve it.`;
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
-    const server = new RpcServer(options);
+    // Loaded only now: clients and commands need none of it.
+    const carrier = options.serve === undefined ? await import('./grpc-carrier.js') : null;
+    const server = new RpcServer(options, carrier && new carrier.GrpcCarrier(options.methods));
     await server.#listen(options);
     return server;
   }
 
-  private constructor(options: RpcServerOptions) {
-    const { certificates, serve = serveSockets } = options;
+  private constructor(options: RpcServerOptions, grpc: GrpcCarrier | null) {
+    const { certificates, timers, serve = serveSockets } = options;
     this.#options = options;
+    this.#grpc = grpc;
     this.#runner = new CallRunner(options);
+    this.#looks = timers.every(limits.rpcKeepaliveMs / 2, () => {
+      for (const { connection } of this.#accepted) connection?.look();
+    });
     if (certificates === null) {
       this.#server = serve((socket) => this.#accept(socket));
     } else {
-      const tls = { ...serverTls(certificates), noDelay: true, ALPNProtocols: ['h2'] };
+      const tls = {
+        ...serverTls(certificates),
+        noDelay: true,
+        ALPNProtocols: [bareProtocol, 'h2'],
+      };
       const server = createTlsServer(tls, (socket) => this.#accept(socket));
       const unfollow = [
         followCertificates(certificates, server),
-        followRevocations(certificates, this.#connections, (connection) => connection.destroy()),
+        followRevocations(certificates, this.#accepted, (accepted) => {
+          const message = 'The certificate of this connection is revoked.';
+          endConnection(accepted, new ThemisError('THEMIS_UNAUTHENTICATED', message));
+        }),
       ];
       this.#unfollow = () => {
         for (const each of unfollow) each();
@@ -73,20 +108,26 @@ export class RpcServer {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Refuses new calls, and resolves when those in flight have ended. */
-  async drain(): Promise<void> {
-    const closed = this.#close();
-    for (const connection of this.#connections) connection.drain();
-    await closed;
+  /**
+   * Sends GOAWAY, refuses new calls that end by themselves, and waits for the open ones. Those that
+   * take longer than `waitMs` end with an unknown outcome. Sessions and links between nodes go on.
+   */
+  async finishCalls(waitMs: number): Promise<void> {
+    const finished = this.#runner.refuse(stopping());
+    for (const { connection } of this.#accepted) connection?.drain();
+    if (waitMs === 0) return this.#runner.abandon(stopping());
+    const timer = this.#options.timers.after(waitMs, () => this.#runner.abandon(stopping()));
+    await finished;
+    timer.cancel();
   }
 
   /** Ends all calls and connections. */
   async stop(): Promise<void> {
-    this.#runner.close();
-    this.#unfollow();
-    const closed = this.#close();
-    for (const connection of this.#connections) connection.end();
+    const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
+    this.#isStopped = true;
+    for (const accepted of this.#accepted) endConnection(accepted, stopping());
     await closed;
+    this.#release();
   }
 
   async #listen({ host, port, refused = () => undefined }: RpcServerOptions): Promise<void> {
@@ -99,34 +140,72 @@ export class RpcServer {
       this.#server.on('error', refused);
       this.#server.on('drop', refused);
     } catch (error) {
-      this.#runner.close();
-      this.#unfollow();
+      this.#release();
       const code = codeOf(error) === 'EADDRINUSE' ? 'it is taken' : messageOf(error);
       const message = `Cannot listen on ${host}:${port}: ${code}. Choose another address.`;
       throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
     }
   }
 
-  #close(): Promise<void> {
-    return new Promise((resolve) => this.#server.close(() => resolve()));
+  #release(): void {
+    this.#runner.close();
+    this.#looks.cancel();
+    this.#unfollow();
+    this.#grpc?.close();
   }
 
   #accept(socket: ByteSocket): void {
-    const { certificates, clock, timers } = this.#options;
+    const accepted: AcceptedSocket = { socket, connection: null };
+    this.#accepted.add(accepted);
     // Detects clients whose machine has disappeared.
     socket.setKeepAlive(true, limits.rpcTcpKeepaliveMs);
+    const silence = this.#options.timers.after(limits.rpcHandshakeMs, () => socket.destroy());
+    socket.on('error', () => undefined); // `close` follows.
+    socket.once('close', () => {
+      silence.cancel();
+      this.#accepted.delete(accepted);
+    });
+    const deps = this.#depsOf(accepted);
+    const carry = (spoken: Spoken, bytes: Buffer): void => {
+      silence.cancel();
+      if (spoken === 'bare') {
+        const connection = new BareServerConnection(socket, deps);
+        accepted.connection = connection;
+        connection.push(bytes);
+      } else if (spoken === 'http2' && this.#grpc !== null) {
+        accepted.connection = this.#grpc.serve(socket, bytes, deps);
+      } else socket.destroy();
+    };
+    const protocol = socket instanceof TLSSocket ? socket.alpnProtocol : null;
+    // A stranger's socket is destroyed already.
+    if (this.#isStopped || socket.destroyed || protocol === false) socket.destroy();
+    else if (protocol === 'h2') carry('http2', Buffer.alloc(0));
+    else readFirstBytes(socket, carry);
+  }
+
+  #depsOf(accepted: AcceptedSocket): ServerConnectionDeps {
+    const { socket } = accepted;
+    const { certificates, clock, timers } = this.#options;
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     const peer =
       certificates === null
         ? { name: null, authorize: () => undefined }
-        : certifiedPeer(socket, certificates, clock, () => connection.drain());
-    const connection = new Http2ServerConnection(socket, {
+        : certifiedPeer(socket, certificates, clock, () => accepted.connection?.drain());
+    return {
       peer: { address, ...peer },
       timers,
       partialMessages: this.#partialMessages,
       onCall: (stream) => this.#runner.run(stream),
-      onClose: () => this.#connections.delete(connection),
-    });
-    this.#connections.add(connection);
+    };
   }
+}
+
+/** The one place where the server ends a connection; its open calls get the reason. */
+function endConnection({ socket, connection }: AcceptedSocket, reason: ThemisError): void {
+  if (connection === null) socket.destroy();
+  else connection.end(reason);
+}
+
+function stopping(): ThemisError {
+  return new ThemisError('THEMIS_UNAVAILABLE', 'This node stops; call another one.');
 }

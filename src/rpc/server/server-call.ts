@@ -1,8 +1,13 @@
 /** A call in progress on a server, as handlers and interceptors see it. */
 import type { Clock } from '../../io/index.js';
 import { statusOf } from '../error-status.js';
-import { startHeader } from '../http2/request-headers.js';
-import { type CallStatus, type Peer, type ServerStream, succeeded } from '../server-stream.js';
+import {
+  type CallStatus,
+  type Peer,
+  type ServerStream,
+  startHeader,
+  succeeded,
+} from '../server-stream.js';
 
 export interface ServerCallDeps {
   readonly clock: Clock;
@@ -24,7 +29,7 @@ export class ServerCall {
   onEnd: (error: unknown) => void = ignore;
 
   constructor(stream: ServerStream, timeoutMs: number, deps: ServerCallDeps) {
-    this.path = stream.path;
+    this.path = stream.headers[':path'];
     this.peer = stream.peer;
     this.#stream = stream;
     this.#deps = deps;
@@ -49,13 +54,13 @@ export class ServerCall {
 
   /** The caller's place in a distributed trace (W3C Trace Context), to be passed on. */
   get traceparent(): string | undefined {
-    const value = this.#stream.header('traceparent');
+    const value = this.#stream.headers['traceparent'];
     return value !== undefined && traceparentPattern.test(value) ? value : undefined;
   }
 
   /** The start of the calling node, if it sent one. */
   get start(): string | undefined {
-    return this.#stream.header(startHeader);
+    return this.#stream.headers[startHeader];
   }
 
   /** Ends the call; nothing happens if it has ended. */

@@ -1,5 +1,5 @@
 /** A call with one request and one answer. */
-import { ThemisError } from '../../base/index.js';
+import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import type { ServerStream, ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
@@ -9,6 +9,7 @@ export class UnaryRun implements ServerStreamListener {
   readonly #stream: ServerStream;
   readonly #call: ServerCall;
   #request: Buffer | null = null;
+  #isRunning = false;
 
   constructor(method: MethodOf<'unary'>, stream: ServerStream, call: ServerCall) {
     this.#method = method;
@@ -25,6 +26,7 @@ export class UnaryRun implements ServerStreamListener {
     if (this.#request === null) throw wrongCount('none');
     const response = this.#method.run(this.#request, this.#call);
     if (response instanceof Promise) {
+      this.#isRunning = true;
       response.then(
         (bytes) => this.#answer(bytes),
         (error) => this.#call.fail(error),
@@ -34,8 +36,12 @@ export class UnaryRun implements ServerStreamListener {
 
   drained(): void {}
 
+  /** A handler that runs goes on, so no other code may say that nothing was done. */
   failed(error: unknown): void {
-    this.#call.fail(error);
+    if (this.#isRunning && !isThemisError(error, 'THEMIS_ABORTED')) {
+      const message = `${messageOf(error)} The call had begun, and may have taken effect.`;
+      this.#call.fail(new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error));
+    } else this.#call.fail(error);
   }
 
   #answer(response: Uint8Array): void {

@@ -5,7 +5,7 @@ import {
   HealthCheckResponse_ServingStatus,
   HealthDefinition,
 } from '../generated/grpc/health/v1/health.js';
-import { list, type Method, unary } from '../server/method.js';
+import { feed, type Method, unary } from '../server/method.js';
 
 const { SERVING, NOT_SERVING } = HealthCheckResponse_ServingStatus;
 
@@ -48,7 +48,7 @@ export function healthService(health: ServingStatus, services: ReadonlySet<strin
   const { methods } = HealthDefinition;
   return [
     unary(HealthDefinition, methods.check, check),
-    list(HealthDefinition, methods.watch, async function* (request, { signal }) {
+    feed(HealthDefinition, methods.watch, async function* (request, { signal }) {
       for await (const _ of health.values(signal)) yield check(request);
     }),
   ];

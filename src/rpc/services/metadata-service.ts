@@ -7,7 +7,7 @@ import {
   type Shard,
   type WatchClusterResponse,
 } from '../generated/themis/v1/metadata.js';
-import { list, type Method, unary } from '../server/method.js';
+import { feed, type Method, unary } from '../server/method.js';
 import {
   introductionMessage,
   introductionOf,
@@ -20,7 +20,7 @@ const { methods } = service;
 
 export function metadataService(handlers: MetadataHandlers): Method[] {
   return [
-    list(service, methods.watchCluster, async function* ({ knownRevision }, { signal }) {
+    feed(service, methods.watchCluster, async function* ({ knownRevision }, { signal }) {
       for await (const topology of handlers.watch(signal)) {
         if (topology.revision > knownRevision) yield clusterMessage(topology);
       }

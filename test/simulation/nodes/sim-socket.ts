@@ -47,6 +47,7 @@ export class SimSocket extends EventEmitter implements ByteSocket {
   #retryMs = retryMinMs;
   #isAwaited = false;
   #isEnding = false;
+  #isPaused = false;
   destroyed = false;
 
   constructor(links: SocketLinks, life: SimLife, to: string, peer: SimSocket | null) {
@@ -91,17 +92,21 @@ export class SimSocket extends EventEmitter implements ByteSocket {
     return this;
   }
 
-  destroySoon(): void {
+  end(): void {
     if (this.destroyed || this.#isEnding) return;
     this.#isEnding = true;
     this.#push(null);
     if (this.writableLength === 0) this.#closeNow(null);
   }
 
-  setTimeout(ms: number, callback: () => void): void {
-    this.life.timers.after(ms, () => {
-      if (!this.destroyed) callback();
-    });
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    const peer = this.#peer;
+    if (peer !== null && peer.#segments.length > 0) peer.#pumpAt(this.#links.nowMs);
   }
 
   setKeepAlive(): void {}
@@ -110,6 +115,7 @@ export class SimSocket extends EventEmitter implements ByteSocket {
 
   /** The process is gone: its machine sends what it had taken, and the end. */
   cutOff(): void {
+    this.resume();
     if (this.#isEnding) return;
     this.#isEnding = true;
     while (this.writableLength > 0) this.#bytes -= this.#segments.pop()?.bytes?.length ?? 0;
@@ -159,7 +165,7 @@ export class SimSocket extends EventEmitter implements ByteSocket {
     }
     const { pausedUntilMs } = peer.life.clock;
     if (pausedUntilMs > nowMs) this.#pumpAt(pausedUntilMs);
-    else this.#deliver(peer);
+    else if (!peer.#isPaused || peer.destroyed) this.#deliver(peer);
   }
 
   #deliver(peer: SimSocket): void {

@@ -2,12 +2,18 @@
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 
+/** The longest message, one between nodes, always fits alone. */
+const bytesMax = Math.max(
+  limits.rpcPartialBytesMax,
+  limits.transportBytesMax + 2 * limits.frameBytesMax,
+);
+
 export class PartialMessages {
   #bytes = 0;
 
   /** Throws THEMIS_OVERLOADED when there is no room. */
   add(bytes: number): void {
-    if (this.#bytes > 0 && this.#bytes + bytes > limits.rpcPartialBytesMax) {
+    if (this.#bytes + bytes > bytesMax) {
       throw overloaded('Too many large messages arrive at once');
     }
     this.#bytes += bytes;

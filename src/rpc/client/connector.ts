@@ -1,0 +1,153 @@
+/**
+ * Makes one connection: on the bare socket if the server offers `themis/1`, otherwise through
+ * grpc-js. TLS tells which in its handshake; in plaintext the server's first bytes do.
+ */
+import { once } from 'node:events';
+import { isIPv6, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { codeOf, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { type ByteSocket, holdProcess, type TimerHandle, type Timers } from '../../io/index.js';
+import { readFirstBytes } from '../bare/first-bytes.js';
+import { bareProtocol, greeting } from '../bare/records.js';
+import { type Certificates, type ClientTls, followRevocations } from '../credentials.js';
+import { BareClientConnection } from './bare-connection.js';
+import { type ClientConnection, type ConnectionOwner, reasonOf, silentFor } from './client-call.js';
+import { type Dial, encrypt } from './dial.js';
+
+export interface ConnectorOptions {
+  /** host:port. */
+  readonly address: string;
+  /** Null: plaintext. */
+  readonly certificates: Certificates | null;
+  readonly timers: Timers;
+  readonly dial: Dial;
+}
+
+export interface ConnectorListener extends ConnectionOwner {
+  /** Called in place of all else: there is no connection, and nothing was sent. */
+  failed(error: ThemisError): void;
+}
+
+export class Connector implements ConnectionOwner {
+  readonly #options: ConnectorOptions;
+  readonly #tls: ClientTls | null;
+  readonly #listener: ConnectorListener;
+  readonly #socket: ByteSocket;
+  readonly #timer: TimerHandle;
+  #phase: 'asking' | 'changing' | 'connected' | 'failed' = 'asking';
+  #connection: ClientConnection | null = null;
+  #release = (): void => undefined;
+
+  constructor(options: ConnectorOptions, tls: ClientTls | null, listener: ConnectorListener) {
+    const { address, timers, dial } = options;
+    this.#options = options;
+    this.#tls = tls;
+    this.#listener = listener;
+    this.#timer = timers.after(limits.rpcConnectMs, () => {
+      this.giveUp(silentFor(limits.rpcConnectMs));
+    });
+    const socket = dial(address, tls);
+    this.#socket = socket;
+    socket.on('error', (error) => this.#phase === 'asking' && this.giveUp(error));
+    socket.on('close', () => this.#phase === 'asking' && this.giveUp(null));
+    if (!(socket instanceof TLSSocket)) this.#greet();
+    else {
+      this.#follow(socket);
+      socket.once('secureConnect', () => {
+        if (socket.alpnProtocol === bareProtocol) this.#greet();
+        else if (socket.alpnProtocol === 'h2') this.#changeToGrpc();
+        else this.giveUp('the server does not speak HTTP/2');
+      });
+    }
+  }
+
+  /** Does nothing once there is a connection. */
+  giveUp(cause: unknown): void {
+    if (!this.#settle('failed')) return;
+    this.#socket.destroy();
+    this.#connection?.close();
+    const why = `${reasonOf(cause)}${adviceOn(cause)}`;
+    const message = `There is no connection to ${this.#options.address}: ${why}.`;
+    this.#listener.failed(
+      new ThemisError('THEMIS_UNAVAILABLE', message, cause, { wasSent: false }),
+    );
+  }
+
+  free(connection: ClientConnection): void {
+    this.#settle('connected');
+    this.#listener.free(connection);
+  }
+
+  closed(connection: ClientConnection, cause: unknown): void {
+    if (this.#phase === 'connected') this.#listener.closed(connection, cause);
+    else this.giveUp(cause);
+  }
+
+  #settle(phase: 'connected' | 'failed'): boolean {
+    if (this.#phase === 'connected' || this.#phase === 'failed') return false;
+    this.#phase = phase;
+    this.#timer.cancel();
+    this.#release();
+    return true;
+  }
+
+  #greet(): void {
+    const { address, timers } = this.#options;
+    this.#socket.write(greeting);
+    readFirstBytes(this.#socket, (spoken, bytes) => {
+      if (this.#phase !== 'asking') return;
+      if (spoken !== 'bare') return this.#changeToGrpc();
+      const connection = new BareClientConnection(this.#socket, address, timers, this);
+      this.#connection = connection;
+      this.free(connection);
+      connection.push(bytes);
+    });
+  }
+
+  /** grpc-js opens a socket of its own. */
+  #changeToGrpc(): void {
+    const { address } = this.#options;
+    const { remoteAddress: host = '', remotePort: port } = this.#socket;
+    const target = isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
+    this.#phase = 'changing';
+    this.#socket.destroy();
+    // grpc-js does not keep the process alive while it connects.
+    this.#release = holdProcess();
+    const secure = (socket: Socket): Promise<Socket> => this.#secure(socket);
+    const options = { address, target, isEncrypted: this.#tls !== null, secure, owner: this };
+    import('./grpc-connection.js')
+      .then(({ GrpcClientConnection }) => {
+        if (this.#phase === 'changing') this.#connection = new GrpcClientConnection(options);
+      })
+      .catch((error) => this.giveUp(error));
+  }
+
+  async #secure(plain: Socket): Promise<Socket> {
+    if (this.#phase !== 'changing') throw silentFor(limits.rpcConnectMs);
+    if (this.#tls === null) return plain;
+    const socket = encrypt(plain, this.#options.address, this.#tls);
+    this.#follow(socket);
+    await once(socket, 'secureConnect');
+    return socket;
+  }
+
+  /** The one place where a change of certificates ends a connection of a client, with a reason. */
+  #follow(socket: TLSSocket): void {
+    const { certificates } = this.#options;
+    if (certificates === null) return;
+    const unfollow = followRevocations(certificates, [{ socket }], () => {
+      socket.destroy(new ThemisError('THEMIS_UNAUTHENTICATED', 'its certificate is revoked'));
+    });
+    socket.once('close', unfollow);
+  }
+}
+
+/** OpenSSL's words for a certificate of a CA that is not known here. */
+const foreignIssuer =
+  /^(?:SELF_SIGNED_CERT|DEPTH_ZERO_SELF_SIGNED|UNABLE_TO_(?:GET_ISSUER|VERIFY))/;
+
+function adviceOn(cause: unknown): string {
+  if (cause === null) return '; either both ends use certificates, or none';
+  return foreignIssuer.test(codeOf(cause) ?? '') ? '; its CA is not in ca.crt' : '';
+}
