@@ -18,16 +18,22 @@ export function blobFindings({ devices, reports, garbageFailure }: BlobHealth): 
   for (const report of reports) {
     const { documentsDegraded, documentsUnrecoverable, redundancyLeft, lastError } = report;
     if (documentsUnrecoverable > 0) {
-      findings.push(`${documentsUnrecoverable} large values have lost too many fragments.`);
+      findings.push(
+        `${valuesText(documentsUnrecoverable, 'has', 'have')} lost too many fragments.`,
+      );
     }
     if (documentsDegraded > 0) {
-      const left =
-        redundancyLeft === 0 ? 'some can lose no more' : `each can lose ${redundancyLeft}`;
-      findings.push(`${documentsDegraded} large values lack fragments; ${left}.`);
+      const many = redundancyLeft === 0 ? 'some' : 'each';
+      const left = `${documentsDegraded === 1 ? 'it' : many} can lose ${redundancyLeft || 'no'} more`;
+      findings.push(`${valuesText(documentsDegraded, 'lacks', 'lack')} fragments; ${left}.`);
     }
     if (lastError !== null && report.status !== 'HEALTHY') findings.push(lastError);
   }
   if (garbageFailure !== null)
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
   return findings;
+}
+
+function valuesText(count: number, singular: string, plural: string): string {
+  return count === 1 ? `1 large value ${singular}` : `${count} large values ${plural}`;
 }

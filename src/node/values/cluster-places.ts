@@ -82,7 +82,9 @@ export class ClusterPlaces implements FragmentPlaces {
   }
 
   tooFew({ data, parity }: Manifest): ThemisError {
-    const message = `Its ${data + parity} fragments need as many nodes. Add nodes to the cluster.`;
+    const message =
+      `A large value stored as ${data}+${parity} needs ${data + parity} nodes, one for each ` +
+      'fragment, and fewer can take one. Add a node, or repair the drive of one.';
     return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
   }
 }

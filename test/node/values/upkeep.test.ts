@@ -111,7 +111,7 @@ test('a value that is lost is told, and keeps no other from being made whole', a
     'failed',
     '2 scanned',
     'lost',
-    '1 large values have lost too many fragments.',
+    '1 large value has lost too many fragments.',
   ]);
   await store.delete(lost);
   await survey(store);
@@ -130,7 +130,7 @@ test('how many more fragments may be lost is told while there are too few nodes'
     'degraded',
     '1 scanned',
     '0',
-    '1 large values lack fragments; some can lose no more.',
+    '1 large value lacks fragments; it can lose no more.',
   ]);
   await store.close();
 });
