@@ -1,7 +1,7 @@
 /** The folder of an embedded cluster: checks whether it may be created, and finds its manifest. */
 import { ThemisError } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
-import { isIgnoredName } from '../../io/index.js';
+import { isIgnoredName, makeWithParents } from '../../io/index.js';
 import { portsOf } from '../../node/index.js';
 import type { Backend } from '../../store/index.js';
 import { identityBytes } from '../../wal/index.js';
@@ -36,14 +36,6 @@ export function prepareLocation(
   );
   if (unknown !== undefined) throw invalid(`${location} holds ${unknown}, but no cluster.`);
   if (!options.createIfMissing) throw invalid(`${location} holds no cluster.`);
-}
-
-function makeWithParents(fileSystem: Backend['fileSystem'], path: string): void {
-  if (fileSystem.stat(path) !== null) return;
-  const parent = path.slice(0, path.lastIndexOf('/')) || '/';
-  makeWithParents(fileSystem, parent);
-  fileSystem.makeDirectory(path);
-  fileSystem.syncDirectory(parent);
 }
 
 /** The existing cluster, or a new one built from the options. Writes nothing. */

@@ -43,7 +43,15 @@ import {
   writeU64,
 } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
-import { type FileSystem, isIgnoredName, readDamaged, writeWhole } from '../../io/index.js';
+import {
+  type FileSystem,
+  isIgnoredName,
+  makeFolder,
+  makeWithParents,
+  parentOf,
+  readDamaged,
+  writeWhole,
+} from '../../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../../kernel/index.js';
 import { type Identity, identityBytes, releaseReserve } from '../../wal/index.js';
 import type { Backend } from './backend.js';
@@ -174,27 +182,6 @@ function makeFolders(fileSystem: FileSystem, location: string, names: readonly s
   for (const name of missing) makeFolder(fileSystem, `${location}/${name}`);
   // The names of a new folder are synced with its identity.
   if (missing.length > 0 && names.includes(identityName)) fileSystem.syncDirectory(location);
-}
-
-function makeWithParents(fileSystem: FileSystem, path: string): void {
-  if (fileSystem.stat(path) !== null) return;
-  const parent = parentOf(path);
-  makeWithParents(fileSystem, parent);
-  makeFolder(fileSystem, path);
-  fileSystem.syncDirectory(parent);
-}
-
-/** Another process that opens the same new folder may be first: nobody has the lock yet. */
-function makeFolder(fileSystem: FileSystem, path: string): void {
-  try {
-    fileSystem.makeDirectory(path);
-  } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
-  }
-}
-
-function parentOf(path: string): string {
-  return path.slice(0, path.lastIndexOf('/')) || '/';
 }
 
 function create(
