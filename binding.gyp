@@ -1,5 +1,5 @@
-# The addon as `npm ci` builds it in a checkout (native/build.mjs). Instruction
-# sets are chosen per function and at run time, never by -march.
+# The addon for machines without CMake (native/build.mjs); keep it equal to
+# native/CMakeLists.txt. Instruction sets are chosen at run time, never by -march.
 {
   "targets": [
     {
@@ -42,6 +42,7 @@
       ],
       # Swallow: a thread may be ended while it loads the addon; that is no reason to abort.
       "defines": [
+        "NDEBUG",
         "NAPI_VERSION=8",
         "NAPI_DISABLE_CPP_EXCEPTIONS",
         "NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS"

@@ -1,9 +1,12 @@
-# The plain C++ of the addon alone: unit tests, sanitizers, fuzzing.
+# The addon, when cmake-js configures this folder (cmake.mjs). Otherwise the tests of its kernel:
 #
 #   cmake -S native -B <folder> [-DTHEMIS_SANITIZE=ON] && cmake --build <folder>
 #   ctest --test-dir <folder>
+#
+# Instruction sets are chosen per function and at run time, never by -march.
 cmake_minimum_required(VERSION 3.15)
 cmake_policy(SET CMP0042 NEW)
+set(CMAKE_OSX_DEPLOYMENT_TARGET 11.0 CACHE STRING "Oldest macOS that loads the addon")
 project(themis CXX)
 
 set(CMAKE_CXX_STANDARD 17)
@@ -43,6 +46,57 @@ set(KERNEL_SOURCES
   kernel/crc32c_vpclmulqdq.cc
   kernel/fragment.cc
   kernel/tiers.cc)
+
+if(CMAKE_JS_VERSION)
+  option(THEMIS_PREBUILD "One addon for every Linux of an architecture" OFF)
+  set(THEMIS_LEVELDB_FOLDERS "" CACHE STRING "Include folders of LevelDB (leveldb/folders.mjs)")
+
+  add_library(themis SHARED
+    # It takes the longest.
+    leveldb/database.cc
+    addon.cc
+    binding/coding.cc
+    binding/crc32c.cc
+    binding/file_lock.cc
+    binding/fragment_reads.cc
+    binding/level.cc
+    binding/quotas.cc
+    binding/slabs.cc
+    binding/state.cc
+    binding/tiers.cc
+    leveldb/environment.cc
+    leveldb/store.cc
+    ${KERNEL_SOURCES})
+  set_target_properties(themis PROPERTIES PREFIX "" SUFFIX ".node")
+  target_include_directories(themis SYSTEM PRIVATE ${CMAKE_JS_INC} ${THEMIS_LEVELDB_FOLDERS})
+  # Swallow: a thread may be ended while it loads the addon; that is no reason to abort.
+  target_compile_definitions(themis PRIVATE
+    NAPI_VERSION=8 NAPI_DISABLE_CPP_EXCEPTIONS NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS
+    NODE_GYP_MODULE_NAME=themis)
+  target_compile_options(themis PRIVATE -fno-exceptions -fno-rtti)
+  if(NOT APPLE)
+    # LevelDB's own thread outlives the thread that loaded the addon.
+    target_link_options(themis PRIVATE LINKER:-z,nodelete)
+  endif()
+
+  if(THEMIS_PREBUILD)
+    # Links against no library; prebuild.mjs checks the C functions that are left to Node.
+    target_sources(themis PRIVATE prebuild/runtime.cc)
+    target_compile_options(themis PRIVATE -ffunction-sections -fdata-sections -U_FORTIFY_SOURCE)
+    if(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+      # Their helpers in libgcc need glibc.
+      target_compile_options(themis PRIVATE -mno-outline-atomics)
+    endif()
+    target_link_options(themis PRIVATE -nodefaultlibs -s LINKER:--gc-sections
+      "LINKER:--version-script=${CMAKE_CURRENT_SOURCE_DIR}/prebuild/exports.map")
+    target_link_libraries(themis PRIVATE -l:libstdc++.a gcc)
+  else()
+    target_compile_definitions(themis PRIVATE _FILE_OFFSET_BITS=64)
+    target_compile_options(themis PRIVATE -pthread)
+    target_link_options(themis PRIVATE -pthread)
+  endif()
+  return()
+endif()
 
 add_library(kernel STATIC ${KERNEL_SOURCES})
 

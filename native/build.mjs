@@ -1,13 +1,16 @@
 /**
- * Builds the addon in a checkout: node-gyp over binding.gyp, when a source is newer than the
- * result. Where that is impossible Themis runs on its portable kernel, so the build says why in one
- * line and succeeds. THEMIS_REQUIRE_NATIVE=1 makes it fail and show what the compiler said.
+ * Builds the addon in a checkout, when a source is newer than the result: with cmake-js, or with
+ * node-gyp over binding.gyp on a machine without CMake. Where that is impossible Themis runs on its
+ * portable kernel, so the build says why in one line and succeeds. THEMIS_REQUIRE_NATIVE=1 makes it
+ * fail and show what the compiler said.
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { buildWithCmake } from './cmake.mjs';
+import { runs } from './platforms.mjs';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const addon = join(root, 'build', 'Release', 'themis.node');
@@ -22,7 +25,7 @@ function newestSource() {
     .filter((entry) => entry.isFile() && /\.(cc|h)$/.test(entry.name))
     .filter((entry) => !entry.parentPath.startsWith(join(native, 'test')))
     .map((entry) => join(entry.parentPath, entry.name));
-  files.push(join(root, 'binding.gyp'));
+  files.push(join(root, 'binding.gyp'), join(native, 'CMakeLists.txt'));
   return Math.max(...files.map((file) => statSync(file).mtimeMs));
 }
 
@@ -56,19 +59,25 @@ function headerArguments() {
   return [`--nodedir=${prefix}`];
 }
 
-/** True when `command --version` runs. */
-function runs(command) {
-  return spawnSync(command, ['--version'], { stdio: 'ignore', shell: false }).status === 0;
+/** True when CMake has the version that CMakeLists.txt needs, and a tool to build with. */
+function hasCmake() {
+  const said = spawnSync('cmake', ['--version'], { encoding: 'utf8' }).stdout ?? '';
+  const [major, minor] = /(\d+)\.(\d+)/.exec(said)?.slice(1).map(Number) ?? [0, 0];
+  return (major > 3 || (major === 3 && minor >= 15)) && ['ninja', 'make'].some(runs);
 }
 
-/** Why a build failed, in words that a person can act on; missing tools are looked for by name. */
+function hasCompiler() {
+  const compilers = process.env.CXX ? [process.env.CXX.split(' ')[0]] : ['c++', 'g++', 'clang++'];
+  return compilers.some(runs);
+}
+
+/** Why node-gyp failed, in words that a person can act on; missing tools are looked for by name. */
 function reasonOf(output) {
   if (process.platform === 'win32') {
     if (/find Python|Python is not set/i.test(output)) return 'no Python found';
     if (/find Visual Studio/i.test(output)) return 'no C++ compiler found';
   } else {
-    const compilers = process.env.CXX ? [process.env.CXX.split(' ')[0]] : ['c++', 'g++', 'clang++'];
-    if (!compilers.some(runs)) return 'no C++ compiler found';
+    if (!hasCompiler()) return 'no C++ compiler found';
     if (!['python3', 'python'].some(runs)) return 'no Python found';
     if (!['make', 'gmake'].some(runs)) return 'no make found';
   }
@@ -80,20 +89,32 @@ function reasonOf(output) {
 
 /** Runs the build; null when it worked, otherwise why not. */
 function build() {
-  try {
-    createRequire(import.meta.url).resolve('node-addon-api');
-  } catch (error) {
-    if (error.code !== 'MODULE_NOT_FOUND') throw error;
-    return { reason: 'node-addon-api is not installed', output: String(error) };
+  const isCmake = hasCmake() && hasCompiler();
+  for (const name of isCmake ? ['node-addon-api', 'cmake-js'] : ['node-addon-api']) {
+    try {
+      createRequire(import.meta.url).resolve(name);
+    } catch (error) {
+      if (error.code !== 'MODULE_NOT_FOUND') throw error;
+      return { reason: `${name} is not installed`, output: String(error) };
+    }
   }
-  const script = nodeGyp();
-  if (script === null) return { reason: 'no node-gyp found', output: '' };
   // An addon older than its sources must not survive a build that fails.
   for (const old of [addon, packed]) rmSync(old, { force: true });
+  if (!isCmake) return buildWithGyp();
+  const { addon: built, output } = buildWithCmake('cmake');
+  if (built === null) return { reason: 'the addon did not compile', output };
+  cpSync(built, addon);
+  return null;
+}
+
+function buildWithGyp() {
+  const script = nodeGyp();
+  if (script === null) return { reason: 'no node-gyp found', output: '' };
   const result = spawnSync(
     process.execPath,
     [
-      ...[script, 'configure', 'build', '--release', '--jobs=max', '--loglevel=error'],
+      ...[script, 'configure', 'build', '--release', `--jobs=${process.env.JOBS || 'max'}`],
+      '--loglevel=error',
       ...headerArguments(),
     ],
     { cwd: root, encoding: 'utf8', timeout: 600_000 },

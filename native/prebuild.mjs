@@ -1,30 +1,16 @@
 /**
- * `npm pack` runs this: builds the addon for every Linux that this machine has a compiler for, into
- * prebuilds/, from where the package ships it. It says which compiler is missing, and goes on.
+ * `npm pack` runs this: builds the addon for every Linux that this machine has tools for, into
+ * prebuilds/, from where the package ships it. It says which tool is missing, and goes on, because
+ * pnpm and yarn also pack when they install from a git URL. release.mjs does not go on.
  *
  * One file serves all Linux systems of an architecture. It is linked against no library, and takes
  * from the C library of the Node that loads it only what old versions of glibc and musl have, too.
  */
-import { spawn, spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { leveldbFolders } from './leveldb/folders.mjs';
-
-const native = dirname(fileURLToPath(import.meta.url));
-const load = createRequire(import.meta.url);
-
-const targets = [
-  { name: 'linux-x64', machine: 'x86_64', flags: [], debian: 'g++-x86-64-linux-gnu' },
-  {
-    name: 'linux-arm64',
-    machine: 'aarch64',
-    // Their helpers in libgcc need glibc.
-    flags: ['-mno-outline-atomics'],
-    debian: 'g++-aarch64-linux-gnu',
-  },
-];
+import { execFileSync } from 'node:child_process';
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { buildWithCmake } from './cmake.mjs';
+import { compilerFor, missingBuildTools, platforms } from './platforms.mjs';
 
 /** Functions that every C library has. preadv2 is checked for before it is called. */
 const known = new Set(
@@ -39,75 +25,28 @@ const known = new Set(
    strlen strrchr strtoull syscall unlink usleep vsnprintf`.split(/\s+/),
 );
 
-function sources() {
-  const folders = ['binding', 'kernel', 'leveldb', 'prebuild'].map((name) => join(native, name));
-  const below = folders.flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)));
-  return [join(native, 'addon.cc'), ...below.filter((path) => path.endsWith('.cc'))];
-}
-
-/** A g++ that compiles for the machine, or undefined. */
-function compilerFor(machine) {
-  return [`${machine}-linux-gnu-g++`, 'g++'].find((name) => {
-    const said = spawnSync(name, ['-dumpmachine'], { encoding: 'utf8' }).stdout ?? '';
-    return said.startsWith(`${machine}-`) && said.includes('linux');
+function build(platform) {
+  const { name, machine } = platform;
+  const packed = join(import.meta.dirname, '..', 'prebuilds', name, 'themis.node');
+  // build.mjs keeps the addon of this machine up to date; any other may be stale.
+  const isOwn = name === `${process.platform}-${process.arch}`;
+  if (!isOwn) rmSync(packed, { force: true });
+  const missing = missingBuildTools(platform);
+  if (missing.length > 0) return `no portable addon for ${name}: ${missing.join(', ')}`;
+  const { addon, output } = buildWithCmake(name, {
+    THEMIS_PREBUILD: 'ON',
+    CMAKE_CXX_COMPILER: compilerFor(platform),
+    CMAKE_SYSTEM_NAME: 'Linux',
+    CMAKE_SYSTEM_PROCESSOR: machine,
   });
-}
-
-function compile(compiler, flags, addon) {
-  const options = [
-    ...['-std=c++17', '-O2', '-fPIC', '-fno-exceptions', '-fno-rtti', '-fvisibility=hidden'],
-    ...['-ffunction-sections', '-fdata-sections', '-U_FORTIFY_SOURCE', '-DNDEBUG'],
-    ...['-DNAPI_VERSION=8', '-DNAPI_DISABLE_CPP_EXCEPTIONS', '-DNODE_GYP_MODULE_NAME=themis'],
-    '-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS',
-    `-I${load('node-api-headers').include_dir}`,
-    `-I${load('node-addon-api').include_dir}`,
-    ...leveldbFolders('linux').map((folder) => `-I${folder}`),
-    ...['-shared', '-nodefaultlibs', '-s', '-Wl,--gc-sections', '-Wl,-z,nodelete'],
-    `-Wl,--version-script=${join(native, 'prebuild', 'exports.map')}`,
-  ];
-  return run(compiler, [
-    ...options,
-    ...flags,
-    ...sources(),
-    '-l:libstdc++.a',
-    '-lgcc',
-    '-o',
-    addon,
-  ]);
-}
-
-/** Standard output of the command. Throws when it fails. */
-function run(command, args) {
-  return new Promise((resolve, reject) => {
-    const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'] });
-    let output = '';
-    child.stdout.setEncoding('utf8').on('data', (text) => {
-      output += text;
-    });
-    child.on('error', reject);
-    child.on('close', (status) => {
-      if (status === 0) resolve(output);
-      else reject(new Error(`${command} failed with status ${status}`));
-    });
-  });
-}
-
-async function build({ name, machine, flags, debian }) {
-  const folder = join(native, '..', 'prebuilds', name);
-  rmSync(folder, { recursive: true, force: true });
-  const compiler = compilerFor(machine);
-  if (compiler === undefined) {
-    return `no addon for ${name}: no compiler found (Debian has it as ${debian})`;
-  }
-  mkdirSync(folder, { recursive: true });
-  const addon = join(folder, 'themis.node');
-  await compile(compiler, flags, addon);
-  const symbols = await run('nm', ['-D', '--undefined-only', addon]);
+  if (addon === null) throw new Error(`The addon for ${name} did not compile:\n${output}`);
+  const symbols = execFileSync('nm', ['-D', '--undefined-only', addon], { encoding: 'utf8' });
   const foreign = symbols.match(/\S+$/gm).filter((symbol) => !symbol.startsWith('napi_'));
   const strange = foreign.filter((symbol) => !known.has(symbol));
   if (strange.length > 0) throw new Error(`${addon} would not load everywhere: ${strange}`);
+  cpSync(addon, packed);
   return `prebuilds/${name}/themis.node`;
 }
 
 // npm pack --json wants standard output for itself.
-for (const line of await Promise.all(targets.map(build))) process.stderr.write(`themis: ${line}\n`);
+for (const platform of platforms) process.stderr.write(`themis: ${build(platform)}\n`);

@@ -6,8 +6,8 @@ import { existsSync, readdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
 
-/** Folders to include from, for the platform. */
-export function leveldbFolders(platform = process.platform) {
+/** Folders to include from. */
+export function leveldbFolders() {
   const dependencies = join(packageFolder(), 'deps');
   if (!existsSync(dependencies)) return [];
   const leveldb = join(dependencies, 'leveldb');
@@ -16,7 +16,7 @@ export function leveldbFolders(platform = process.platform) {
   return [
     join(leveldb, release),
     join(leveldb, release, 'include'),
-    join(snappy, platform === 'darwin' ? 'mac' : 'linux'),
+    join(snappy, process.platform === 'darwin' ? 'mac' : 'linux'),
     join(snappy, 'snappy'),
   ];
 }

@@ -1,7 +1,7 @@
-/** native/build.mjs: where the addon cannot be built it says why in one line and does not fail. */
+/** Where the addon cannot be built, an installation says why and goes on, and a release fails. */
 
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -14,7 +14,11 @@ interface Outcome {
 }
 
 /** Runs the build in a copy of the checkout with an empty PATH. */
-function buildWithoutTools(folder: string, env: Record<string, string>): Outcome {
+function buildWithoutTools(
+  folder: string,
+  env: Record<string, string>,
+  [script, ...args]: readonly string[] = ['build.mjs'],
+): Outcome {
   cpSync(join(root, 'native'), join(folder, 'native'), { recursive: true });
   cpSync(join(root, 'binding.gyp'), join(folder, 'binding.gyp'));
   if (!existsSync(join(folder, 'node_modules'))) {
@@ -22,7 +26,7 @@ function buildWithoutTools(folder: string, env: Record<string, string>): Outcome
   }
   const empty = join(folder, 'empty');
   mkdirSync(empty, { recursive: true });
-  const result = spawnSync(process.execPath, [join(folder, 'native/build.mjs')], {
+  const result = spawnSync(process.execPath, [join(folder, `native/${script}`), ...args], {
     cwd: folder,
     encoding: 'utf8',
     env: { PATH: empty, HOME: folder, ...env },
@@ -64,6 +68,27 @@ test('an addon newer than its sources is packed and not built again', () => {
   assert.is(result.status, 0);
   const platform = `${process.platform}-${process.arch}`;
   assert.ok(existsSync(join(folder, 'prebuilds', platform, 'themis.node')));
+});
+
+test('a release is refused before it compiles, with every tool that is missing', () => {
+  const { status, output } = buildWithoutTools(temporaryFolder(), {}, ['release.mjs']);
+  assert.is(status, 1);
+  for (const name of ['linux-x64', 'linux-arm64']) {
+    assert.match(output, `no release: ${name}: no compiler found (Debian has it as g++-`);
+  }
+  assert.match(output, /no CMake found(.*\n)+.*qemu-user/);
+});
+
+test('a tarball that lacks a promised platform is no release', () => {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, 'package/prebuilds/linux-x64'), { recursive: true });
+  writeFileSync(join(folder, 'package/prebuilds/linux-x64/themis.node'), '');
+  spawnSync('tar', ['-czf', 'half.tgz', 'package'], { cwd: folder });
+  const env = { PATH: process.env['PATH'] ?? '' };
+  assert.equal(buildWithoutTools(folder, env, ['release.mjs', 'half.tgz']), {
+    status: 1,
+    output: 'themis: no release: linux-arm64: its addon is not in the tarball\n',
+  });
 });
 
 test.run();

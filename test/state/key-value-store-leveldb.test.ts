@@ -11,7 +11,7 @@ import { Worker } from 'node:worker_threads';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, KiB, MiB } from '../../src/base/index.js';
-import { nodeFileSystem } from '../../src/io/index.js';
+import { nodeFileSystem, packageFolder } from '../../src/io/index.js';
 import { loadLevelCalls, portableKernel } from '../../src/kernel/index.js';
 import { type KeyValueStore, levelStores, repairLevelDb } from '../../src/state/index.js';
 import { keyValueStoreContract, powerCutContract } from '../contract/key-value-store.js';
@@ -29,6 +29,38 @@ const bindings = { addon: undefined, 'classic-level': 'portable' } as const;
 test('the addon has LevelDB, unless a kernel is forced that leaves it alone', () => {
   assert.ok(loadLevelCalls(bindings.addon) !== null, 'run `node native/build.mjs`');
   assert.is(loadLevelCalls(bindings['classic-level']), null);
+});
+
+/** Number of tables after many gets that each look into both of two tables. */
+async function tablesAfterGets(kernel: string | undefined): Promise<number> {
+  const [stores, place] = [levelStores(nodeFileSystem(), kernel), nextPath()];
+  // Each open turns the log into a table.
+  for (const keys of ['amz', 'az']) {
+    const store = await stores.open(place);
+    const batch = store.batch();
+    for (const key of keys) batch.put(Buffer.from(key), Buffer.from(keys));
+    await store.write(batch, { sync: false });
+    await store.close();
+  }
+  const store = await stores.open(place);
+  // LevelDB allows 100 such gets.
+  for (let i = 0; i < 300; i++) assert.is(`${await store.get(Buffer.from('m'))}`, 'amz');
+  // Compacting a range without keys waits for LevelDB's thread.
+  for (let i = 0; i < 3; i++) await store.compact(Buffer.from('0'), Buffer.from('1'));
+  await store.close();
+  return fs.readdirSync(place).filter((name) => name.endsWith('.ldb')).length;
+}
+
+test('gets through the addon start no compaction, where those of classic-level do', async () => {
+  assert.is(await tablesAfterGets(bindings['classic-level']), 1);
+  assert.is(await tablesAfterGets(bindings.addon), 2);
+});
+
+test('classic-level is pinned, because the addon patches its sources', () => {
+  const read = (file: string) =>
+    JSON.parse(fs.readFileSync(path.join(packageFolder, file), 'utf8'));
+  const { version } = read('node_modules/classic-level/package.json');
+  assert.is(read('package.json').dependencies['classic-level'], version);
 });
 
 for (const [name, kernel] of Object.entries(bindings)) {

@@ -14,9 +14,7 @@ export function checkNativeSources(tree: Tree): string[] {
   for (const path of [...new Set([...gyp, ...cmake, ...present])].sort()) {
     if (!present.includes(path)) problems.push(`${path}: listed, but there is no such file`);
     else if (!gyp.has(path)) problems.push(`${path}: not listed in binding.gyp`);
-    else if (path.startsWith('native/kernel/') && !cmake.has(path)) {
-      problems.push(`${path}: not listed in native/CMakeLists.txt`);
-    }
+    else if (!cmake.has(path)) problems.push(`${path}: not listed in native/CMakeLists.txt`);
   }
   return problems;
 }
