@@ -5,7 +5,7 @@
 export { type ErrorCode, ThemisError } from './base/index.js';
 export type { RepairJob, ShardHealthReport } from './blob/index.js';
 export { type ConnectOptions, connect } from './client/index.js';
-export type { NodeOptions, NodeStatus, RunningNode } from './cluster/index.js';
+export type { NodeFailure, NodeOptions, NodeStatus, RunningNode } from './cluster/index.js';
 export type { ThemisOptions } from './config/index.js';
 export {
   open,

@@ -9,6 +9,7 @@ export {
   clusterName,
   holdsCluster,
   memberName,
+  needsMigration,
   nodeFolder,
   readCluster,
 } from './embedded/cluster-folder.js';
@@ -17,6 +18,7 @@ export { openClusterOn } from './embedded/open-cluster.js';
 export { openScratchCluster } from './embedded/scratch-cluster.js';
 export type {
   NodeCheck,
+  NodeFailure,
   NodeOptions,
   NodePhase,
   NodeStatus,

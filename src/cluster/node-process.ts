@@ -42,8 +42,16 @@ import {
 } from './known-nodes.js';
 import { LeaderDuties } from './leader-duties.js';
 import { MembershipRecord } from './membership-record.js';
-import type { NodeCheck, NodeOptions, NodePhase, NodeStatus, RunningNode } from './node.js';
+import type {
+  NodeCheck,
+  NodeFailure,
+  NodeOptions,
+  NodePhase,
+  NodeStatus,
+  RunningNode,
+} from './node.js';
 import { nodeChecks } from './node-checks.js';
+import { nodeFailure } from './node-failure.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from './node-links.js';
 import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
@@ -67,7 +75,7 @@ export class NodeProcess implements RunningNode {
   readonly #slots: NodeSlots;
   readonly #watch: TopologyWatch;
   readonly #ready = new Deferred<void>();
-  readonly #stopped = new Deferred<Error | null>();
+  readonly #stopped = new Deferred<NodeFailure | null>();
   readonly #calls: ServedNode;
   readonly #policy: CallPolicy;
   readonly #peers: FragmentPeers;
@@ -164,7 +172,7 @@ export class NodeProcess implements RunningNode {
     return this.#ready.promise;
   }
 
-  whenStopped(): Promise<Error | null> {
+  whenStopped(): Promise<NodeFailure | null> {
     return this.#stopped.promise;
   }
 
@@ -447,12 +455,10 @@ export class NodeProcess implements RunningNode {
   }
 
   #fail(error: unknown): void {
-    void this.#end(
-      error instanceof Error ? error : new ThemisError('THEMIS_ASSERTION', String(error)),
-    );
+    void this.#end(nodeFailure(error));
   }
 
-  #end(why: Error | null): Promise<void> {
+  #end(why: NodeFailure | null): Promise<void> {
     this.#ending ??= this.#close(why);
     return this.#ending;
   }
@@ -465,7 +471,7 @@ export class NodeProcess implements RunningNode {
     await engine?.stop();
   }
 
-  async #close(why: Error | null): Promise<void> {
+  async #close(why: NodeFailure | null): Promise<void> {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
     this.#pollTimer?.cancel();
@@ -482,6 +488,6 @@ export class NodeProcess implements RunningNode {
     await this.#record.settled();
     await folder.close();
     const failure = ended.find((result) => result.status === 'rejected');
-    this.#stopped.resolve(why ?? (failure?.reason instanceof Error ? failure.reason : null));
+    this.#stopped.resolve(why ?? (failure ? nodeFailure(failure.reason) : null));
   }
 }

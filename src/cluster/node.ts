@@ -67,6 +67,9 @@ export interface NodeStatus {
   readonly groups: readonly ReplicaSummary[];
 }
 
+/** `code` is one of Themis (`THEMIS_INCARNATION_STALE`), or the system's (`EIO`). */
+export type NodeFailure = Error & { readonly code: string };
+
 export interface RunningNode {
   /** `host:port`; with the port that the system chose when 0 was asked for. */
   readonly address: string;
@@ -74,7 +77,7 @@ export interface RunningNode {
   /** Resolves when the node serves its shards; rejects when it cannot, or is stopped before. */
   whenReady(): Promise<void>;
   /** Resolves when the node has stopped: with null after `stop`, or with the fatal error. */
-  whenStopped(): Promise<Error | null>;
+  whenStopped(): Promise<NodeFailure | null>;
   checks(): readonly NodeCheck[];
   status(): NodeStatus;
   /** In Prometheus' text format. */

@@ -46,7 +46,7 @@ test('a copy from the time when a node was alone ends when the others appear', a
     renameSync(`${world.root}/alone`, world.folder(1));
     const [copy] = await world.startAll([1]);
     await world.startAll([2, 3]);
-    assert.is(codeOf(await copy.whenStopped()), 'THEMIS_INCARNATION_STALE');
+    assert.is((await copy.whenStopped())?.code, 'THEMIS_INCARNATION_STALE');
     await world.stop(1);
     const [again] = await world.startAll([1]);
     assert.is(again.status().incarnation, 2);

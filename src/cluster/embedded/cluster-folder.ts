@@ -19,7 +19,7 @@
  * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
  * locks out releases that would read `member`.
  */
-import { bufferOf, readU64, viewOf } from '../../base/index.js';
+import { bufferOf, codeOf, readU64, viewOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type FileSystem, isIgnoredName } from '../../io/index.js';
 import type { BlockFormat } from '../../kernel/index.js';
@@ -73,6 +73,18 @@ export function holdsCluster(fileSystem: FileSystem, location: string): boolean 
   const names = fileSystem.list(location);
   if (names.includes(clusterName)) return true;
   return names.some((name) => isNodeName(name) && isUsed(`${location}/${name}`));
+}
+
+/** Whether an open that may write would migrate the folder, judging by file names. */
+export function needsMigration(fileSystem: FileSystem, location: string): boolean {
+  try {
+    const nodes = fileSystem.list(location).filter(isNodeName);
+    return nodes.some((name) => fileSystem.stat(`${location}/${name}/${memberName}`) !== null);
+  } catch (error) {
+    // The open reports a folder that cannot be read.
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
 }
 
 /** Null when the file is missing or damaged. Throws THEMIS_FORMAT_NEWER. */

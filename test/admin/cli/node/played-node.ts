@@ -1,6 +1,7 @@
 /** A node that does what the test says; stands for the process that the command line runs. */
 import type {
   NodeCheck,
+  NodeFailure,
   NodeOptions,
   NodePhase,
   RunningNode,
@@ -17,11 +18,11 @@ export class PlayedNode implements RunningNode {
   /** What `drain` waits for. */
   drained: Promise<void> = Promise.resolve();
   #becameReady = (): void => undefined;
-  #hasStopped: (error: Error | null) => void = () => undefined;
+  #hasStopped: (error: NodeFailure | null) => void = () => undefined;
   readonly #ready = new Promise<void>((resolve) => {
     this.#becameReady = resolve;
   });
-  readonly #stopped = new Promise<Error | null>((resolve) => {
+  readonly #stopped = new Promise<NodeFailure | null>((resolve) => {
     this.#hasStopped = resolve;
   });
 
@@ -35,7 +36,7 @@ export class PlayedNode implements RunningNode {
     this.#becameReady();
   }
 
-  fail(error: Error): void {
+  fail(error: NodeFailure): void {
     this.phase = 'stopped';
     this.#hasStopped(error);
   }
@@ -44,7 +45,7 @@ export class PlayedNode implements RunningNode {
     return this.#ready;
   }
 
-  whenStopped(): Promise<Error | null> {
+  whenStopped(): Promise<NodeFailure | null> {
     return this.#stopped;
   }
 
