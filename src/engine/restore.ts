@@ -1,5 +1,6 @@
 /** Creates a store from a backup, after verifying the whole backup. */
 import { inLanes, must } from '../base/index.js';
+import { needsMigration } from '../cluster/index.js';
 import { type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
 import {
@@ -41,7 +42,9 @@ export async function restore(
   validateOptions(target.folder, storeOptions);
   const location = wholePath(backup);
   const pace = new Pace(ports, others);
-  const closed = validateOptions(location, { createIfMissing: false });
+  // Otherwise the source may be written to, so that a damaged state can be rebuilt.
+  const readOnly = needsMigration(ports.fileSystem, location);
+  const closed = validateOptions(location, { createIfMissing: false, readOnly });
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     await check(store, pace);

@@ -60,6 +60,7 @@ export const storeScenarios: Readonly<Record<string, Scenario>> = {
   'backup: of four shards': (builds, root) => {
     return upgradeBackup(builds, root, { replicas: 3, shards: 4 });
   },
+  'command: reading a store with replicas does not migrate it': readWithoutMigration,
   'command: on a store that the other build has open': async ({ release, current }, root) => {
     await useOpenStore(release, current, join(root, 'of-release'));
     await useOpenStore(current, release, join(root, 'of-current'));
@@ -138,6 +139,20 @@ async function upgradeBackup({ release, current }: Builds, root: string, options
 export async function verifyCopy(application: Application, folder: string, ledger: Ledger) {
   await application.run('open', folder, { createIfMissing: false });
   await application.run('verify', null, ledger);
+}
+
+async function readWithoutMigration({ release, current }: Builds, root: string): Promise<void> {
+  const [folder, restored] = [join(root, 'store'), join(root, 'restored')];
+  const old = new Application(release);
+  await old.run('open', folder, { replicas: 3 });
+  await old.run('fill');
+  await command(release, 'put', 'greeting', 'hello', '--dir', folder);
+  await old.run('close');
+  await command(current, 'status', '--dir', folder);
+  await command(current, 'backup', join(root, 'backup'), '--dir', folder);
+  await command(current, 'restore', folder, '--dir', restored);
+  assert.equal(await command(current, 'get', 'greeting', '--dir', restored), 'hello');
+  assert.equal(await command(release, 'get', 'greeting', '--dir', folder), 'hello');
 }
 
 async function useOpenStore(owner: Build, caller: Build, folder: string): Promise<void> {

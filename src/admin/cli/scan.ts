@@ -5,7 +5,7 @@ import type { CommandContext } from './common/command.js';
 import { encodeBytes, isTextEncoding, type TextEncoding } from './common/encoding.js';
 import { keyEncodingOf } from './common/key-argument.js';
 import { type ListedEntry, listEntries, rangeOf } from './common/key-range.js';
-import { asBytes, throwIfAborted, withStore } from './common/with-store.js';
+import { asBytes, readStore, throwIfAborted } from './common/with-store.js';
 import { fit, printable } from './text/text-width.js';
 import { bytesText } from './text/units-text.js';
 
@@ -19,7 +19,7 @@ type ShownValue =
 export async function run(context: CommandContext): Promise<void> {
   const range = rangeOf(context);
   const line = lineWriter(context);
-  await withStore(context, async (store) => {
+  await readStore(context, async (store) => {
     for await (const entry of listEntries(store, range)) {
       throwIfAborted(context.signal);
       const shown = await shownOf(context, store, entry);

@@ -10,7 +10,7 @@ import type {
 } from '../../shard/index.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { exitCodes } from './common/exit-codes.js';
-import { withStore } from './common/with-store.js';
+import { readStore } from './common/with-store.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
 import { escapedLine } from './text/escapes.js';
 import { type Pair, renderPairs, renderTable } from './text/table.js';
@@ -23,7 +23,7 @@ interface StatusReport {
 }
 
 export async function run(context: CommandContext): Promise<Answer> {
-  const found = await withStore(context, async (store) => {
+  const found = await readStore(context, async (store) => {
     await surveyed(store);
     const [status, health] = [await store.info(), await store.health()];
     // An unhealthy store may be unable to count.

@@ -6,7 +6,7 @@ import { decodeText, encodeBytes, isTextEncoding } from './common/encoding.js';
 import { namedKey, statOf } from './common/key-argument.js';
 import { countedChunks } from './common/transfer.js';
 import { fileSource, stdinSource, type ValueInput } from './common/value-source.js';
-import { asBytes, throwIfAborted, withStore } from './common/with-store.js';
+import { asBytes, readStore, throwIfAborted, withStore } from './common/with-store.js';
 import { bytesText } from './text/units-text.js';
 
 export async function put(context: CommandContext): Promise<Answer> {
@@ -53,7 +53,7 @@ export async function get(context: CommandContext): Promise<void> {
   const named = namedKey(context);
   const encoding = context.settings.text('encoding') ?? 'raw';
   const isText = context.isJson || isTextEncoding(encoding);
-  await withStore(context, async (store) => {
+  await readStore(context, async (store) => {
     const { bytes } = await statOf(store, named);
     if (!isText) return writeRaw(context, store, named.key);
     // As bytes, so that a file or a pipe gets the value unchanged.

@@ -3,13 +3,13 @@ import { isThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import type { CommandContext } from '../common/command.js';
 import { rangeOf } from '../common/key-range.js';
-import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
+import { asBytes, readStore, throwIfAborted } from '../common/with-store.js';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
 
 export async function run(context: CommandContext): Promise<void> {
   const { terminal, signal } = context;
   const range = rangeOf(context);
-  await withStore(context, async (store) => {
+  await readStore(context, async (store) => {
     await terminal.write(`${JSON.stringify(exportHeader)}\n`);
     let entries = 0;
     for await (const line of lines(store, range)) {

@@ -5,14 +5,14 @@ import type { BackupOptions, BackupProgress, BackupReport } from '../../../recov
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
-import { storeFolder, withStore } from '../common/with-store.js';
+import { readStore, storeFolder } from '../common/with-store.js';
 import { startProgress } from '../text/progress.js';
 import { bytesText, countText, durationText, plural } from '../text/units-text.js';
 
 export function backup(context: CommandContext): Promise<Answer> {
   const [backup = ''] = context.words;
   const folder = absolute(context, backup);
-  return withStore(context, (store) => {
+  return readStore(context, (store) => {
     return copied(context, 'Backup', (options) => store.backup(folder, options));
   });
 }

@@ -26,7 +26,7 @@ export function storeFolder(context: CommandContext): string {
 export async function withStore<T>(
   context: CommandContext,
   use: (store: Themis) => Promise<T>,
-  { createIfMissing = false } = {},
+  { createIfMissing = false, isReading = false } = {},
 ): Promise<T> {
   const endpoints = endpointsOf(context);
   if (endpoints !== null) return useOpened(connected(context, endpoints), use);
@@ -35,12 +35,27 @@ export async function withStore<T>(
   const kind = kindOfFolder(fileSystem, folder);
   if (kind === null && !createIfMissing) throw noStore(folder, 'does not exist');
   if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
-  const opening = openOrAttach(context, folder, createIfMissing).catch((error: unknown) => {
+  const readOnly = isReading && (await wouldMigrate(fileSystem, folder));
+  const flags = { createIfMissing, readOnly };
+  const opening = openOrAttach(context, folder, flags).catch((error: unknown) => {
     const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
     // The engine's message names an option that the command line does not have.
     throw isInvalid && isEmpty(fileSystem, folder) ? noStore(folder, 'is empty') : error;
   });
   return useOpened(opening, use);
+}
+
+/** For commands that change nothing: a store of an earlier release keeps its format. */
+export function readStore<T>(
+  context: CommandContext,
+  use: (store: Themis) => Promise<T>,
+): Promise<T> {
+  return withStore(context, use, { isReading: true });
+}
+
+/** Loaded on demand, like the engine. */
+async function wouldMigrate(fileSystem: FileSystem, folder: string): Promise<boolean> {
+  return (await import('../../../cluster/index.js')).needsMigration(fileSystem, folder);
 }
 
 /** False for a folder that may not be listed. */
@@ -85,17 +100,22 @@ function connected(context: CommandContext, endpoints: string): Promise<Themis> 
 /** The system's codes for a read-only disk, and for a folder without permission to write. */
 const unwritable: ReadonlySet<string | undefined> = new Set(['EROFS', 'EACCES', 'EPERM']);
 
+interface FolderUse {
+  readonly createIfMissing: boolean;
+  readonly readOnly: boolean;
+}
+
 /** Concurrent commands take turns on the folder; an application that has it open shares it. */
 async function openOrAttach(
   context: CommandContext,
   folder: string,
-  createIfMissing: boolean,
+  flags: FolderUse,
 ): Promise<Themis> {
   const { clock } = context.environment;
   let deadline = Deadline.after(clock, limits.folderWaitMs);
   for (;;) {
     try {
-      return await opened(context, folder, createIfMissing);
+      return await opened(context, folder, flags);
     } catch (error) {
       if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
       const store = await attached(context, folder);
@@ -110,11 +130,11 @@ async function openOrAttach(
 async function opened(
   { environment, settings }: CommandContext,
   folder: string,
-  createIfMissing: boolean,
+  { createIfMissing, readOnly }: FolderUse,
 ): Promise<Themis> {
   const options = engineOptions(settings);
   try {
-    return await environment.openStore(folder, { ...options, createIfMissing });
+    return await environment.openStore(folder, { ...options, createIfMissing, readOnly });
   } catch (error) {
     const isUnwritable = isThemisError(error) && unwritable.has(codeOf(error.cause));
     if (createIfMissing || !isUnwritable) throw error;

@@ -9,7 +9,7 @@ import { keyEncodingOf, namedKey, statOf } from '../common/key-argument.js';
 import { type ListedEntry, listEntries, rangeOf } from '../common/key-range.js';
 import { startTransfer } from '../common/transfer.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
-import { throwIfAborted, withStore } from '../common/with-store.js';
+import { readStore, throwIfAborted, withStore } from '../common/with-store.js';
 import { renderPairs } from '../text/table.js';
 import { fit, pad, printable } from '../text/text-width.js';
 import { bytesText, countText, durationText, plural, throughputText } from '../text/units-text.js';
@@ -51,7 +51,7 @@ export async function get(context: CommandContext): Promise<Answer | undefined> 
     const message = 'with -o json name a file: stdout cannot hold the value and the answer';
     throw new ThemisError('THEMIS_USAGE', message);
   }
-  return withStore(context, async (store) => {
+  return readStore(context, async (store) => {
     const stat = await statOf(store, named);
     const range = settings.text('range');
     const span = range === null ? { start: 0, end: stat.bytes } : byteSpan(range, stat.bytes);
@@ -85,7 +85,7 @@ export async function list(context: CommandContext): Promise<void> {
   const range = rangeOf(context);
   const { terminal, isJson } = context;
   const line = lineWriter(context);
-  await withStore(context, async (store) => {
+  await readStore(context, async (store) => {
     if (terminal.isTty && !isJson) {
       const titles = columns('Size', 'Kept as', 'Fragments', 'Key');
       await terminal.write(`${terminal.style.bold(titles)}\n`);
@@ -133,7 +133,7 @@ function columns(size: string, kept: string, fragments: string, key: string): st
 
 export async function stat(context: CommandContext): Promise<Answer> {
   const named = namedKey(context);
-  const stat = await withStore(context, (store) => statOf(store, named));
+  const stat = await readStore(context, (store) => statOf(store, named));
   const { word: key } = named;
   return { value: { key, ...stat }, isLine: true, text: renderPairs(statPairs(key, stat)) };
 }

@@ -1,13 +1,13 @@
 /** themis transaction list, show and resolve. */
 import { ThemisError } from '../../../base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { withStore } from '../common/with-store.js';
+import { readStore, withStore } from '../common/with-store.js';
 import { renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'PROTOCOL', 'STATE', 'SHARDS', 'AGE', 'WAITING'];
 
 export async function list(context: CommandContext): Promise<Answer> {
-  const transactions = await withStore(context, (store) => store.transactions.list());
+  const transactions = await readStore(context, (store) => store.transactions.list());
   if (transactions.length === 0) {
     return { value: transactions, text: 'All transactions have ended.' };
   }
@@ -20,7 +20,7 @@ export async function list(context: CommandContext): Promise<Answer> {
 
 export async function show(context: CommandContext): Promise<Answer> {
   const [id = ''] = context.words;
-  const transaction = await withStore(context, (store) => store.transactions.get(id));
+  const transaction = await readStore(context, (store) => store.transactions.get(id));
   if (transaction === undefined) {
     const message = `there is no transaction ${JSON.stringify(id)}, or it has ended`;
     throw new ThemisError('THEMIS_KEY_NOT_FOUND', message);
