@@ -15,6 +15,8 @@ export const verifiedStripesMax = 16;
 export const verifyFragmentsMs = 60_000;
 /** Interval at which nodes poll for maintenance work on large values. */
 export const valuePollMs = 1_000;
+/** How long `health` waits for a new leader's first survey, which begins at its first poll. */
+export const firstSurveyWaitMs = 3_000;
 /** Shards whose large values a requested repair handles concurrently. */
 export const shardsRepairedAtOnce = 4;
 /** How long the fragments of a value are kept while no write references them. */

@@ -44,6 +44,7 @@ import { sagaDatabase, sagasOf } from './saga-records.js';
 import type { ThemisSnapshot } from './snapshot.js';
 import { currentStore, type OpenFlags, openedStore, StoreLevel } from './store-level.js';
 import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
+import { surveyedHealth } from './surveyed-health.js';
 import { bytesOf, type Transaction } from './transaction.js';
 import type { Watch } from './watch.js';
 
@@ -85,7 +86,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
 
   /** A verdict, findings in sentences, and the status of devices and shards. */
   async health(): Promise<Health> {
-    return this[openedStore]().health();
+    return surveyedHealth(this[openedStore]());
   }
 
   /** Kernel, durability, positions, queues and the report of the last recovery. */

@@ -12,7 +12,7 @@ import {
   removeFolder,
   shadowFolder,
 } from '../../io/index.js';
-import type { PublicStore } from '../../shard/index.js';
+import type { Health, PublicStore } from '../../shard/index.js';
 import {
   acquireReadLock,
   type Backend,
@@ -44,7 +44,11 @@ export async function openScratchCluster(
     const backends = readingDevices(createBackends());
     const store = await openClusterOn(backends, { ...found, location: scratch });
     undo.add(() => store.close());
-    return unchangingStore(store, { location, close: () => undo.run() });
+    const health = (): Health => {
+      const found = store.health();
+      return { ...found, findings: found.findings.map((one) => one.replaceAll(scratch, location)) };
+    };
+    return { ...unchangingStore(store, { location, close: () => undo.run() }), health };
   } catch (error) {
     await undo.runAfterFailure();
     if (!isThemisError(error)) throw error;

@@ -240,6 +240,11 @@ export class ClusterStart {
     const away = [...missing, ...nodes.flatMap(missingOf)].filter(({ kind }) => kind === 'away');
     for (const { number, lostBecause } of nodes) {
       if (lostBecause === null || away.some(({ node }) => node === number)) continue;
+      if (options.readOnly) {
+        const when = 'It is rebuilt when the store is opened without readOnly';
+        notes.push(`Node ${number} has lost its data (${lostBecause}). ${when}.`);
+        continue;
+      }
       const aside = `${nodeFolder(options.location, number)}/${lostName}`;
       const kept = backend.fileSystem.stat(aside) === null ? '' : `; its old files lie in ${aside}`;
       notes.push(`Node ${number} came back without its data (${lostBecause})${kept}.`);

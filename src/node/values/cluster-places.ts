@@ -27,6 +27,7 @@ export interface ClusterPlacesDeps extends GatheringDeps {
   readonly nodes: () => readonly FragmentNode[];
   readonly search: FragmentSearch;
   readonly fence: RepairFence;
+  readonly isReadOnly: boolean;
 }
 
 export class ClusterPlaces implements FragmentPlaces {
@@ -44,6 +45,10 @@ export class ClusterPlaces implements FragmentPlaces {
 
   /** Nodes restart routinely, so repair waits for an unreachable one until it is declared lost. */
   get blocker(): ThemisError | null {
+    if (this.#deps.isReadOnly) {
+      const message = 'Missing fragments are rebuilt when the store is opened without readOnly.';
+      return new ThemisError('THEMIS_READ_ONLY', message);
+    }
     const away = this.#deps
       .nodes()
       .find(({ isLeaving, isReachable }) => !isLeaving && !isReachable);

@@ -44,7 +44,7 @@ import { ValueNames } from './value-names.js';
 
 export interface ClusterValuesDeps {
   readonly backend: Backend;
-  readonly options: Pick<ValidatedOptions, 'blobMemoryBytes' | 'redundancy'>;
+  readonly options: Pick<ValidatedOptions, 'blobMemoryBytes' | 'redundancy' | 'readOnly'>;
   readonly clusterId: Uint8Array;
   readonly node: number;
   /** Every node of the cluster, this one first. */
@@ -210,9 +210,10 @@ export class ClusterValues implements ValueService {
   }
 
   places(fence: RepairFence): ClusterPlaces {
-    const { backend, nodes } = this.#deps;
+    const { backend, nodes, options } = this.#deps;
     const { kernel } = backend.kernel;
-    return new ClusterPlaces({ ...this.#gathering, kernel, nodes, search: this.#search, fence });
+    const own = { kernel, nodes, search: this.#search, fence, isReadOnly: options.readOnly };
+    return new ClusterPlaces({ ...this.#gathering, ...own });
   }
 
   /** See FragmentSearch. */

@@ -64,6 +64,12 @@ test('a cluster serves what its folders have together, a majority of them', asyn
   killWriter(folder, '3');
   fs.rmSync(join(folder, 'node-2'), { recursive: true });
   await readWhole(folder);
+  const db = await open(folder, { readOnly: true });
+  const { verdict, findings } = await db.health();
+  await db.close();
+  assert.is(verdict, 'degraded');
+  assert.match(findings.join('\n'), /^Node 2 has lost its data.*\n1 large value lacks fragments/);
+  assert.not.match(findings.join(), 'EROFS');
   fs.rmSync(join(folder, 'node-3'), { recursive: true });
   assert.is(await codeOfFailure(open(folder, { readOnly: true })), 'THEMIS_UNAVAILABLE');
 });

@@ -35,6 +35,7 @@ function clusterWith(second: Partial<FragmentNode> = {}) {
     return { ...own, ...(node === 2 ? second : {}) } as FragmentNode;
   });
   const places = new ClusterPlaces({
+    isReadOnly: false,
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
     compute: {} as BlobCompute,
     clusterId: new Uint8Array(16),

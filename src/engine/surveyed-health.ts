@@ -1,0 +1,28 @@
+/** A new leader of a shard needs about a second to count the missing fragments. */
+import { limits } from '../config/index.js';
+import { holdProcess, nodeTimers, pause } from '../io/index.js';
+import type { Health, PublicStore } from '../shard/index.js';
+
+const askAgainMs = 100;
+
+/** Waits for first surveys, for a bounded time; those that take longer become a caveat. */
+export async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promise<Health> {
+  let health = await store.health();
+  for (let waitedMs = 0; isUnsurveyed(health); waitedMs += askAgainMs) {
+    if (waitedMs >= limits.firstSurveyWaitMs) {
+      const caveat =
+        'Large values are still being surveyed: more may lack fragments than is shown.';
+      return { ...health, caveats: [...health.caveats, caveat] };
+    }
+    const release = holdProcess();
+    await pause(nodeTimers(), askAgainMs);
+    release();
+    health = await store.health();
+  }
+  return health;
+}
+
+/** A store with devices of its own surveys them at once, and reports their states meanwhile. */
+function isUnsurveyed({ devices, shards }: Health): boolean {
+  return devices.length === 0 && shards.some((one) => (one.lastScan ?? one.lastError) === null);
+}
