@@ -70,6 +70,7 @@ const registry = {
   THEMIS_OVERLOADED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A bounded queue is full; retry later.
   THEMIS_PERMISSION_DENIED: { retryable: false, status: 'PERMISSION_DENIED' }, // The certificate does not give the role that the call needs.
   THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is in use, or listening on it is not permitted.
+  THEMIS_POSITION_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The position of a watch is of another store or cluster; start over from a snapshot.
   THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.
   THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.
   THEMIS_REVISION_COMPACTED: { retryable: false, status: 'OUT_OF_RANGE' }, // The revision was compacted; the message names the oldest one that is kept.

@@ -89,6 +89,7 @@ export class ClientStore extends RoutedStore {
       hold,
       policy,
       leaderWaitMs: timeout?.leaderWaitMs ?? limits.leaderWaitMs,
+      clusterId: view.newest.clusterId,
       services,
       source,
       leaderMissing: () => view.refresh(),

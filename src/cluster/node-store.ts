@@ -76,6 +76,7 @@ export class NodeStore extends RoutedStore {
       timers,
       hold: heldByServer,
       policy: deps.policy,
+      clusterId: membership().clusterId,
       leases: engine.leases,
       services: (shard) => {
         const { shards, nodes } = membership();

@@ -21,7 +21,7 @@ import {
 } from '../metadata/index.js';
 import { SessionWriter, type ShardLeader } from '../router/index.js';
 import type { SlotMoves, SlotPage, WriteOperation } from '../shard/index.js';
-import { BlobReference, type StoreEntry, staysWithShard } from '../state/index.js';
+import { BlobReference, lapsedCount, type StoreEntry, staysWithShard } from '../state/index.js';
 import { nameOf, readCommand } from '../transaction/index.js';
 
 export interface SlotMoverDeps {
@@ -192,13 +192,15 @@ export class SlotMover {
     const operations: WriteOperation[] = [];
     let start = 0;
     for (const { end } of page.commands) {
-      const command = readCommand(page.memory, start).filter(({ type, key, expiresMs }) => {
-        // Each shard deletes its own expired entries.
-        if (type === 'del' && expiresMs !== undefined) return false;
+      const lapsed = lapsedCount(page.memory.subarray(start, end)) ?? 0;
+      for (const [at, operation] of readCommand(page.memory, start).entries()) {
+        const { type, key, expiresMs } = operation;
         // A command may hold the shard's internal records as well as user entries.
-        return !staysWithShard(key) && moved.has(slotOf(key, this.#deps.kernel));
-      });
-      for (const operation of command) operations.push(operation);
+        if (staysWithShard(key) || !moved.has(slotOf(key, this.#deps.kernel))) continue;
+        if (type !== 'del' || expiresMs === undefined) operations.push(operation);
+        // Otherwise the new owner would expire the value again, and watches would get that twice.
+        else if (at > 0 && at <= lapsed) operations.push({ type, key });
+      }
       start = end;
     }
     await this.#write(to, operations);

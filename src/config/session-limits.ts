@@ -8,6 +8,8 @@ export const frameBytesMax = 1 * MiB;
 export const messagePartBytes = 256 * KiB;
 /** Bytes of parts that may wait for the rest of their messages. */
 export const messageInPartsBytesMax = transactionBytesMax + 32 * MiB;
+/** Watches of one client that wait at one shard. */
+export const watchesMax = 1 << 20;
 /** Calls of one connection that may wait for their answers. */
 export const openCallsMax = 1 << 20;
 /** Iterators, streams, snapshots and transactions that one connection may have open. */

@@ -41,10 +41,10 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
     const port = await connectTo(folder);
     if (port === null) return 'silent';
     caller = callerOver(port, { timers, hold: holdProcess });
-    await greet(caller, () => {
+    const storeId = await greet(caller, () => {
       isAnswered = true;
     });
-    const store = new RemoteStore(caller, await ask(caller, 'blobs', {}));
+    const store = new RemoteStore(caller, await ask(caller, 'blobs', {}), storeId);
     const db = new RemoteThemis(folder, {}, async () => store);
     await db.open();
     return db;
@@ -57,18 +57,20 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
   }
 }
 
-async function greet(caller: Caller, answered: () => void): Promise<void> {
+/** Resolves with the id of the owner's store. */
+async function greet(caller: Caller, answered: () => void): Promise<string | null> {
   let isSilent = false;
   const timer = timers.after(limits.ownerAnswerMs, () => {
     isSilent = true;
     caller.close();
   });
   try {
-    const { isCommand, ageMs } = await ask(caller, 'greet', {});
+    const { isCommand, ageMs, storeId = null } = await ask(caller, 'greet', {});
     timer.cancel();
     answered();
     const restMs = limits.ownerCommandMs - ageMs;
     if (isCommand && restMs > 0) await ask(caller, 'rest', { ms: restMs });
+    return storeId;
   } catch (error) {
     timer.cancel();
     if (!isSilent) throw error;

@@ -1,12 +1,12 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { bufferOf, ThemisError } from '../base/index.js';
-import { type ChangeFeed, type Versions, versionsOf, type WatchedShard } from '../shard/index.js';
+import { bufferOf } from '../base/index.js';
+import { type PublicStore, positionInvalid, versionsOf, type WatchSince } from '../shard/index.js';
 import { type KeyRange, ownRange } from '../state/index.js';
 import { ThemisSnapshot } from './snapshot.js';
 import type { Sublevel } from './sublevel.js';
 import { bytesOf } from './transaction.js';
-import { type ShardFeeds, Watch } from './watch.js';
+import { Watch } from './watch.js';
 
 type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
@@ -32,12 +32,7 @@ export interface SublevelWatchOptions<K, V> extends WatchRange<K> {
 }
 
 /** The store of a database, as watches see it. */
-export interface WatchedStore {
-  changes(range: KeyRange): Promise<ChangeFeed>;
-  versionIn(range: KeyRange, snapshot?: number): number | null | Promise<number | null>;
-  /** The shards that own keys of the range; absent in a store with one log. */
-  watchedShards?(range: KeyRange): readonly WatchedShard[];
-}
+type WatchedStore = Pick<PublicStore, 'watches'>;
 
 export interface WatchedDatabase {
   /** Null while it is not open. */
@@ -46,7 +41,7 @@ export interface WatchedDatabase {
   readonly open: () => Promise<WatchedStore | null>;
 }
 
-/** Throws THEMIS_CONFIG_INVALID. */
+/** Throws THEMIS_CONFIG_INVALID and THEMIS_POSITION_FOREIGN. */
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
   { opened, open }: WatchedDatabase,
@@ -56,13 +51,10 @@ export function openWatch<K, V>(
   const range = encodedRange(level, prefix, options);
   const keys = level.keyEncoding();
   const values = level.valueEncoding();
+  const since = sinceOf(options.since, opened);
+  const deferred = async () => (await open())?.watches.open(range, since) ?? null;
   return new Watch<K, V>({
-    feeds: async () => {
-      const store = await open();
-      return store === null ? null : feedsOf(shardsOf(store, range));
-    },
-    range,
-    since: sinceOf(options.since, opened, range),
+    stream: opened?.watches.open(range, since) ?? deferred(),
     decodeKey: (key) => keys.decode(key.subarray(prefix.length)),
     decodeValue: (value) => values.decode(value),
     attach: (watch) => {
@@ -108,55 +100,13 @@ function endOf(prefix: Uint8Array): Uint8Array | null {
   return end;
 }
 
-function shardsOf(store: WatchedStore, range: KeyRange): readonly WatchedShard[] {
-  const only: WatchedShard = {
-    shard: 0,
-    changes: () => store.changes(range),
-    versionAt: (snapshot) => store.versionIn(range, snapshot),
-  };
-  return store.watchedShards?.(range) ?? [only];
-}
-
-export async function feedsOf(shards: readonly WatchedShard[]): Promise<ShardFeeds> {
-  const opened = shards.map(async (one) => [one.shard, await one.changes()] as const);
-  return new Map(await Promise.all(opened));
-}
-
 /** Throws THEMIS_CONFIG_INVALID. */
-function sinceOf(
-  since: string | number | AbstractSnapshot | undefined,
-  opened: WatchedStore | null,
-  range: KeyRange,
-): Versions | Promise<Versions> {
-  const isSnapshot = since instanceof ThemisSnapshot;
-  if (since === undefined || (isSnapshot && opened !== null)) {
-    const snapshot = isSnapshot && opened !== null ? since.versionIn(opened) : undefined;
-    const shards = opened === null ? [] : shardsOf(opened, range);
-    const versions = knownVersions(shards, snapshot);
-    versions.catch(() => undefined); // The watch's `next` receives the rejection.
-    return versions;
+function sinceOf(since: WatchRange<unknown>['since'], opened: WatchedStore | null): WatchSince {
+  if (since === undefined) return {};
+  if (since instanceof ThemisSnapshot && opened !== null) {
+    return { snapshot: since.versionIn(opened) };
   }
-  if (typeof since === 'string' || typeof since === 'number') {
-    // A database that is still opening has one log: clusters are returned open.
-    const shards = opened === null ? [0] : shardsOf(opened, range).map(({ shard }) => shard);
-    const versions = versionsOf(`${since}`, shards);
-    if (versions !== null) return versions;
-  }
-  const message =
-    `since is ${String(since)}; give the position of a commit that a watch of this range had, or ` +
-    'an open snapshot.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
-
-async function knownVersions(
-  shards: readonly WatchedShard[],
-  snapshot: number | undefined,
-): Promise<Versions> {
-  const versions = new Map<number, number>();
-  const asked = shards.map(async (one) => {
-    const version = await one.versionAt(snapshot);
-    if (version !== null) versions.set(one.shard, version);
-  });
-  await Promise.all(asked);
-  return versions;
+  const isText = typeof since === 'string' || typeof since === 'number';
+  if (isText && versionsOf(`${since}`, null) !== null) return { position: `${since}` };
+  throw positionInvalid(since);
 }

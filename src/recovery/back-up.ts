@@ -210,7 +210,7 @@ async function isWritten(store: PublicStore, version: number): Promise<boolean> 
   try {
     while (place.after < feed.version) {
       const page = await feed.read(place, {});
-      for (const { changes } of commitsOf(page, {})) {
+      for (const { changes } of commitsOf(page)) {
         if (changes.some(({ kind }) => kind !== 'expire')) return true;
       }
       place = { after: page.upTo, position: page.position };

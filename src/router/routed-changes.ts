@@ -1,87 +1,192 @@
-/** The changes of a shard for watches, read at its leader. */
-import { isThemisError, ThemisError } from '../base/index.js';
-import { type ChangeFeed, shardSplit, type WatchedShard } from '../shard/index.js';
+/** The logs of a router's shards for watches, read at their leaders. */
+import { isThemisError, must, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Timers } from '../io/index.js';
+import type { Kernel } from '../kernel/index.js';
+import { generationOf, groupOf, type SlotMap } from '../metadata/index.js';
+import {
+  type ChangeFeed,
+  type ChangePage,
+  type ChangePlace,
+  type ShardService,
+  type StartVersions,
+  shardSplit,
+  type WatchedLogs,
+} from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
-import type { HeldShard } from './held-shard.js';
-import { isLeaderLost, type ShardLeader } from './shard-leader.js';
+import type { FollowedSlots } from './followed-slots.js';
+import type { RoutedSnapshots } from './routed-snapshots.js';
+import type { ShardLeader } from './shard-leader.js';
+import { slotOfRange } from './slot-of-range.js';
+import { WatchStarts } from './watch-starts.js';
 
 export interface RoutedChangesDeps {
-  readonly leader: ShardLeader;
-  readonly range: KeyRange;
+  readonly clusterId: string;
+  readonly kernel: Kernel;
+  readonly timers: Timers;
+  readonly leaderWaitMs?: number;
+  readonly hold: () => () => void;
+  readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
+  readonly snapshots: Pick<RoutedSnapshots, 'slotsOf' | 'versionOf'>;
+  readonly leaderOf: (shard: number) => ShardLeader;
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
-  /** The version that a snapshot has of the shard. */
-  readonly heldAt: (snapshot: number) => HeldShard['held'];
-  /** Resolves when the router has the map with the new owner of the shard's slots. */
-  readonly moved: () => Promise<void>;
 }
 
-export class RoutedChanges implements WatchedShard {
+export class RoutedChanges implements WatchedLogs {
+  readonly storeId: string;
+  readonly timers: Timers;
+  readonly hold: () => () => void;
+  readonly starts: WatchStarts;
   readonly #deps: RoutedChangesDeps;
 
   constructor(deps: RoutedChangesDeps) {
+    const { clusterId, timers, hold, followed, leaderWaitMs = limits.leaderWaitMs } = deps;
     this.#deps = deps;
+    this.storeId = clusterId;
+    this.timers = timers;
+    this.hold = hold;
+    this.starts = new WatchStarts({
+      timers,
+      followed,
+      leaderWaitMs,
+      newestAt: (shard) => this.#newestAt(shard),
+    });
   }
 
-  get shard(): number {
-    return this.#deps.leader.group;
+  get mapVersion(): number {
+    return this.#deps.followed.current.version;
   }
 
-  async changes(): Promise<ChangeFeed> {
-    const { leader, range } = this.#deps;
-    const feed = await this.#unlessSplit(leader.call((service) => service.changes(range)));
-    const read = async <T>(work: (feed: ChangeFeed) => Promise<T>): Promise<T> => {
-      try {
-        return await this.#unlessSplit(work(feed));
-      } catch (error) {
-        if (!isLeaderLost(error)) throw error;
-        const again = leader.call(async (service) => work(await service.changes(range)));
-        return this.#unlessSplit(again);
-      }
-    };
+  shardsOf(range: KeyRange, map: SlotMap = this.#deps.followed.current): readonly number[] {
+    const slot = map.only === null ? slotOfRange(range, this.#deps.kernel) : null;
+    return slot === null ? map.shards : [map.ownerOf(slot)];
+  }
+
+  /**
+   * A split gives the upper slots to a group with a higher number than all others. So the slots
+   * between a shard and its parent belong to younger groups.
+   */
+  parentOf(shard: number): number | null {
+    if (generationOf(shard) === 0) return null;
+    const map = this.#deps.followed.current;
+    for (let slot = (map.rangesOf(groupOf(shard))[0]?.first ?? 0) - 1; slot >= 0; slot--) {
+      if (groupOf(map.ownerOf(slot)) < groupOf(shard)) return map.ownerOf(slot);
+    }
+    return null;
+  }
+
+  async originOf(shard: number): Promise<number | null> {
+    try {
+      return await this.#call(shard, (service) => service.origin());
+    } catch (error) {
+      throw isThemisError(error, 'THEMIS_CALL_UNKNOWN') ? shardSplit(error) : error;
+    }
+  }
+
+  newestOf(shard: number): Promise<number> {
+    return this.#following(() => this.#newestAt(this.#numberOf(shard)));
+  }
+
+  start(range: KeyRange, snapshot: number | undefined, isWanted: () => boolean): StartVersions {
+    const { snapshots, leaderOf, isRemote } = this.#deps;
+    const map = snapshot === undefined ? undefined : snapshots.slotsOf(snapshot);
+    const known = new Map<number, number>();
+    const asked: Promise<Iterable<readonly [number, number]>>[] = [];
+    for (const shard of this.shardsOf(range, map)) {
+      const local = isRemote ? null : (leaderOf(shard).current?.version ?? null);
+      const version = snapshot === undefined ? local : snapshots.versionOf(snapshot, shard);
+      if (typeof version === 'number') known.set(shard, version);
+      else if (version === null) asked.push(this.starts.ask(shard, isWanted));
+      else asked.push(version.then((held) => [[shard, held]]));
+    }
+    if (asked.length === 0) return known;
+    return Promise.all(asked).then(
+      (parts) => new Map([known, ...parts].flatMap((one) => [...one])),
+    );
+  }
+
+  async feedOf(shard: number): Promise<ChangeFeed> {
+    const map = this.#deps.followed.current;
+    const feed = await this.#call(shard, (service) => service.changes({}));
     return {
       get version() {
         return feed.version;
       },
-      read: (place, within) => read((one) => one.read(place, within)),
-      areGone: (keys) => read((one) => one.areGone(keys)),
-      follow: (listener) => feed.follow(listener),
-      hold: () => feed.hold(),
+      read: (place, range) => this.#following(() => this.#read(shard, feed, place, range), map),
+      areGone: (keys) => this.#following(() => feed.areGone(keys), map),
+      follow: () => {
+        const follower = feed.follow();
+        return {
+          next: (edit) => this.#following(() => follower.next(edit), map),
+          wake: () => follower.wake(),
+          close: () => follower.close(),
+        };
+      },
     };
   }
 
-  versionAt(snapshot?: number): ReturnType<WatchedShard['versionAt']> {
-    const { leader, isRemote, heldAt } = this.#deps;
-    if (snapshot !== undefined) return heldAt(snapshot);
-    const { version = null } = leader.current ?? {};
-    if (version !== null || !isRemote) return version;
-    const asked = this.changes().then((feed) => feed.version);
-    asked.catch(() => undefined); // The watch gets it when it is read.
-    return asked;
+  /** Throws THEMIS_ACROSS_SHARDS. */
+  onlyFeed(range: KeyRange): Promise<ChangeFeed> {
+    const [first, ...others] = this.shardsOf(range);
+    if (first !== undefined && others.length === 0) return this.feedOf(first);
+    throw new ThemisError(
+      'THEMIS_ACROSS_SHARDS',
+      'Another process has the store open, and its changes come from several shards: begin both ' +
+        'bounds with the same part in braces, such as {user7}:, or watch in that process.',
+    );
   }
 
-  /** Versions of this log mean nothing in the log of the next owner. */
-  async #unlessSplit<T>(call: Promise<T>): Promise<T> {
+  /** A leader that caught up by a snapshot lacks older changes, which other replicas may have. */
+  async #read(
+    shard: number,
+    feed: ChangeFeed,
+    place: ChangePlace,
+    range: KeyRange,
+  ): Promise<ChangePage> {
     try {
-      return await call;
+      return await feed.read(place, range);
     } catch (error) {
-      if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
-      await this.#deps.moved();
-      throw shardSplit(error);
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+      for (const service of this.#deps.leaderOf(this.#numberOf(shard)).services) {
+        // If no replica answers, the caller gets the leader's error.
+        const page = await service.history(place.after, range).catch(() => null);
+        if (page !== null && page.upTo > place.after) return page;
+      }
+      throw error;
     }
   }
-}
 
-/** Throws THEMIS_ACROSS_SHARDS. */
-export function onlyShard([first, ...others]: readonly WatchedShard[]): WatchedShard {
-  if (first !== undefined && others.length === 0) return first;
-  throw rangeAcrossShards();
-}
+  /** The version is read first, so that it precedes the writes that are sent after this call. */
+  #newestAt(shard: number): Promise<number> {
+    return this.#deps.leaderOf(shard).call(async (service) => {
+      const version = service.changes({}).then((feed) => feed.version);
+      const confirmed = service.getMany([], { kind: 'newest' });
+      return (await Promise.all([version, confirmed]))[0];
+    });
+  }
 
-function rangeAcrossShards(): ThemisError {
-  return new ThemisError(
-    'THEMIS_ACROSS_SHARDS',
-    'Another process has the store open, and its changes come from several shards: begin both ' +
-      'bounds with the same part in braces, such as {user7}:, or watch in that process.',
-  );
+  /** The number that the shard has in the current map. */
+  #numberOf(shard: number): number {
+    const { shards } = this.#deps.followed.current;
+    const current = shards.find((one) => groupOf(one) === groupOf(shard));
+    return must(current, 'a group that is split keeps slots');
+  }
+
+  #call<T>(shard: number, work: (service: ShardService) => Promise<T>): Promise<T> {
+    return this.#following(() => this.#deps.leaderOf(this.#numberOf(shard)).call(work));
+  }
+
+  /** Prepares the next attempt of a call that fails for a split or a lost connection. */
+  async #following<T>(work: () => Promise<T>, map = this.#deps.followed.current): Promise<T> {
+    const { followed } = this.#deps;
+    try {
+      return await work();
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_SLOT_MOVED')) await followed.follow(map);
+      if (!isThemisError(error, 'THEMIS_CLOSED')) throw error;
+      const message = `The leader of the shard does not answer: ${error.message}`;
+      throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
+    }
+  }
 }

@@ -21,13 +21,13 @@ import {
   type StreamSource,
   type ValueStat,
   ValueWriter,
-  type WatchedShard,
+  Watches,
   type WriteOperation,
 } from '../shard/index.js';
 import { BlobReference, type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import { MergedCursor, type TransactionPeer, type Transactions } from '../transaction/index.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
-import { onlyShard, RoutedChanges } from './routed-changes.js';
+import { RoutedChanges } from './routed-changes.js';
 import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
 import { routedCommits, unfinishedAt } from './routed-commits.js';
 import { RoutedRepair } from './routed-repair.js';
@@ -44,6 +44,8 @@ import { WaitingBatches } from './waiting-batches.js';
 export interface RoutedStoreDeps extends RouteDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
+  /** Hexadecimal. */
+  readonly clusterId: string;
   readonly source: SlotSource;
   /** Set when transactions must call leaders over connections; absent when all nodes are local. */
   readonly connected?: Connected;
@@ -76,6 +78,8 @@ export class RoutedStore implements Routed {
   readonly #batches = new WaitingBatches();
   readonly #snapshots = new RoutedSnapshots();
   readonly #followed: FollowedSlots;
+  readonly #changes: RoutedChanges;
+  readonly watches: Watches;
   /** Runs transactions, each within one shard. */
   readonly transactions: Transactions;
   readonly unfinished = unfinishedAt(() => this.leaders);
@@ -99,7 +103,10 @@ export class RoutedStore implements Routed {
     });
     this.transactions = {
       // A shard that has given slots away begins no transaction, and prepares none.
-      run: (work, budget) => this.#followed.call(() => transactions.run(work, budget)),
+      run: (work, budget) => {
+        const run = () => this.#followed.call(() => transactions.run(work, budget));
+        return this.#changes.starts.gate()?.then(run) ?? run();
+      },
       close: () => transactions.close(),
     };
     this.#followed = new FollowedSlots({
@@ -110,6 +117,14 @@ export class RoutedStore implements Routed {
       writerOf: (shard) => this.#routes.get(shard)?.writer,
       write: (operations) => this.#writeMoved(operations),
     });
+    this.#changes = new RoutedChanges({
+      ...deps,
+      followed: this.#followed,
+      snapshots: this.#snapshots,
+      leaderOf: (shard) => this.routeTo(shard).leader,
+      isRemote: connected !== undefined,
+    });
+    this.watches = new Watches(this.#changes);
     const leaderOf = (key: Uint8Array) => this.routeTo(this.#shardOf(key)).leader;
     this.#values = new RoutedValues(leaderOf);
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
@@ -291,22 +306,7 @@ export class RoutedStore implements Routed {
   }
 
   changes(range: KeyRange): Promise<ChangeFeed> {
-    return onlyShard(this.watchedShards(range)).changes();
-  }
-
-  versionIn(range: KeyRange, snapshot?: number): ReturnType<WatchedShard['versionAt']> {
-    return onlyShard(this.watchedShards(range)).versionAt(snapshot);
-  }
-
-  watchedShards(range: KeyRange): readonly WatchedShard[] {
-    const only = this.#shardOfRange(range);
-    const leaders = only === null ? this.leaders : [this.routeTo(only).leader];
-    const isRemote = this.#deps.connected !== undefined;
-    return leaders.map((leader) => {
-      const heldAt = (snapshot: number) => this.#snapshots.versionOf(snapshot, leader.group);
-      const moved = () => this.#followed.moved(leader.group);
-      return new RoutedChanges({ leader, range, isRemote, heldAt, moved });
-    });
+    return this.#changes.onlyFeed(range);
   }
 
   /** A shard as a peer in transactions. */
@@ -316,6 +316,7 @@ export class RoutedStore implements Routed {
 
   /** Waits for the answers to pending writes, as far as there are leaders. */
   async close(): Promise<void> {
+    this.watches.close();
     this.transactions.close();
     await this.#writer.close();
     const routes = [...this.#routes.values()];
@@ -389,9 +390,10 @@ export class RoutedStore implements Routed {
   routeTo(shard: number): Route {
     let route = this.#routes.get(shard);
     if (route === undefined) {
-      route = routeOf(shard, this.#deps, () => {
+      route = routeOf(shard, this.#deps, {
         // The caller of the write gets the error.
-        this.#followed.moved(shard).catch(() => undefined);
+        moved: () => void this.#followed.moved(shard).catch(() => undefined),
+        gate: () => this.#changes.starts.gate(shard),
       });
       this.#routes.set(shard, route);
     }

@@ -29,6 +29,8 @@ interface UnansweredWrite {
   /** The attachment whose leader may have logged it. */
   sentTo: SessionAttachment | null;
   isAnswered: boolean;
+  /** It waits for a gate, or for an earlier write that does. */
+  isHeld: boolean;
   /** It names large values. */
   readonly hasValues: boolean;
 }
@@ -49,6 +51,8 @@ export interface SessionWriterDeps {
   readonly moved: () => void;
   /** Counts the writes, and refuses them past saturation. */
   readonly load?: LoadLimit | null;
+  /** A write is sent once this resolves, and fails if it rejects. Null: at once. */
+  readonly gate?: () => Promise<void> | null;
   /** Memory of writes without an answer. */
   readonly bytesMax?: number;
   /** Writes of one session. */
@@ -62,6 +66,9 @@ export class SessionWriter {
   readonly #leader: ShardLeader;
   readonly #moved: SessionWriterDeps['moved'];
   readonly #load: LoadLimit | null;
+  readonly #gate: () => Promise<void> | null;
+  /** Resolves when the last held write is released; null without one. */
+  #held: Promise<void> | null = null;
   readonly #bytesMax: number;
   readonly #sequenceMax: number;
   readonly #kept = new KeptOperations();
@@ -93,6 +100,7 @@ export class SessionWriter {
   constructor(leader: ShardLeader, deps: SessionWriterDeps) {
     this.#leader = leader;
     this.#moved = deps.moved;
+    this.#gate = deps.gate ?? (() => null);
     this.#bytesMax = deps.bytesMax ?? limits.writersWaitingBytesMax;
     this.#sequenceMax = deps.sequenceMax ?? limits.sessionWritesMax;
     this.#load = deps.load ?? null;
@@ -115,13 +123,15 @@ export class SessionWriter {
     if (refusal !== null) throw refusal;
     const command = this.#kept.keep(operations, commandBytes);
     return new Promise((resolve, reject) => {
-      const open = { sequence: 0, sentTo: null, isAnswered: false };
+      const open = { sequence: 0, sentTo: null, isAnswered: false, isHeld: false };
       const write: UnansweredWrite = { command, bytes, hasValues, resolve, reject, ...open };
       this.#writes.push(write);
       this.#open++;
       this.#bytes += bytes;
       this.#leader.asked();
       this.#load?.began();
+      const gate = this.#gate();
+      if (gate !== null || this.#held !== null) this.#holdBack(write, gate);
       if (this.#isOver) return;
       if (this.#attached === null) void this.#attach();
       else this.#send(this.#attached, write, operations);
@@ -157,7 +167,7 @@ export class SessionWriter {
 
   /** A version that includes all writes that were called before. */
   async mark(): Promise<number> {
-    if (this.#attached === null) await this.write([]);
+    if (this.#attached === null || (this.#held ?? this.#gate()) !== null) await this.write([]);
     return this.#leader.call((service) => service.mark());
   }
 
@@ -177,6 +187,21 @@ export class SessionWriter {
     return this.#writes.filter(({ isAnswered }) => !isAnswered);
   }
 
+  #holdBack(write: UnansweredWrite, gate: Promise<void> | null): void {
+    write.isHeld = true;
+    const release = (): void => {
+      write.isHeld = false;
+      if (this.#held === held) this.#held = null;
+      if (write.isAnswered || this.#attached === null || this.#isOver) return;
+      this.#send(this.#attached, write, operationsOf(write.command));
+    };
+    const held: Promise<void> = Promise.resolve(this.#held)
+      .then(() => gate)
+      .catch((error: unknown) => this.#rejectAll([write], error))
+      .then(release);
+    this.#held = held;
+  }
+
   #send(
     attached: SessionAttachment,
     write: UnansweredWrite,
@@ -184,6 +209,7 @@ export class SessionWriter {
   ): void {
     assert(attached === this.#attached, 'a write goes to the current attachment');
     assert(!write.isAnswered, 'an answered write is not sent again');
+    if (write.isHeld) return;
     if (write.sequence === 0) {
       // The session has no number left: another one is opened when all of this one are answered.
       if (this.#sequence === this.#sequenceMax) return;

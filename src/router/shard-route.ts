@@ -3,7 +3,7 @@ import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import type { ShardService } from '../shard/index.js';
-import { SessionWriter } from './session-writer.js';
+import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
 import { ShardLeader } from './shard-leader.js';
 import { TransactionWrites } from './transaction-writes.js';
 
@@ -25,8 +25,7 @@ export interface RouteDeps {
   readonly leaderWaitMs?: number;
 }
 
-/** `moved` is called when the shard refuses a write because it gave the slot away. */
-export function routeOf(shard: number, deps: RouteDeps, moved: () => void): Route {
+export function routeOf(shard: number, deps: RouteDeps, writes: SessionWriterDeps): Route {
   const {
     services,
     timers,
@@ -37,6 +36,6 @@ export function routeOf(shard: number, deps: RouteDeps, moved: () => void): Rout
   } = deps;
   const ofShard = { group: shard, services: () => services(shard), policy };
   const leader = new ShardLeader({ ...ofShard, timers, hold, leaderWaitMs, leaderMissing });
-  const writer = new SessionWriter(leader, { moved, load: leader.writes });
+  const writer = new SessionWriter(leader, { ...writes, load: leader.writes });
   return { leader, writer, commits: new TransactionWrites(leader) };
 }

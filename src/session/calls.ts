@@ -117,6 +117,12 @@ export const methods = {
   slotEntries: 97,
   slotChanges: 98,
   clearSlots: 99,
+
+  /** Watches. */
+  nextChanges: 140,
+  wakeChanges: 141,
+  history: 142,
+  origin: 143,
 } as const;
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;

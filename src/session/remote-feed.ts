@@ -1,80 +1,181 @@
 /** The changes of a shard behind a connection. */
+import { isThemisError } from '../base/index.js';
 import { type BodyReader, type Caller, varintOrNull } from '../frames/index.js';
-import type { ChangeFeed, ChangePage, ChangePlace } from '../shard/index.js';
+import {
+  type ChangeFeed,
+  type ChangeFollower,
+  type ChangePage,
+  ChangePageBuilder,
+  type ChangePlace,
+  type FollowedPage,
+  type SpanEdit,
+  SpanIndex,
+} from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
+import { rangeOf } from '../transaction/index.js';
 import { changePage, closeResource, methods, writeKeys, writeRange } from './calls.js';
+import { followedPage, spanEdit } from './watch-calls.js';
 
 interface RemoteFeedDeps {
   readonly caller: Caller;
   readonly group: number;
+  /** Selects the shard where the other end is a whole store. */
+  readonly range: KeyRange;
 }
 
 export class RemoteFeed implements ChangeFeed {
-  /** The version when the feed was opened. */
   readonly version: number;
   readonly #deps: RemoteFeedDeps;
-  readonly #range: KeyRange;
 
-  private constructor(deps: RemoteFeedDeps, range: KeyRange, version: number) {
+  private constructor(deps: RemoteFeedDeps, version: number) {
     this.#deps = deps;
-    this.#range = range;
     this.version = version;
   }
 
-  static async open(deps: RemoteFeedDeps, range: KeyRange): Promise<RemoteFeed> {
-    const { caller, group } = deps;
-    const body = caller.begin(methods.version);
-    body.varint(group);
-    writeRange(body, range);
-    const version = await caller.read((answer) => answer?.varint() ?? 0);
-    return new RemoteFeed(deps, range, version);
+  static async open(deps: RemoteFeedDeps): Promise<RemoteFeed> {
+    begin(deps, methods.version);
+    return new RemoteFeed(deps, await deps.caller.read((answer) => answer?.varint() ?? 0));
   }
 
   async read({ after, position }: ChangePlace, range: KeyRange): Promise<ChangePage> {
-    const { caller, group } = this.#deps;
-    const body = caller.begin(methods.changes);
-    body.varint(group);
-    writeRange(body, range);
+    const body = begin({ ...this.#deps, range }, methods.changes);
     body.varint(after);
     varintOrNull.write(body, position);
-    return caller.read((answer) => changePage.read(answer as BodyReader));
+    return this.#deps.caller.read((answer) => changePage.read(answer as BodyReader));
   }
 
   async areGone(keys: readonly Uint8Array[]): Promise<boolean[]> {
-    const { caller, group } = this.#deps;
-    const body = caller.begin(methods.areGone);
-    body.varint(group);
-    writeRange(body, this.#range);
-    writeKeys(body, keys);
+    writeKeys(begin(this.#deps, methods.areGone), keys);
+    const { caller } = this.#deps;
     return caller.read((answer) => Array.from(answer?.rest() ?? [], (byte) => byte === 1));
   }
 
-  /** Calls the listener once: at the next commit, or when the call fails. */
-  follow(listener: () => void): () => void {
-    const { caller, group } = this.#deps;
-    if (caller.ended !== null) {
-      listener();
-      return () => undefined;
-    }
-    const number = caller.newResource();
-    const body = caller.begin(methods.follow);
-    body.varint(group);
-    body.varint(number);
-    body.varint(this.version);
-    writeRange(body, this.#range);
-    let isOver = false;
-    const over = (): void => {
-      isOver = true;
-      listener();
-    };
-    caller.read(() => undefined).then(over, over);
-    return () => {
-      if (!isOver) closeResource(caller, number);
-    };
+  follow(): ChangeFollower {
+    return new RemoteFollower(this.#deps, this);
+  }
+}
+
+function begin({ caller, group, range }: RemoteFeedDeps, method: number) {
+  const body = caller.begin(method);
+  body.varint(group);
+  writeRange(body, range);
+  return body;
+}
+
+/** The other end keeps the spans, and sends only commands that write in one. */
+class RemoteFollower implements ChangeFollower {
+  readonly #deps: RemoteFeedDeps;
+  readonly #feed: ChangeFeed;
+  readonly #number: number;
+  #fallback: PollingFollower | null = null;
+  #isAnswered = false;
+  #isClosed = false;
+
+  constructor(deps: RemoteFeedDeps, feed: ChangeFeed) {
+    this.#deps = deps;
+    this.#feed = feed;
+    this.#number = deps.caller.newResource();
   }
 
-  /** The pending `follow` call already keeps the process alive. */
-  hold(): () => void {
-    return () => undefined;
+  async next(edit: SpanEdit): Promise<FollowedPage> {
+    if (this.#fallback !== null) return this.#fallback.next(edit);
+    const body = begin(this.#deps, methods.nextChanges);
+    body.varint(this.#number);
+    spanEdit.write(body, edit);
+    try {
+      const page = await this.#deps.caller.read((answer) =>
+        followedPage.read(answer as BodyReader),
+      );
+      this.#isAnswered = true;
+      return page;
+    } catch (error) {
+      if (this.#isAnswered || this.#isClosed || !isUnknownCall(error)) throw error;
+      this.#fallback = new PollingFollower(this.#deps, this.#feed);
+      return this.#fallback.next(edit);
+    }
+  }
+
+  wake(): void {
+    const { caller } = this.#deps;
+    if (this.#fallback !== null) this.#fallback.wake();
+    else if (this.#isAnswered && caller.ended === null) {
+      caller.beginAlways(methods.wakeChanges).varint(this.#number);
+      caller.read(() => undefined).catch(() => undefined); // `next` fails in the same way.
+    }
+  }
+
+  close(): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    if (this.#fallback !== null) this.#fallback.close();
+    else closeResource(this.#deps.caller, this.#number);
+  }
+}
+
+/** A process that serves a whole store reports an unknown call as an invalid message. */
+function isUnknownCall(error: unknown): boolean {
+  const codes = ['THEMIS_CALL_UNKNOWN', 'THEMIS_MESSAGE_INVALID'] as const;
+  return codes.some((code) => isThemisError(error, code));
+}
+
+/** For releases without `nextChanges`: waits for any commit, and reads the hull of the spans. */
+class PollingFollower implements ChangeFollower {
+  readonly #deps: RemoteFeedDeps;
+  readonly #feed: ChangeFeed;
+  readonly #spans = new SpanIndex<null>();
+  readonly #removals = new Map<number, () => void>();
+  #place: ChangePlace | null = null;
+  /** The resource of the call that waits. */
+  #waiting: number | null = null;
+
+  constructor(deps: RemoteFeedDeps, feed: ChangeFeed) {
+    this.#deps = deps;
+    this.#feed = feed;
+  }
+
+  async next({ removed, added }: SpanEdit): Promise<FollowedPage> {
+    for (const number of removed) {
+      this.#removals.get(number)?.();
+      this.#removals.delete(number);
+    }
+    for (const { number, span } of added) this.#removals.set(number, this.#spans.add(span, null));
+    const place = this.#place;
+    if (place === null) return this.#skipTo(this.#feed.version);
+    await this.#whenAfter(place.after);
+    const { hull } = this.#spans;
+    try {
+      const page = await this.#feed.read(place, hull === null ? this.#deps.range : rangeOf(hull));
+      this.#place = { after: page.upTo, position: page.position };
+      return { after: place.after, page };
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+      return this.#skipTo((await RemoteFeed.open(this.#deps)).version);
+    }
+  }
+
+  wake(): void {
+    if (this.#waiting !== null) closeResource(this.#deps.caller, this.#waiting);
+  }
+
+  close(): void {
+    this.wake();
+  }
+
+  #skipTo(after: number): FollowedPage {
+    this.#place = { after, position: null };
+    return { after, page: new ChangePageBuilder({}, after).build(null) };
+  }
+
+  async #whenAfter(version: number): Promise<void> {
+    const { caller, group, range } = this.#deps;
+    const body = caller.begin(methods.follow);
+    this.#waiting = caller.newResource();
+    for (const number of [group, this.#waiting, version]) body.varint(number);
+    writeRange(body, range);
+    try {
+      await caller.read(() => undefined);
+    } finally {
+      this.#waiting = null;
+    }
   }
 }

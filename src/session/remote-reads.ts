@@ -121,7 +121,7 @@ export class RemoteReads implements ServedShard {
   }
 
   changes(range: KeyRange): Promise<ChangeFeed> {
-    return RemoteFeed.open({ caller: this.#caller, group: this.#group }, range);
+    return RemoteFeed.open({ caller: this.#caller, group: this.#group, range });
   }
 
   #begin(method: number) {

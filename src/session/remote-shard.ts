@@ -46,6 +46,8 @@ export class RemoteShard implements ShardService {
   readonly clear: ShardCalls['clear'];
   readonly unnamedValues: ShardCalls['unnamedValues'];
   readonly repairValues: ShardCalls['repairValues'];
+  readonly history: ShardCalls['history'];
+  readonly origin: ShardCalls['origin'];
 
   constructor(node: RemoteNode, group: number) {
     this.#node = node;
@@ -65,6 +67,8 @@ export class RemoteShard implements ShardService {
     this.clear = calls.clear;
     this.unnamedValues = calls.unnamedValues;
     this.repairValues = calls.repairValues;
+    this.history = calls.history;
+    this.origin = calls.origin;
   }
 
   get node(): number {

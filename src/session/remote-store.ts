@@ -2,12 +2,14 @@
 import { ThemisError } from '../base/index.js';
 import type { ByteRange, RepairJob } from '../blob/index.js';
 import type { Caller } from '../frames/index.js';
-import { nodeClock, nodeTimers } from '../io/index.js';
+import { holdProcess, nodeClock, nodeTimers } from '../io/index.js';
 import { silentSagaMeter } from '../saga/index.js';
 import {
   type BlobSource,
   type ChangeFeed,
+  type ChangeStream,
   type Health,
+  logsOfOne,
   noDevices,
   type PublicStore,
   type ReadPoint,
@@ -15,9 +17,12 @@ import {
   SnapshotLeases,
   type StoreSpace,
   type StoreStatus,
+  type StoreWatches,
   StreamSource,
   type ValueStat,
   WaitingCursor,
+  Watches,
+  type WatchSince,
   type WriteOperation,
 } from '../shard/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
@@ -52,11 +57,14 @@ export class RemoteStore implements PublicStore {
     timers: nodeTimers(),
     secondsMax: 0,
   });
+  readonly watches: StoreWatches;
+  #isOpen = true;
   #nextSnapshot = 1;
   #blobs: BlobsAnswer;
 
   /** `blobs` as they are now. */
-  constructor(caller: Caller, blobs: BlobsAnswer) {
+  constructor(caller: Caller, blobs: BlobsAnswer, storeId: string | null = null) {
+    this.watches = { storeId, open: (range, since) => this.#watch(range, since) };
     this.#caller = caller;
     this.#blobs = blobs;
     this.#reads = new RemoteReads(caller, 0);
@@ -242,14 +250,20 @@ export class RemoteStore implements PublicStore {
     return this.#reads.changes(range);
   }
 
-  versionIn(range: KeyRange, snapshot?: number): Promise<number> {
-    const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
-    const version = held?.version ?? this.changes(range).then((feed) => feed.version);
-    version.catch(() => undefined); // The watch gets it when it is read.
-    return version;
+  /** Each watch reads on its own, because the owner chooses the shard by the range of a call. */
+  #watch(range: KeyRange, since?: WatchSince): ChangeStream {
+    const feed = () => this.changes(range);
+    const versionAt = async (snapshot?: number): Promise<number> => {
+      const held = snapshot === undefined ? undefined : this.#snapshots.get(snapshot);
+      return held?.version ?? (await feed()).version;
+    };
+    const { storeId } = this.watches;
+    const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, feed, versionAt });
+    return new Watches(logs, () => this.#isOpen).open(range, since);
   }
 
   async close(): Promise<void> {
+    this.#isOpen = false;
     await this.#caller.written();
     this.#caller.close();
   }

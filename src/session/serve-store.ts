@@ -81,8 +81,8 @@ const questions: {
     port: FramePort,
   ) => Promise<StoreQuestions[Name]['answer']>;
 } = {
-  greet: async (_store, _, port) => {
-    return { version: packageVersion(), process: process.pid, ...greetCaller(port) };
+  greet: async ({ watches: { storeId } }, _, port) => {
+    return { version: packageVersion(), process: process.pid, storeId, ...greetCaller(port) };
   },
   rest: (_, { ms }, port) => restCaller(port, ms),
   status: async (store) => store.status(),

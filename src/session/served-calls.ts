@@ -10,7 +10,6 @@ import {
   jsonBody,
   type Resource,
   Resources,
-  varintOrNull,
 } from '../frames/index.js';
 import {
   LeasedCursor,
@@ -22,7 +21,6 @@ import {
 } from '../shard/index.js';
 import type { StoreCursor } from '../state/index.js';
 import {
-  changePage,
   methods,
   readKeys,
   readOperations,
@@ -34,7 +32,7 @@ import {
 import { ServedCursor } from './served-cursor.js';
 import type { ServedShard } from './served-shard.js';
 import { ServedTransaction } from './served-transaction.js';
-import { Followed } from './served-watch.js';
+import { watchHandlers } from './served-watch.js';
 import { answerSpace } from './space-calls.js';
 
 export interface ServedCallsDeps {
@@ -62,7 +60,8 @@ export class ServedCalls {
   }
 
   get handlers(): Handlers {
-    return { ...this.#reads, ...this.#watches, ...this.#transactions };
+    const watches = watchHandlers((body) => this.#shard(body), this.resources);
+    return { ...this.#reads, ...watches, ...this.#transactions };
   }
 
   readonly #reads: Handlers = {
@@ -94,39 +93,6 @@ export class ServedCalls {
       const cursor = this.resources.get(body.varint(), ServedCursor);
       const count = body.varint();
       return cursor.next(count, body.left === 0 ? null : Buffer.from(body.blob()));
-    },
-  };
-
-  readonly #watches: Handlers = {
-    [methods.version]: async (body) => {
-      const feed = await this.#shard(body).changes(readRange(body));
-      return bodyOf((answer) => answer.varint(feed.version));
-    },
-    [methods.changes]: async (body) => {
-      const shard = this.#shard(body);
-      const range = readRange(body);
-      const place = { after: body.varint(), position: varintOrNull.read(body) };
-      const page = await (await shard.changes(range)).read(place, range);
-      return bodyOf((answer) => changePage.write(answer, page), page.memory.length + 256);
-    },
-    [methods.areGone]: async (body) => {
-      const shard = this.#shard(body);
-      const range = readRange(body);
-      const keys = readKeys(body).map((key) => Buffer.from(key));
-      const areGone = await (await shard.changes(range)).areGone(keys);
-      return Uint8Array.from(areGone, Number);
-    },
-    [methods.follow]: async (body) => {
-      const shard = this.#shard(body);
-      const number = body.varint();
-      const version = body.varint();
-      const followed = this.resources.add(number, new Followed());
-      const range = readRange(body);
-      try {
-        await followed.until(await shard.changes(range), version);
-      } finally {
-        this.resources.close(number);
-      }
     },
   };
 

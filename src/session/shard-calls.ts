@@ -22,7 +22,14 @@ import { changePage, entries, methods, readRange, writeRange } from './calls.js'
 
 export type ShardCalls = Pick<
   ShardService,
-  'attachSession' | 'mark' | 'confirm' | 'clear' | 'unnamedValues' | 'repairValues'
+  | 'attachSession'
+  | 'mark'
+  | 'confirm'
+  | 'clear'
+  | 'unnamedValues'
+  | 'repairValues'
+  | 'history'
+  | 'origin'
 >;
 
 const keys = listOf(bytes);
@@ -46,6 +53,7 @@ const repairStep: Codec<RepairStep> = {
   },
 };
 
+const keyRange: Codec<KeyRange> = { write: writeRange, read: readRange };
 const sessionPlace = fields({ client: varint, newest: varint });
 const repairPlace = fields({ after: varint, value: varint, stripes: varint });
 
@@ -60,6 +68,8 @@ const shardCalls: CallTable<ShardCalls> = {
     gives: allOf(varint),
   },
   repairValues: { method: methods.repairValues, takes: [repairStep, repairPlace], gives: json() },
+  history: { method: methods.history, takes: [varint, keyRange], gives: changePage },
+  origin: { method: methods.origin, takes: [], gives: varintOrNull },
 };
 
 const slotPage = fields({ upTo: orNull(bytes), entries });

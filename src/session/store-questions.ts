@@ -11,6 +11,8 @@ export interface Greeting {
   readonly isCommand: boolean;
   /** How long that process has run. */
   readonly ageMs: number;
+  /** See StoreWatches; earlier releases leave it out. */
+  readonly storeId?: string | null;
 }
 
 export interface BlobsAnswer {

@@ -1,30 +1,44 @@
-/** The store as a watch reads it. */
+/** The log of one shard, as watches read it. */
 import type { KeyRange } from '../state/index.js';
+import type { KeySpan } from '../transaction/index.js';
 import type { ChangePage } from './change-page.js';
 
-/** Where a watch continues: after a version, at the position that the previous page returned. */
+/** Where a read continues: after a version, at the position that the previous page returned. */
 export interface ChangePlace {
   readonly after: number;
   readonly position: number | null;
 }
 
 export interface ChangeFeed {
-  /** The newest committed version. */
+  /** The newest committed version; behind a connection, the one when the feed was opened. */
   readonly version: number;
   /** Commands of the range, in the order of the log. Throws THEMIS_REVISION_COMPACTED. */
   read(place: ChangePlace, range: KeyRange): Promise<ChangePage>;
   /** Which of the keys have no value now. */
   areGone(keys: readonly Uint8Array[]): Promise<boolean[]>;
-  /** Calls the listener at every commit until the returned function is called. */
-  follow(listener: () => void): () => void;
-  /** Keeps the process alive until the returned function is called. */
-  hold(): () => void;
+  follow(): ChangeFollower;
 }
 
-/** One shard of a watched store. Shards have numbers that stay; a store with one log is shard 0. */
-export interface WatchedShard {
-  readonly shard: number;
-  changes(): Promise<ChangeFeed>;
-  /** The newest version in its log, or that of a snapshot; null while it is unknown. */
-  versionAt(snapshot?: number): number | null | Promise<number | null>;
+/** Follows the end of a log, for a set of spans. Writes of other keys do not wake it. */
+export interface ChangeFollower {
+  /**
+   * Changes the spans, and waits for a command that writes in one. An empty page reports the
+   * progress of the log; the first page comes at once. One call at a time.
+   */
+  next(edit: SpanEdit): Promise<FollowedPage>;
+  /** Makes a pending `next` resolve. */
+  wake(): void;
+  close(): void;
+}
+
+/** The caller numbers its spans. */
+export interface SpanEdit {
+  readonly removed: number[];
+  readonly added: { readonly number: number; readonly span: KeySpan }[];
+}
+
+export interface FollowedPage {
+  /** The page begins after this version: the end of the previous one, unless the follower lagged. */
+  readonly after: number;
+  readonly page: ChangePage;
 }

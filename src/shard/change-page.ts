@@ -7,6 +7,7 @@ import {
   commandHeaderBytes,
   commandOperations,
   type KeyRange,
+  lapsedCount,
   nextOperation,
   operationHeaderBytes,
   operationKeyBytes,
@@ -33,22 +34,25 @@ export type LoggedChange =
   /** A put whose value lies on devices. */
   | { readonly kind: 'large'; readonly key: Uint8Array }
   | { readonly kind: 'delete'; readonly key: Uint8Array }
-  /** Deletes an expired value; has no effect where the value was replaced. */
-  | { readonly kind: 'expire'; readonly key: Uint8Array };
+  /** Deletes an expired value. Unless it is certain, the value may have been replaced before. */
+  | { readonly kind: 'expire'; readonly key: Uint8Array; readonly isCertain: boolean };
+
+/** Selects keys by a range, or by their names. */
+export type KeyFilter = KeyRange | ((name: string) => boolean);
 
 /** A page is full at this many bytes. */
 const pageBytes = 1 << 20;
 
 export class ChangePageBuilder {
-  readonly #range: KeyRange;
+  readonly #filter: KeyFilter;
   readonly #parts: Uint8Array[] = [];
   readonly #commands: { version: number; end: number }[] = [];
   #bytes = 0;
   #upTo: number;
 
   /** For the commands after `after`. */
-  constructor(range: KeyRange, after: number) {
-    this.#range = range;
+  constructor(filter: KeyFilter, after: number) {
+    this.#filter = filter;
     this.#upTo = after;
   }
 
@@ -66,7 +70,7 @@ export class ChangePageBuilder {
     if (version !== this.#upTo + 1) throw changesGone(this.#upTo, version - 1);
     this.#upTo = version;
     if (isOfTerritory(command)) return;
-    if (changesIn(command, this.#range).next().done === true) return;
+    if (changesIn(command, this.#filter).next().done === true) return;
     this.#parts.push(Uint8Array.from(command));
     this.#bytes += command.length;
     this.#commands.push({ version, end: this.#bytes });
@@ -88,29 +92,30 @@ export class ChangePageBuilder {
   }
 }
 
-/** Changes in a range, grouped by command. */
-export function* commitsOf(
-  { memory, commands }: ChangePage,
-  range: KeyRange,
-): Generator<{ readonly version: number; readonly changes: readonly LoggedChange[] }> {
+/** The changes of a page, grouped by command. */
+export function* commitsOf({
+  memory,
+  commands,
+}: ChangePage): Generator<{ readonly version: number; readonly changes: readonly LoggedChange[] }> {
   let start = 0;
   for (const { version, end } of commands) {
-    yield { version, changes: [...changesIn(memory.subarray(start, end), range)] };
+    yield { version, changes: [...changesIn(memory.subarray(start, end))] };
     start = end;
   }
 }
 
-/** Changes of one command in a range. */
-function* changesIn(
+/** The changes of one command. */
+export function* changesIn(
   command: Uint8Array,
-  range: KeyRange,
+  filter?: KeyFilter,
 ): Generator<LoggedChange, void, undefined> {
-  const count = commandOperations(command, 0);
-  let at = commandHeaderBytes;
+  const lapsed = lapsedCount(command);
+  const count = lapsed ?? commandOperations(command, 0);
+  let at = lapsed === null ? commandHeaderBytes : nextOperation(command, commandHeaderBytes);
   for (let i = 0; i < count; i++, at = nextOperation(command, at)) {
     const keyAt = at + operationHeaderBytes;
     const key = command.subarray(keyAt, keyAt + operationKeyBytes(command, at));
-    if (!isInRange(nameOf(key), range)) continue;
+    if (filter !== undefined && !passes(nameOf(key), filter)) continue;
     switch (operationKind(command, at)) {
       case operationKinds.put:
         yield { kind: 'put', key, value: operationValue(command, at) };
@@ -119,7 +124,7 @@ function* changesIn(
         yield { kind: 'large', key };
         break;
       case operationKinds.expire:
-        yield { kind: 'expire', key };
+        yield { kind: 'expire', key, isCertain: lapsed !== null };
         break;
       default:
         yield { kind: 'delete', key };
@@ -127,11 +132,15 @@ function* changesIn(
   }
 }
 
+function passes(name: string, filter: KeyFilter): boolean {
+  return typeof filter === 'function' ? filter(name) : isInRange(name, filter);
+}
+
 /**
  * Whether the command records or deletes slots that were given away; their keys still exist at the
  * new owner.
  */
-function isOfTerritory(command: Uint8Array): boolean {
+export function isOfTerritory(command: Uint8Array): boolean {
   if (commandOperations(command, 0) === 0) return false;
   const keyAt = commandHeaderBytes + operationHeaderBytes;
   const keyBytes = operationKeyBytes(command, commandHeaderBytes);

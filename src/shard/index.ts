@@ -5,14 +5,23 @@
 
 export type { BlobSource } from './blob-source.js';
 export { caveatsOf } from './caveats.js';
-export type { ChangeFeed, ChangePlace, WatchedShard } from './change-feed.js';
+export type {
+  ChangeFeed,
+  ChangeFollower,
+  ChangePlace,
+  FollowedPage,
+  SpanEdit,
+} from './change-feed.js';
 export {
   type ChangePage,
   ChangePageBuilder,
   changesGone,
+  changesIn,
   commitsOf,
+  isOfTerritory,
   type LoggedChange,
 } from './change-page.js';
+export type { ChangeStream, RawCommit } from './change-stream.js';
 export { foreignCause } from './foreign-cause.js';
 export type {
   FragmentNode,
@@ -58,6 +67,7 @@ export {
   SnapshotLease,
   SnapshotLeases,
 } from './snapshot-leases.js';
+export { SpanIndex } from './span-index.js';
 export type {
   DeviceStatus,
   GroupStatus,
@@ -72,6 +82,7 @@ export type {
 export { HoldingCursor, WaitingCursor } from './store-cursor.js';
 export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
 export { type PutStreamOptions, StreamSource } from './stream-source.js';
+export type { RawChange } from './subscription.js';
 export {
   checkTtl,
   expiryOf,
@@ -83,7 +94,9 @@ export {
 } from './time-to-live.js';
 export type { ValueChunks, ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
-export { isSplit, positionOf, shardSplit, type Versions, versionsOf } from './watch-position.js';
+export { positionInvalid, shardSplit, type Versions, versionsOf } from './watch-position.js';
+export { logsOfOne, type StartVersions, throughOutages, type WatchedLogs } from './watched-logs.js';
+export { type StoreWatches, Watches, type WatchSince } from './watches.js';
 export {
   checkedBytes,
   checkKey,

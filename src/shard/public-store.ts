@@ -5,11 +5,12 @@ import type { SagaMeter } from '../saga/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import type { BlobSource } from './blob-source.js';
-import type { ChangeFeed, WatchedShard } from './change-feed.js';
+import type { ChangeFeed } from './change-feed.js';
 import type { SnapshotLeases } from './snapshot-leases.js';
 import type { Health, StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { StreamSource } from './stream-source.js';
+import type { StoreWatches } from './watches.js';
 import type { WriteOperation } from './write-operation.js';
 
 /** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
@@ -42,11 +43,9 @@ export interface PublicStore {
   releaseSnapshot(snapshot: number): void;
   /** Takes a checkpoint of the state, which shortens the log. */
   takeSnapshot(): Promise<void>;
+  /** The log that has the keys of a range. Throws THEMIS_ACROSS_SHARDS where several have. */
   changes(range: KeyRange): Promise<ChangeFeed>;
-  /** The newest version in the log of a range, or that of a snapshot; null while it is unknown. */
-  versionIn(range: KeyRange, snapshot?: number): number | null | Promise<number | null>;
-  /** See WatchedStore. */
-  watchedShards?(range: KeyRange): readonly WatchedShard[];
+  readonly watches: StoreWatches;
   readonly blobs: BlobSource;
   readonly space: StoreSpace;
   /** Of the snapshots, iterators and streams that callers have open. */

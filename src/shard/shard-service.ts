@@ -154,6 +154,10 @@ export interface ShardService {
   repairValues(step: RepairStep, at: RepairPlace): Promise<RepairStepReport>;
   readonly space: StoreSpace;
   changes(range: KeyRange): Promise<ChangeFeed>;
+  /** Committed commands of a range after a version, whether or not this replica leads. */
+  history(after: number, range: KeyRange): Promise<ChangePage>;
+  /** The version at which the shard took over its keys; null unless it came from a split. */
+  origin(): Promise<number | null>;
   /** Its part in transactions over several shards. */
   readonly commits: ShardCommits;
   /** For calls of any generation. */

@@ -5,9 +5,15 @@
  *
  * The leader reads the due keys and proposes `expire` commands. Every replica applies them alike: a
  * value that still has that expiry is deleted as by a user, and the key leaves the list.
+ *
+ * For watches, the leader also logs which of them take effect. Those come first, after a header: an
+ * `expire` of `lapsedKey` whose time is their count plus 1. Applying the header changes nothing.
  */
 import type { Kernel } from '../kernel/index.js';
 import {
+  commandHeaderBytes,
+  commandOperations,
+  isExpiryCommand,
   operationBytes,
   operationExpiry,
   operationHeaderBytes,
@@ -17,6 +23,7 @@ import {
 } from './command.js';
 import type { KeyValueBatch, KeyValueStore } from './key-value-store.js';
 import type { OperationGroup } from './operation-group.js';
+import { lapsedKey } from './reserved-keys.js';
 import { type Expiry, expiryKey, expiryOfKey, expiryRange, toStoredKey } from './state-key.js';
 import { checkCurrent, corrupt, currentExpiry } from './state-record.js';
 
@@ -46,6 +53,35 @@ export async function earliestExpiries(
   }
 }
 
+/** Whether each value still has its expiry. Throws THEMIS_STATE_CORRUPT. */
+export async function haveExpiries(
+  store: KeyValueStore,
+  kernel: Kernel,
+  due: readonly Expiry[],
+): Promise<boolean[]> {
+  const records = await store.getMany(due.map(({ key }) => toStoredKey(key)));
+  return due.map(({ key, expiresMs }, at) => {
+    const record = records[at];
+    if (record === undefined) return false;
+    checkCurrent(kernel, key, record);
+    return currentExpiry(record) === expiresMs;
+  });
+}
+
+export function lapsedHeader(count: number): Expiry {
+  return { key: lapsedKey, expiresMs: count + 1 };
+}
+
+/** How many expiries of a command take effect; null for a command without that header. */
+export function lapsedCount(command: Uint8Array): number | null {
+  if (!isExpiryCommand(command, 0)) return null;
+  const keyAt = commandHeaderBytes + operationHeaderBytes;
+  const key = command.subarray(keyAt, keyAt + operationKeyBytes(command, commandHeaderBytes));
+  if (Buffer.compare(key, lapsedKey) !== 0) return null;
+  const count = operationExpiry(command, commandHeaderBytes) - 1;
+  return Math.min(count, commandOperations(command, 0) - 1);
+}
+
 /**
  * Replaces a group of `expire` operations by deletes of the values that still have their expiry.
  * Everything before the group must be in the store.
@@ -57,14 +93,9 @@ export async function resolveExpiries(
   batch: KeyValueBatch,
 ): Promise<void> {
   const due = Array.from({ length: group.size }, (_, at) => expiryIn(group, at));
-  const records = await store.getMany(due.map(({ key }) => toStoredKey(key)));
-  const ended = due.filter(({ key, expiresMs }, at) => {
-    batch.delete(expiryKey(expiresMs, key));
-    const record = records[at];
-    if (record === undefined) return false;
-    checkCurrent(kernel, key, record);
-    return currentExpiry(record) === expiresMs;
-  });
+  const areCurrent = await haveExpiries(store, kernel, due);
+  for (const { key, expiresMs } of due) batch.delete(expiryKey(expiresMs, key));
+  const ended = due.filter((_, at) => areCurrent[at]);
   const bytes = ended.reduce((sum, { key }) => sum + operationBytes(key.length, 0), 0);
   const memory = new Uint8Array(bytes);
   group.clear();

@@ -36,7 +36,7 @@ export {
   writeExpiringOperation,
   writeOperation,
 } from './command.js';
-export { earliestExpiries } from './expiry-list.js';
+export { earliestExpiries, haveExpiries, lapsedCount, lapsedHeader } from './expiry-list.js';
 export type {
   KeyRange,
   KeyValueIterator,

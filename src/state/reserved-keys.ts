@@ -17,6 +17,9 @@ export const territoryKey: Uint8Array = Buffer.concat([
   Buffer.from('territory'),
 ]);
 
+/** The first key of a command of expiries that says which of them take effect; it has no value. */
+export const lapsedKey: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lapsed')]);
+
 /** Prefix of the records of sagas. */
 export const sagaKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('saga/')]);
 

@@ -291,6 +291,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const store = new Store({
     ...parts,
     backend,
+    storeId: Buffer.from(recovered.setting.identity.clusterId).toString('hex'),
     confirm: async () => undefined,
     readChanges: createChangeReader(opening, recovered),
     committer,

@@ -14,6 +14,8 @@ import type { Observation } from './observation.js';
 import type { ReadChanges } from './store-changes.js';
 
 export interface StoreDeps {
+  /** Of the store or cluster, hexadecimal. */
+  readonly storeId: string;
   readonly log: ReplicatedLog;
   readonly pending: PendingIndex;
   readonly reader: StateReader;

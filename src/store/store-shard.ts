@@ -161,8 +161,8 @@ export class StoreShard implements TransactionShard {
     await this.whenCommitted(proposedIndex);
     const feed = await this.#store.changes(range);
     try {
-      const { commands } = await feed.read({ after: version, position: null }, range);
-      return commands.length > 0;
+      const { commands, upTo } = await feed.read({ after: version, position: null }, range);
+      return commands.length > 0 || upTo < proposedIndex;
     } catch (error) {
       if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return true;
       throw error;

@@ -19,6 +19,7 @@ import type {
   ValueStat,
   WriteOperation,
 } from '../shard/index.js';
+import { logsOfOne, Watches } from '../shard/index.js';
 import {
   BlobReference,
   type HasExpired,
@@ -41,8 +42,8 @@ export class Store {
   readonly #deps: StoreDeps;
   readonly #committer: Committer;
   readonly #count: EngineMetrics['operations'];
-  readonly #followers = new Set<(index: number) => void>();
-  readonly #changes: StoreChanges;
+  readonly feed: StoreChanges;
+  readonly watches: Watches;
   readonly #versions: VersionReads;
   /** The store as transactions read and write it. */
   transactionShard: StoreShard;
@@ -59,7 +60,16 @@ export class Store {
     this.sagaMeter = deps.metrics.sagas;
     this.leases = deps.leases;
     this.#versions = new VersionReads(deps);
-    this.#changes = new StoreChanges(this, deps);
+    this.feed = new StoreChanges(deps);
+    this.watches = new Watches(
+      logsOfOne({
+        storeId: deps.storeId,
+        timers: deps.backend.timers,
+        hold: () => deps.backend.hold(),
+        feed: async () => this.feed,
+        versionAt: (snapshot) => snapshot ?? this.committedIndex,
+      }),
+    );
     this.transactionShard = new StoreShard(this, deps);
     const shards: TransactionShards = {
       shardOf: () => 0,
@@ -71,10 +81,10 @@ export class Store {
     this.transactions = new TransactionRunner({ ...deps.backend, shards, conflicted });
     deps.log.listener = {
       committed: (index, position) => {
+        this.feed.committed(index, position);
         deps.state.commit(position, index);
         this.#committer.committed(index);
         deps.checkpoint.committed();
-        for (const listener of this.#followers) listener(index);
       },
       failed: (error) => this.#fail(error),
     };
@@ -132,12 +142,7 @@ export class Store {
 
   /** Changes of this store, in log order. */
   async changes(_range: KeyRange): Promise<ChangeFeed> {
-    return this.#changes;
-  }
-
-  /** The newest version in the log, or that of a snapshot. */
-  versionIn(_range: KeyRange, snapshot = this.committedIndex): number | null {
-    return snapshot;
+    return this.feed;
   }
 
   /** The version that reads see by default. */
@@ -148,14 +153,6 @@ export class Store {
   /** See ReplicatedLog.ballot. */
   get ballot(): number {
     return this.#deps.log.ballot;
-  }
-
-  /** Calls the listener after each commit, until the returned function is called. */
-  follow(listener: (index: number) => void): () => void {
-    this.#followers.add(listener);
-    return () => {
-      this.#followers.delete(listener);
-    };
   }
 
   /**
@@ -325,10 +322,10 @@ export class Store {
   async close(): Promise<void> {
     const { writer, blobs, checkpoint, expiries, state, endLog, shutDown } = this.#deps;
     expiries.stop();
+    this.watches.close();
+    this.feed.close();
     this.transactions.close();
     await state.stopWaiting();
-    // Waiters for a commit retry at another replica.
-    for (const listener of this.#followers) listener(this.committedIndex);
     await writer.close();
     await blobs.close();
     this.#committer.close();

@@ -39,10 +39,7 @@ export function unchangingStore(
     acquireSnapshot: () => store.acquireSnapshot(),
     releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
     changes: (range) => store.changes(range),
-    versionIn: (...read) => store.versionIn(...read),
-    ...(store.watchedShards !== undefined && {
-      watchedShards: store.watchedShards.bind(store),
-    }),
+    watches: store.watches,
     blobs: store.blobs,
     space: store.space,
     leases: store.leases,

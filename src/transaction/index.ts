@@ -31,7 +31,16 @@ export {
 export type { ProtocolName } from './common/cross-shard-commit.js';
 export { type CommittingShard, isRefused } from './common/cross-shard-commit.js';
 export { KeyLocks } from './common/key-locks.js';
-export { isInRange, type KeySpan, keyOf, keySpan, nameOf, rangeOf } from './common/key-span.js';
+export {
+  isInRange,
+  joined,
+  type KeySpan,
+  keyOf,
+  keySpan,
+  nameOf,
+  rangeOf,
+  spanOf,
+} from './common/key-span.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { recordKeys } from './common/record.js';
 export {

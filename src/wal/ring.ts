@@ -102,6 +102,19 @@ export class RingReader {
     const length = this.#words[(this.offsetOf(position) + recordOffsets.length) / 4] as number;
     return (position + ((recordHeaderBytes + length + 7) >>> 3)) >>> 0;
   }
+
+  /** Views of the payloads of the records from one position to the end of a later record. */
+  payloadsBetween(from: number, to: number): Uint8Array[] {
+    const payloads: Uint8Array[] = [];
+    for (let position = from; position !== to; position = this.next(position)) {
+      position = this.settle(position);
+      const offset = this.offsetOf(position);
+      const length = this.#words[(offset + recordOffsets.length) / 4] as number;
+      const start = offset + recordHeaderBytes;
+      payloads.push(this.memory.subarray(start, start + length));
+    }
+    return payloads;
+  }
 }
 
 /**

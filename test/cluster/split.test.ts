@@ -5,10 +5,8 @@ import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
 import { Deferred } from '../../src/cluster/deferred.js';
-import { feedsOf } from '../../src/engine/open-watch.js';
-import { Watch } from '../../src/engine/watch.js';
 import { NodeEngine } from '../../src/node/index.js';
-import { versionsOf } from '../../src/shard/watch-position.js';
+import type { ChangeStream } from '../../src/shard/index.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
@@ -64,19 +62,7 @@ test('no write is lost and none doubled while every shard is split', async () =>
     const adding = Array.from({ length: 32 }, async () => {
       while (!isOver) await client.put(bytes(`added ${added++}`), bytes('1'));
     });
-    for (const shard of [1, 2]) {
-      // Refused until the slots of the one before have moved.
-      for (let isBegun = false; !isBegun; ) {
-        isBegun = await world.change({ kind: 'split', shard }).then(
-          () => true,
-          (error: unknown) => {
-            assert.is(codeOf(error), 'THEMIS_CONFIG_INVALID');
-            return false;
-          },
-        );
-      }
-      await world.until(() => shardsOf(world) === 2 + shard);
-    }
+    for (const shard of [1, 2]) await split(world, shard);
     isOver = true;
     await Promise.all([...counted, ...adding]);
     const all = await countsIn(client, undefined, { gte: bytes('added'), lt: bytes('addee') });
@@ -88,48 +74,92 @@ test('no write is lost and none doubled while every shard is split', async () =>
   }
 });
 
-test('a snapshot outlives a split; a watch ends, and its position leads nowhere', async () => {
+async function split(world: NodeWorld, shard: number): Promise<void> {
+  const before = shardsOf(world);
+  // Refused until the slots of the one before have moved.
+  for (let isBegun = false; !isBegun; ) {
+    isBegun = await world.change({ kind: 'split', shard }).then(
+      () => true,
+      (error: unknown) => {
+        assert.is(codeOf(error), 'THEMIS_CONFIG_INVALID');
+        return false;
+      },
+    );
+  }
+  await world.until(() => shardsOf(world) > before);
+}
+
+/** Each key must count up from its value in `counts`. Returns the positions on the way. */
+async function countUp(watch: ChangeStream, counts: Map<string, number>, isEnd: () => boolean) {
+  const places: { position: string; counts: Map<string, number> }[] = [];
+  while (!isEnd()) {
+    const { changes, position } = must(await watch.next(), 'the watch goes on');
+    for (const change of changes) {
+      const [key, value] = [String(change.key), change.type === 'put' && String(change.value)];
+      assert.is(value, `${(counts.get(key) ?? -1) + 1}`, `${key} at ${position}`);
+      counts.set(key, Number(value));
+    }
+    places.push({ position, counts: new Map(counts) });
+  }
+  watch.close();
+  return places;
+}
+
+test('snapshots, watches and their positions outlive splits', async () => {
   const world = new NodeWorld(1);
   try {
     await world.startAll([1], { shards: 1 });
-    const client = await clientOf(world);
-    const keys = Array.from({ length: 2_000 }, (_, at) => `count${at}`);
-    const watched = async () => {
-      const versions = client.watchedShards({}).map(async (one) => {
-        return [one.shard, (await one.versionAt()) ?? 0] as const;
-      });
-      const since = new Map(await Promise.all(versions));
-      return new Watch<string, string>({
-        feeds: () => feedsOf(client.watchedShards({})),
-        range: {},
-        since,
-        decodeKey: String,
-        decodeValue: String,
-        attach: () => () => undefined,
-      });
+    const [client, stale] = [await clientOf(world), await clientOf(world)];
+    const keys = Array.from({ length: 16 }, (_, at) => `count{${at}}`);
+    const put = (key: string, count: number) => client.put(bytes(key), bytes(`${count}`));
+    const ranges = [{}, ...keys.map((key) => ({ gte: bytes(key), lte: bytes(key) }))];
+    const watches = ranges.map((range) => client.watches.open(range));
+    const [live, seen] = [client.watches.open({}), new Map<string, number>()];
+    let last = Number.POSITIVE_INFINITY;
+    const areLast = (counts: Map<string, number>, wanted = keys) => {
+      return () => wanted.every((key) => counts.get(key) === last);
     };
-    const watch = await watched();
-    const first = watch.next();
-    await client.write(keys.map((key) => ({ type: 'put', key: bytes(key), value: bytes('0') })));
-    const position = (await first).value?.position ?? '';
+    const followed = countUp(live, seen, areLast(seen));
+    await Promise.all(keys.map((key) => put(key, 0)));
     const snapshot = client.acquireSnapshot();
-    const next = watch.next().then(() => 'none', codeOf);
-    await world.change({ kind: 'split', shard: 1 });
-    assert.is(await next, 'THEMIS_REVISION_COMPACTED');
-    await Promise.all(keys.map((key) => client.put(bytes(key), bytes('1'))));
-    assert.equal(new Set((await countsIn(client)).values()), new Set([1]));
+    await countsIn(client, snapshot);
+    let newest = 0;
+    const writers = keys.map(async (key) => {
+      for (let count = 1; count <= last; count++) {
+        newest = Math.max(newest, count);
+        await put(key, count);
+      }
+    });
+    for (const shard of [1, 2, 1]) await split(world, shard);
+    last = newest + 2;
+    await Promise.all(writers);
+    const places = await followed;
+
     const before = await countsIn(client, snapshot);
     assert.equal([before.size, ...new Set(before.values())], [keys.length, 0]);
+    await countUp(client.watches.open({}, { snapshot }), before, areLast(before));
     client.releaseSnapshot(snapshot);
-    const shards = client.watchedShards({}).map(({ shard }) => shard);
-    assert.is(shards.length, 2);
-    assert.throws(() => versionsOf(position, shards), /was split since/);
-    const again = await watched();
-    const newest = again.next();
-    await client.put(bytes('k'), bytes('2'));
-    assert.equal((await newest).value?.changes, [{ type: 'put', key: 'k', value: '2' }]);
-    await again.close();
-    await client.close();
+    // These were opened before the splits, and are read only now.
+    for (const [at, watch] of watches.entries()) {
+      const counts = new Map<string, number>();
+      await countUp(watch, counts, areLast(counts, at === 0 ? keys : keys.slice(at - 1, at)));
+    }
+    // This client still has the first slot map.
+    const fresh = stale.watches.open({});
+    await stale.put(bytes('new'), bytes('0'));
+    assert.equal(
+      (await fresh.next())?.changes.map(({ key }) => String(key)),
+      ['new'],
+    );
+    fresh.close();
+    const range = { lt: bytes('new') };
+    const shardsIn = (at: number) => places[at]?.position.split(',').length;
+    for (const { position, counts } of places.filter(
+      (_, at) => shardsIn(at) !== shardsIn(at + 1),
+    )) {
+      await countUp(stale.watches.open(range, { position }), counts, areLast(counts));
+    }
+    await Promise.all([client.close(), stale.close()]);
   } finally {
     await world.close();
   }

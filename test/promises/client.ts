@@ -8,7 +8,6 @@ import { changing, connected, type Form } from './forms.js';
 import { Nodes } from './nodes.js';
 import {
   all,
-  begun,
   beside,
   type Check,
   codeOf,
@@ -43,7 +42,7 @@ async function clientOf(
 
 /** Counts up every key during the work: no put fails, and a watch gets each of them once. */
 async function countDuring({ db, keys, range }: Trial, work: () => Promise<void>): Promise<void> {
-  const feed = await begun(db, () => db.watch(range));
+  const feed = db.watch(range);
   const [written, seen] = [new Map<string, number>(), new Map<string, number>()];
   const writers = keys.map((key) => async () => {
     const count = (written.get(key) ?? 0) + 1;

@@ -6,18 +6,7 @@ import { readFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Kind, kinds, openBy } from './forms.js';
-import {
-  begun,
-  codeOf,
-  fill,
-  KiB,
-  MiB,
-  outcome,
-  type Topic,
-  type Trial,
-  take,
-  until,
-} from './trial.js';
+import { codeOf, fill, KiB, MiB, outcome, type Topic, type Trial, take, until } from './trial.js';
 
 export function readDoc(name: string): string {
   return readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
@@ -69,7 +58,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     });
   },
   'Longest value in the log, and in a change of a watch': async ({ db, keys: [a] }) => {
-    const watch = await begun(db, () => db.watch({ gte: a, lte: a }));
+    const watch = db.watch({ gte: a, lte: a });
     const isInLog = async (bytes: number): Promise<boolean> => {
       await db.put(a, 'x'.repeat(bytes));
       const isInChange = (await take(watch, 1))[0]?.changes[0]?.value !== undefined;
@@ -83,7 +72,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
   },
   // Also shows that the keys of a trial lie in four shards.
   'Commits of a watch for one batch or transaction': async ({ db, keys, range }) => {
-    const watch = await begun(db, () => db.watch(range));
+    const watch = db.watch(range);
     await fill(db, keys);
     const { length } = await take(watch, keys.length);
     return { 1: 'one', [keys.length]: 'one a shard' }[length] ?? `${length}`;

@@ -4,7 +4,6 @@ import * as assert from 'uvu/assert';
 import type { Themis } from '../../src/index.js';
 import {
   all,
-  begun,
   chunks,
   del,
   hourMs,
@@ -67,7 +66,7 @@ export const expiry: Topic = {
   },
 
   'an expired value is none for conditions': async ({ db, keys: [a] }) => {
-    const feed = await begun(db, () => db.watch({ gte: a, lte: a }));
+    const feed = db.watch({ gte: a, lte: a });
     const expired = await putBrief(db, a);
     const ifVersion = (await take(feed, 1))[0]?.version;
     await expired();
@@ -79,7 +78,7 @@ export const expiry: Topic = {
   'the last write of a key decides, and a watch gets the deletion': async ({ db, keys, range }) => {
     const [a, b, c, d] = keys;
     await db.put(c, 'v', { ttlMs: hourMs });
-    const feed = await begun(db, () => db.watch(range));
+    const feed = db.watch(range);
     const brief = { ttlMs: 300 };
     await all([
       db.put(a, 'v', brief),
@@ -99,10 +98,7 @@ export const expiry: Topic = {
   },
 
   'a watch that catches up gets an expiry where it happened': async ({ db, keys: [a], range }) => {
-    const [live, behind] = [
-      await begun(db, () => db.watch(range)),
-      await begun(db, () => db.watch(range)),
-    ];
+    const [live, behind] = [db.watch(range), db.watch(range)];
     await putBrief(db, a);
     await take(live, 2);
     await db.put(a, 'again');

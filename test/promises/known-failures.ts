@@ -16,18 +16,9 @@ const conditions = ['ifAbsent', 'ifVersion', 'an ifVersion of 0'] as const;
 const lifetimes = ['ttlMs', 'expiresMs', 'a negative ttlMs'] as const;
 const encodings = ['keyEncoding', 'valueEncoding'] as const;
 
-/**
- * The failure of the slow consumer can end any watch of a client on a busy machine, so a check runs
- * again after this code. Remove it with that entry.
- */
-export const idleClientCode = 'THEMIS_CLOSED';
-
 export const knownFailures: readonly KnownFailure[] = [
   {
-    promises: [
-      'watch: a watch begins at its call',
-      'reads: an iterator does not show writes after its call',
-    ],
+    promises: ['reads: an iterator does not show writes after its call'],
     forms: clustered,
     wrong: 'Called during a change of leader, it begins at a later version.',
     isRace: true,
@@ -216,21 +207,6 @@ export const knownFailures: readonly KnownFailure[] = [
     forms: connected,
     wrong: 'The watch repeats the parts of the batch that their shards logged after the snapshot.',
     isRace: true,
-  },
-  {
-    promises: ['watch: a slow consumer misses nothing'],
-    forms: ['connect'],
-    wrong: 'The watch ends with THEMIS_CLOSED when its client was idle.',
-  },
-  {
-    promises: ['watch: a watch outlasts an outage'],
-    forms: ['connect'],
-    wrong: 'The watch ends with THEMIS_UNAVAILABLE.',
-  },
-  {
-    promises: ['expiry: a watch that catches up gets an expiry where it happened'],
-    forms: everywhere,
-    wrong: 'The deletion is left out if the key has a value again.',
   },
   {
     promises: ['backup: it keeps sagas, finished or not'],

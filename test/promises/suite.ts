@@ -10,7 +10,7 @@ import type { Themis, ThemisSnapshot } from '../../src/index.js';
 import { meantIn } from './differences.js';
 import { changing, type Form, LeaderChanges, openBy, Site } from './forms.js';
 import { spreadKeys } from './keys.js';
-import { idleClientCode, knownFailures } from './known-failures.js';
+import { knownFailures } from './known-failures.js';
 import { promises } from './topics.js';
 import { type Check, codeOf, type Trial } from './trial.js';
 
@@ -92,7 +92,6 @@ async function failureOf(
     meant('Snapshot or iterator whose leader changes'),
     meant('Commit whose leader changes'),
   ];
-  if (site.nodes !== null && check.isSlow !== true) excused.push(idleClientCode);
   for (let run = 1; ; run++) {
     try {
       // A check that takes longer than the pause between two moves gets fewer with each run.
@@ -103,7 +102,7 @@ async function failureOf(
     } catch (error) {
       if (run === runsMax || !excused.includes(codeOf(error))) return error as Error;
       if (filter !== undefined) console.log(`again after ${textOf(error as Error)}`);
-      // Reads go on during a transfer of leadership, while a new watch is refused until its end.
+      // Reads go on during a transfer of leadership, while a new snapshot is refused until its end.
       await Promise.allSettled([site.db.hasMany([...spreadKeys('')]), setTimeout(100 * run)]);
     }
   }

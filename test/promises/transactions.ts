@@ -5,7 +5,6 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { clustered, openBy, steady } from './forms.js';
 import {
   all,
-  begun,
   type Check,
   del,
   failure,
@@ -364,7 +363,7 @@ export const transactions: Topic = {
   'keys with the same part in braces lie in one shard': marked(
     { forms: clustered },
     async ({ db, range, keys }) => {
-      const watch = await begun(db, () => db.watch(range));
+      const watch = db.watch(range);
       await fill(
         db,
         keys.map((key) => `${key}{tag}`),

@@ -3,7 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, ThemisSnapshot } from '../../src/index.js';
 import type { Form, Site } from './forms.js';
-import { type Keys, spreadKeys } from './keys.js';
+import type { Keys } from './keys.js';
 import type { LateClient } from './nodes.js';
 
 export interface Trial {
@@ -165,18 +165,6 @@ export async function* chunks<T>(...parts: readonly (T | Error)[]): AsyncGenerat
     if (part instanceof Error) throw part;
     yield part;
   }
-}
-
-/** Opens a watch while every shard has a leader; otherwise it may begin at a later commit. */
-export async function begun<T>(db: Themis, watch: () => T): Promise<T> {
-  const findLeaders = () => db.hasMany([...spreadKeys('')]);
-  await findLeaders();
-  // This throws a code that makes the check run again if a leader has just left.
-  const snapshot = db.snapshot();
-  const feed = watch();
-  await snapshot.close();
-  await findLeaders();
-  return feed;
 }
 
 /** The next commits of a watch, as many as have `count` changes. */

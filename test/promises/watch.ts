@@ -7,7 +7,6 @@ import { openBy } from './forms.js';
 import { Nodes } from './nodes.js';
 import {
   all,
-  begun,
   beside,
   del,
   failure,
@@ -53,7 +52,7 @@ export const watch: Topic = {
   }) => {
     const [a, b] = [`${prefix}{tag}a`, `${prefix}{tag}b`];
     await db.put(a, 'before the watch');
-    const feed = await begun(db, () => db.watch(range));
+    const feed = db.watch(range);
     await db.put(a, '1');
     await db.batch([put(b, '2'), del(a)]);
     await db.transaction((tx) => tx.batch([put(a, '3'), put(b, '4')]));
@@ -78,7 +77,8 @@ export const watch: Topic = {
     another,
   }) => {
     const other = await another();
-    const feed = await begun(other, () => other.watch(range));
+    const feed = other.watch(range);
+    await feed.started();
     const values = numbered('', 15);
     const writers = keys.map(async (key) => {
       for (const value of values) await db.put(key, value);
@@ -99,7 +99,7 @@ export const watch: Topic = {
     keys,
     range,
   }) => {
-    const feed = await begun(db, () => db.watch(range));
+    const feed = db.watch(range);
     for (const protocol of protocols) {
       await db.transaction((tx) => tx.batch(keys.map((key) => put(key, protocol))), { protocol });
       await refused(
@@ -120,10 +120,7 @@ export const watch: Topic = {
 
   'bounds select keys, and commits without one are left out': async ({ db, keys }) => {
     const [a, b, c, d] = keys;
-    const feeds = [
-      await begun(db, () => db.watch({ gt: a, lt: d })),
-      await begun(db, () => db.watch({ gte: b, lte: c })),
-    ];
+    const feeds = [db.watch({ gt: a, lt: d }), db.watch({ gte: b, lte: c })];
     await fill(db, [a, d]);
     await fill(db, keys);
     for (const feed of feeds) {
@@ -138,7 +135,7 @@ export const watch: Topic = {
       keyEncoding: 'json',
       valueEncoding: 'json',
     });
-    const feed = await begun(db, () => db.watch({ sublevel, gt: 1 }));
+    const feed = db.watch({ sublevel, gt: 1 });
     await sublevel.put(1, { n: 1 });
     await db.sublevel(`${prefix}2`).put('2', 'of a neighbour');
     await sublevel.put(2, { n: 2 });
@@ -155,7 +152,7 @@ export const watch: Topic = {
     prefix,
     range,
   }) => {
-    const feed = await begun(db, () => db.watch(range));
+    const feed = db.watch(range);
     const keys = numbered(prefix, 12);
     for (const key of keys) await db.put(key, 'v');
     const commits = await take(feed, keys.length);
@@ -220,17 +217,13 @@ export const watch: Topic = {
   },
 
   'a large value comes as undefined': async ({ db, keys: [a], range }) => {
-    const feed = await begun(db, () => db.watch(range));
+    const feed = db.watch(range);
     await db.put(a, large);
     assert.equal(changesOf(await take(feed, 1)), [{ type: 'put', key: a, value: undefined }]);
   },
 
   'break, close and the close of the database end it': async ({ db, site, keys: [a], range }) => {
-    const [left, closed, open] = [
-      await begun(db, () => db.watch(range)),
-      await begun(db, () => db.watch(range)),
-      await begun(db, () => db.watch(range)),
-    ];
+    const [left, closed, open] = [db.watch(range), db.watch(range), db.watch(range)];
     await db.put(a, 'v');
     for await (const _ of left) break;
     await all([take(closed, 1), take(open, 1)]);
@@ -258,7 +251,7 @@ export const watch: Topic = {
 
   'changes are kept beyond a snapshot of the state': async ({ db, prefix }) => {
     const [key, filler] = [`${prefix}{tag}`, numbered(`${prefix}{tag}:`, 20)];
-    const feed = await begun(db, () => db.watch({ gte: key, lte: key }));
+    const feed = db.watch({ gte: key, lte: key });
     await db.put(key, 'first');
     const [first] = await take(feed, 1);
     for (let round = 0; round < 8; round++) await fill(db, filler, 'x'.repeat(50 * KiB));
@@ -287,7 +280,7 @@ export const watch: Topic = {
     { forms: ['connect'], isSlow: true },
     async ({ another, prefix, range }) => {
       const [db, keys] = [await another(), numbered(prefix, 16)];
-      const feed = await begun(db, () => db.watch(range));
+      const feed = db.watch(range);
       await db.keys(range).all();
       for (const key of keys) await db.put(key, 'v');
       const first = await take(feed, 1);

@@ -1,48 +1,35 @@
-/** Positions of watches as text, and what is none. */
+/** Positions of watches as text, and text that is none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { codeOf } from '../../src/base/index.js';
 import { positionOf, versionsOf } from '../../src/shard/watch-position.js';
 
-const rows: [position: string, shards: number[], versions: [number, number][] | null][] = [
-  ['52', [0], [[0, 52]]],
-  ['52', [3], [[3, 52]]],
-  [
-    '1:52,2:17',
-    [1, 2],
-    [
-      [1, 52],
-      [2, 17],
-    ],
-  ],
-  ['2:17,1:52', [2], [[2, 17]]],
-  ['1:52', [1, 2], null],
-  ['52', [1, 2], null],
-  ['', [0], null],
-  ['-1', [0], null],
-  ['1.5', [0], null],
-  ['9007199254740993', [0], null],
-  ['1:52,', [1], null],
-  ['1:52,3', [1], null],
-  ['1:52,x', [1], null],
+const [storeId, otherId] = ['000000001267'.padEnd(32, 'f'), 'f'.repeat(32)];
+
+const rows: [position: string, versions: Record<number, number> | null][] = [
+  ['52', { 0: 52 }],
+  ['2:17,1:52', { 1: 52, 2: 17 }],
+  ['1:52,999999999:4711', { 1: 52 }],
+  ...['', '-1', '1.5', '9007199254740993', '1:52,', '1:52,3', '1:52,x', '999999999:4711'].map(
+    (text): [string, null] => [text, null],
+  ),
 ];
 
-test('a position has the versions of the shards that are asked for', () => {
-  for (const [position, shards, versions] of rows) {
-    const found = versionsOf(position, shards);
-    assert.equal(found && [...found], versions, position);
+test('a position has versions of shards, with or without the tag of its store', () => {
+  for (const [position, versions] of rows) {
+    const found = versionsOf(position, storeId);
+    assert.equal(found && Object.fromEntries(found), versions, position);
   }
 });
 
-test('what is made of versions is read back', () => {
-  for (const versions of [
-    new Map([[0, 7]]),
-    new Map([
-      [1, 7],
-      [12, 0],
-    ]),
-  ]) {
-    assert.equal(versionsOf(positionOf(versions), [...versions.keys()]), versions);
-  }
+test('a position is read back by its store, and refused by another', () => {
+  const versions = new Map([[1, 7]]).set(65_548, 0);
+  const position = positionOf(versions, otherId);
+  assert.equal(versionsOf(position, otherId), versions);
+  assert.throws(
+    () => versionsOf(position, storeId),
+    (error: unknown) => codeOf(error) === 'THEMIS_POSITION_FOREIGN',
+  );
 });
 
 test.run();

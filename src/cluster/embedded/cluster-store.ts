@@ -19,6 +19,8 @@ export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;
   readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel'>;
   readonly cluster: Cluster;
+  /** Hexadecimal. */
+  readonly clusterId: string;
   /** Constant: only clusters of separate processes split shards. */
   readonly slots: SlotMap;
   readonly leases: SnapshotLeases;
@@ -45,6 +47,7 @@ export class ClusterStore extends RoutedStore {
       hold: () => backend.hold(),
       services: (shard) => cluster.servicesOf(shard),
       source: { slots, refresh: async () => undefined },
+      clusterId: deps.clusterId,
       leases,
       sagaMeter,
       conflicted,

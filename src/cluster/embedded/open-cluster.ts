@@ -72,6 +72,7 @@ async function openAll(
     options,
     backend,
     cluster,
+    clusterId: manifest.clusterId,
     slots: SlotMap.initial(cluster.numbers.slice(1)),
     leases,
     sagaMeter,

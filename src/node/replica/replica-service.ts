@@ -5,6 +5,7 @@ import { limits } from '../../config/index.js';
 import { shardNumber } from '../../metadata/index.js';
 import {
   type ChangeFeed,
+  type ChangePage,
   HoldingCursor,
   nothingRepaired,
   notLeader,
@@ -202,8 +203,32 @@ export class ReplicaService implements ShardService {
     };
   }
 
-  async changes(range: KeyRange): Promise<ChangeFeed> {
-    return this.#owning().store.changes(range);
+  async changes(): Promise<ChangeFeed> {
+    const replica = this.#owning();
+    const { feed } = replica.store;
+    const owned = async <T>(work: () => Promise<T>): Promise<T> => {
+      if (this.#owning() !== replica) throw notLeader(this.#host.leader);
+      return this.#atLeader(work);
+    };
+    return {
+      version: feed.version,
+      read: (place, range) => owned(() => feed.read(place, range)),
+      areGone: (keys) => owned(() => feed.areGone(keys)),
+      follow: () => {
+        const follower = feed.follow();
+        return { ...follower, next: (edit) => owned(() => follower.next(edit)) };
+      },
+    };
+  }
+
+  async history(after: number, range: KeyRange): Promise<ChangePage> {
+    const { replica } = this.#host;
+    if (replica?.isReadable !== true) throw lagging(this.#host.leader);
+    return replica.store.feed.read({ after, position: null }, range);
+  }
+
+  async origin(): Promise<number | null> {
+    return this.#owning().territory.origin;
   }
 
   transactionShard(): TransactionShard {

@@ -7,6 +7,7 @@ import {
   type Backend,
   type Checkpoint,
   type Committer,
+  type ComputeTarget,
   type EngineMetrics,
   type ExpirySweeper,
   type Observation,
@@ -24,6 +25,7 @@ import type { ShardTerritory } from './shard-territory.js';
 interface ReplicaStoreDeps {
   readonly backend: Backend;
   readonly group: number;
+  readonly setting: ComputeTarget;
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly metrics: EngineMetrics;
@@ -64,6 +66,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
   });
   return new Store({
     backend,
+    storeId: Buffer.from(deps.setting.identity.clusterId).toString('hex'),
     confirm,
     readChanges: async (place, range, upTo) => {
       const replica = must(node.replica(group), 'a node that serves has its replicas');

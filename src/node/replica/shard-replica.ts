@@ -23,6 +23,7 @@ import {
   BlobCatalog,
   type Checkpoint,
   type Committer,
+  type ComputeTarget,
   createExpiringCommitter,
   type EngineMetrics,
   type ExpirySweeper,
@@ -46,6 +47,7 @@ import { WriteSessions } from './write-sessions.js';
 export interface ShardReplicaDeps {
   readonly backend: Backend;
   readonly group: number;
+  readonly setting: ComputeTarget;
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly metrics: EngineMetrics;
@@ -107,6 +109,7 @@ export class ShardReplica {
       state: state.client,
       store: state.store,
       pending: this.#pending,
+      owns: (key) => this.territory.owns(key),
       commandBytesMax,
       rejected: (error) => {
         metrics.countFailure(error);
@@ -268,6 +271,7 @@ export class ShardReplica {
     const firstUnproposed = this.log.leadershipLost();
     this.#pending.dropAbove(this.log.committedIndex);
     this.#committer.leadershipLost(firstUnproposed);
+    this.store.feed.wakeAll();
   }
 
   /** Resolves when all local proposals have settled. */

@@ -59,6 +59,19 @@ export class ShardTerritory {
     return this.#current.generation;
   }
 
+  /** False for the copies of a split: at the former owner, and at the new one before its origin. */
+  owns(key: Uint8Array): boolean {
+    const territory = this.#current;
+    // A new shard receives copies in its first generation, and never serves in that one.
+    if (territory.lost.length === 0) return territory.generation !== 1;
+    return !territory.hides(this.#slotOf(key), Number.MAX_SAFE_INTEGER);
+  }
+
+  /** See Territory. */
+  get origin(): number | null {
+    return this.#current.origin;
+  }
+
   /** Reads the record that earlier leaders have committed. */
   async load(): Promise<void> {
     this.#current = await this.#read();
@@ -134,7 +147,9 @@ export class ShardTerritory {
   async #read(): Promise<Territory> {
     const { reader, log } = this.#deps;
     const record = await reader.get(territoryKey, log.committedIndex);
-    return record instanceof Buffer ? Territory.decode(record) : Territory.whole;
+    if (!(record instanceof Buffer)) return Territory.whole;
+    const [version = 0] = await reader.newestVersions([territoryKey]);
+    return Territory.decode(record, version);
   }
 
   /** Ends the page early at its byte limit. */

@@ -7,9 +7,12 @@
  *        4     4  generation of the shard (metadata/shard-number.ts)
  *        8  16*n  runs of slots: first (4), last (4), index of the entry (8)
  *
- * Integers are little-endian.
+ * Integers are little-endian. A shard that came from a split has no run at first, and the version
+ * of this record is its origin. With its own first split it adds a run of the slot `limits.slots`,
+ * which no key has, whose index is the origin.
  */
 import { readU64, ThemisError, viewOf, writeU64 } from '../../base/index.js';
+import { limits } from '../../config/index.js';
 
 export interface LostRun {
   readonly first: number;
@@ -23,17 +26,20 @@ const headerBytes = 8;
 const runBytes = 16;
 
 export class Territory {
-  static readonly whole = new Territory(0, []);
+  static readonly whole = new Territory(0, [], null);
   readonly generation: number;
   readonly lost: readonly LostRun[];
+  /** The version at which the shard took over its keys; null unless it came from a split. */
+  readonly origin: number | null;
 
-  private constructor(generation: number, lost: readonly LostRun[]) {
+  private constructor(generation: number, lost: readonly LostRun[], origin: number | null) {
+    this.origin = origin;
     this.generation = generation;
     this.lost = lost;
   }
 
-  /** Throws THEMIS_STATE_CORRUPT or THEMIS_FORMAT_NEWER. */
-  static decode(bytes: Uint8Array): Territory {
+  /** `version`: of the record. Throws THEMIS_STATE_CORRUPT or THEMIS_FORMAT_NEWER. */
+  static decode(bytes: Uint8Array, version: number): Territory {
     const view = viewOf(bytes);
     const runs = (bytes.length - headerBytes) / runBytes;
     const written = runs < 0 ? 0 : view.getUint32(0, true);
@@ -45,12 +51,14 @@ export class Territory {
       const message = `The record of a shard's slots is malformed (${bytes.length} bytes).`;
       throw new ThemisError('THEMIS_STATE_CORRUPT', message);
     }
-    const lost = Array.from({ length: runs }, (_, at): LostRun => {
+    const all = Array.from({ length: runs }, (_, at): LostRun => {
       const from = headerBytes + at * runBytes;
       const [first, last] = [view.getUint32(from, true), view.getUint32(from + 4, true)];
       return { first, last, index: readU64(view, from + 8) };
     });
-    return new Territory(view.getUint32(4, true), lost);
+    const lost = all.filter(({ first }) => first < limits.slots);
+    const origin = runs === 0 ? version : all.find(({ first }) => first === limits.slots)?.index;
+    return new Territory(view.getUint32(4, true), lost, origin ?? null);
   }
 
   /** The next generation, without these slots from this entry on. */
@@ -61,15 +69,20 @@ export class Territory {
       if (run?.last === slot - 1) runs[runs.length - 1] = { ...run, last: slot };
       else runs.push({ first: slot, last: slot, index });
     }
-    return new Territory(generation, [...this.lost, ...runs]);
+    const lost = [...this.lost, ...runs];
+    return new Territory(generation, lost, lost.length === 0 ? index : this.origin);
   }
 
   encode(): Uint8Array {
-    const bytes = new Uint8Array(headerBytes + this.lost.length * runBytes);
+    const runs = [...this.lost];
+    if (runs.length > 0 && this.origin !== null) {
+      runs.push({ first: limits.slots, last: limits.slots, index: this.origin });
+    }
+    const bytes = new Uint8Array(headerBytes + runs.length * runBytes);
     const view = viewOf(bytes);
     view.setUint32(0, format, true);
     view.setUint32(4, this.generation, true);
-    for (const [at, { first, last, index }] of this.lost.entries()) {
+    for (const [at, { first, last, index }] of runs.entries()) {
       const from = headerBytes + at * runBytes;
       view.setUint32(from, first, true);
       view.setUint32(from + 4, last, true);

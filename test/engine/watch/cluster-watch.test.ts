@@ -2,62 +2,57 @@
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import { feedsOf } from '../../../src/engine/open-watch.js';
-import { Watch } from '../../../src/engine/watch.js';
 import { holdProcess } from '../../../src/io/index.js';
-import { type Versions, versionsOf } from '../../../src/shard/watch-position.js';
-import type { KeyRange } from '../../../src/state/index.js';
+import type { ChangeStream } from '../../../src/shard/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
 const release = holdProcess();
 test.after(release);
 
-const versionsAt = (position: string, shards: readonly number[]): Versions => {
-  return must(versionsOf(position, shards), 'the position has all shards');
-};
+const leaderNode = (store: ClusterStore) => store.cluster.leaderOf(1)?.node.self.node ?? 1;
 
-function watched(store: ClusterStore, range: KeyRange, since: Versions = new Map()) {
-  return new Watch<string, string>({
-    feeds: () => feedsOf(store.watchedShards(range)),
-    range,
-    since,
-    decodeKey: String,
-    decodeValue: String,
-    attach: () => () => undefined,
-  });
+async function nextValue(watch: ChangeStream): Promise<string> {
+  const changes = (await watch.next())?.changes ?? [];
+  return changes.map((change) => (change.type === 'put' ? change.value : 'deleted')).join();
 }
 
 test('each commit comes once and in order while leaders change and one is lost', async () => {
   const disk = newDisk();
   let store = await openOnDisk(disk, clusterOptions());
-  const watch = watched(store, {});
-  const first = watch.next();
-  const leaderNode = () => store.cluster.leaderOf(1)?.node.self.node ?? 1;
-  const found: string[] = [];
-  let since = '';
+  const watch = store.watches.open({});
+  let position: string | undefined;
   for (let i = 0; i < 60; i++) {
+    const next = nextValue(watch);
+    if (i === 20) await store.cluster.transfer(1, (leaderNode(store) % 3) + 1);
+    if (i === 40) await store.cluster.stopNode(leaderNode(store));
     await store.put(bytes('k'), bytes(`${i}`));
-    if (i === 20) await store.cluster.transfer(1, (leaderNode() % 3) + 1);
-    if (i === 40) await store.cluster.stopNode(leaderNode());
-    const { value } = await (i === 0 ? first : watch.next());
-    for (const change of value?.changes ?? []) {
-      found.push(change.type === 'put' ? (change.value ?? '') : 'deleted');
-    }
-    if (i === 29) since = value?.position ?? '';
+    assert.is(await next, `${i}`);
+    if (i === 29) position = watch.position;
   }
-  const expected = Array.from({ length: 60 }, (_, i) => `${i}`);
-  assert.equal(found, expected);
-  await watch.close();
   await store.close();
+  assert.is(await watch.next(), null);
   store = await openOnDisk(disk, clusterOptions());
-  const again: string[] = [];
-  for await (const { changes } of watched(store, {}, versionsAt(since, [1]))) {
-    again.push(...changes.map((change) => (change.type === 'put' ? (change.value ?? '') : '')));
-    if (again.length === 30) break;
+  const again = store.watches.open({}, { position });
+  for (let i = 30; i < 60; i++) assert.is(await nextValue(again), `${i}`, 'also after a restart');
+  await store.close();
+});
+
+test('a watch that is opened without a leader begins between the writes around it', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions());
+  await store.put(bytes('k'), bytes('before'));
+  await store.cluster.stopNode(leaderNode(store));
+  // The session is the first to get the next leader, and the watch's question comes late.
+  const earlier = store.put(bytes('other'), bytes('v'));
+  for (const service of store.cluster.servicesOf(1)) {
+    const changes = service.changes.bind(service);
+    service.changes = (range) => earlier.then(() => changes(range));
   }
-  assert.equal(again, expected.slice(30), 'also after a restart');
+  const watch = store.watches.open({ gte: bytes('k'), lte: bytes('k') });
+  assert.is(watch.position, undefined);
+  await Promise.all(['first', 'second'].map((value) => store.put(bytes('k'), bytes(value))));
+  await store.put(bytes('k'), bytes('third'));
+  assert.equal([await nextValue(watch), await nextValue(watch)], ['first', 'second']);
   await store.close();
 });
 

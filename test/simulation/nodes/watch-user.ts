@@ -1,13 +1,10 @@
 /**
  * Counts in one key, and watches it: each number that was acknowledged comes, none comes twice.
- * After an error the watch goes on behind the last commit that it had, as users do it.
+ * No fault may end the watch. After a restart of its process it continues at its position.
  */
 import { codeOf, messageOf } from '../../../src/base/index.js';
-import { feedsOf } from '../../../src/engine/open-watch.js';
-import { Watch } from '../../../src/engine/watch.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';
-import { versionsOf } from '../../../src/shard/watch-position.js';
 import { isDoubt, isRefusal } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 
@@ -91,31 +88,20 @@ export class WatchUser {
   }
 
   async #watch(store: RoutedStore, goesOn: () => boolean): Promise<void> {
-    const shards = store.watchedShards(range);
-    const since =
-      versionsOf(
-        this.#position ?? '',
-        shards.map(({ shard }) => shard),
-      ) ?? new Map();
-    const watch = new Watch<string, string>({
-      feeds: () => feedsOf(shards),
-      range,
-      since,
-      decodeKey: String,
-      decodeValue: String,
-      attach: () => () => undefined,
-    });
+    const watch = store.watches.open(range, { position: this.#position ?? undefined });
     try {
       while (goesOn()) {
-        const { value: commit } = await watch.next();
-        if (!goesOn() || commit === undefined) return;
-        for (const { value } of commit.changes) this.#saw(Number(value));
+        const commit = await watch.next();
+        if (!goesOn() || commit === null) return;
+        for (const one of commit.changes) this.#saw(Number(one.type === 'put' && `${one.value}`));
         this.#position = commit.position;
       }
     } catch (error) {
       if (!goesOn()) return;
       if (codeOf(error) === 'THEMIS_REVISION_COMPACTED') this.#position = null;
-      else this.#mustBePassing(error);
+      else this.#deps.fail(new Error(`watch: it ended with ${codeOf(error)}: ${messageOf(error)}`));
+    } finally {
+      watch.close();
     }
   }
 
@@ -135,7 +121,7 @@ export class WatchUser {
   #mustBePassing(error: unknown): void {
     const code = codeOf(error) ?? '';
     if (isRefusal(code) || isDoubt(code)) return;
-    const message = `error: a watch or its writer was told ${code}: ${messageOf(error)}`;
+    const message = `error: the writer of a watch was told ${code}: ${messageOf(error)}`;
     this.#deps.fail(code === '' ? error : new Error(message));
   }
 }

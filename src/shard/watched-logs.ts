@@ -1,0 +1,85 @@
+/** The logs of a store as its watches see them, and the retries of calls to them. */
+import { type ErrorCode, isThemisError } from '../base/index.js';
+import { pause, type Timers } from '../io/index.js';
+import type { KeyRange } from '../state/index.js';
+import type { ChangeFeed } from './change-feed.js';
+import { soleShard, type Versions } from './watch-position.js';
+
+/** A shard's number changes when it is split; calls accept any number that it has had. */
+export interface WatchedLogs {
+  /** Of the store or cluster, hexadecimal; null where it is unknown. */
+  readonly storeId: string | null;
+  readonly timers: Timers;
+  /** Keeps the process alive until the returned function is called. */
+  hold(): () => void;
+  /** Changes whenever the result of `shardsOf` may have changed. */
+  readonly mapVersion: number;
+  /** The shards that own keys of the range. */
+  shardsOf(range: KeyRange): readonly number[];
+  /** The shard that this one was split from, if it was; null where it certainly was not. */
+  parentOf(shard: number): number | null;
+  /** The version at which a shard took over its keys; null unless it came from a split. */
+  originOf(shard: number): Promise<number | null>;
+  feedOf(shard: number): Promise<ChangeFeed>;
+  /** A version with all writes that were acknowledged before the call. */
+  newestOf(shard: number): Promise<number>;
+  /**
+   * The versions of a snapshot, or else versions before all writes that are called later. Retries
+   * while `isWanted`.
+   */
+  start(range: KeyRange, snapshot: number | undefined, isWanted: () => boolean): StartVersions;
+}
+
+export type StartVersions = Versions | Promise<Versions>;
+
+export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'hold'> {
+  feed(): Promise<ChangeFeed>;
+  /** The newest version, or that of a snapshot. */
+  versionAt(snapshot?: number): number | Promise<number>;
+}
+
+export function logsOfOne({ feed, versionAt, ...others }: OneLog): WatchedLogs {
+  const versionsOf = (version: number): Versions => new Map([[soleShard, version]]);
+  return {
+    ...others,
+    mapVersion: 0,
+    shardsOf: () => [soleShard],
+    parentOf: () => null,
+    originOf: async () => null,
+    feedOf: feed,
+    newestOf: async () => versionAt(),
+    start: (_, snapshot) => {
+      const version = versionAt(snapshot);
+      return typeof version === 'number' ? versionsOf(version) : version.then(versionsOf);
+    },
+  };
+}
+
+const transientCodes: ReadonlySet<ErrorCode> = new Set([
+  'THEMIS_UNAVAILABLE',
+  'THEMIS_NOT_LEADER',
+  'THEMIS_SLOT_MOVED',
+  'THEMIS_OVERLOADED',
+  'THEMIS_DEADLINE_EXCEEDED',
+  'THEMIS_RESOURCES_EXHAUSTED',
+] as const);
+
+/** Pause between attempts, in milliseconds. The search for a leader has its own backoff. */
+const retryMs = 20;
+
+/** Repeats a call through an outage of any length, for as long as its result is wanted. */
+export async function throughOutages<T>(
+  timers: Timers,
+  isWanted: () => boolean,
+  work: () => Promise<T>,
+): Promise<T> {
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isThemisError(error) || !transientCodes.has(error.code) || !isWanted()) throw error;
+      await pause(timers, Math.max(retryMs, error.hints.retryAfterMs ?? 0));
+      if (!isWanted()) throw error;
+    }
+  }
+}
