@@ -1,11 +1,10 @@
-/** The erasure suite: its program compiles, all operations run here and in Node and are read right. */
+/** The erasure suite without its program in C++; long-suites.ts compiles and runs that. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import {
   addonPeers,
-  compileKernels,
   loadCodec,
   parseFigure,
   runErasureSuite,
@@ -17,39 +16,16 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const folder = temporaryFolder();
 
-test('every operation gives rows for the kernels, and ratios', async () => {
-  const lines: string[] = [];
-  const { rows, notes } = await runErasureSuite({
-    ...{ folder, rounds: 1, sampleMs: 0.1, coldMiB: 16, workloads: [], withPeers: false },
-    progress: (line) => lines.push(line),
-  });
-  if (/^erasure skipped: /.test(notes[0] ?? '')) return;
-  const operations = [
-    ...['encode', 'decode', 'verify', 'checksums', 'tiers', 'threads'],
-    ...['packages', 'wasm', 'coders', 'addon', 'calls', 'workers'],
-  ];
-  assert.equal(
-    lines,
-    operations.map((operation) => `erasure: ${operation}`),
-  );
-  for (const operation of operations) {
-    const own = rows.filter((row) => row.workload.startsWith(operation));
-    assert.ok(
-      own.some((row) => row.contestant.startsWith('themis')),
-      operation,
-    );
-    for (const row of own) assert.ok(row.result.perSecond > 0, operation);
-  }
-  assert.ok(notes.some((note) => note.includes('geometric mean')));
-});
-
-test('without a compiler the suite says so and goes on', () => {
+test('without a compiler the suite says so, and measures in Node', async () => {
   const before = process.env['CXX'];
   process.env['CXX'] = path.join(folder, 'absent');
   try {
-    const compiled = compileKernels(folder);
-    assert.is(compiled.kind, 'skipped');
-    assert.match(compiled.kind === 'skipped' ? compiled.reason : '', 'no C++ compiler');
+    const { rows, notes } = await runErasureSuite({
+      ...{ folder, rounds: 1, sampleMs: 0.1, coldMiB: 16, workloads: ['calls'], withPeers: false },
+      progress: () => undefined,
+    });
+    assert.match(notes[0] ?? '', 'no C++ compiler');
+    assert.ok(rows.length > 0 && rows.every((row) => row.result.perSecond > 0));
   } finally {
     if (before === undefined) delete process.env['CXX'];
     else process.env['CXX'] = before;

@@ -1,4 +1,4 @@
-/** Every suite runs from its entry with tiny inputs and no peers. */
+/** Suites run from their entry with tiny inputs and no peers; long-suites.ts has the slow ones. */
 // real-time: node processes must elect leaders before their clients' deadlines
 import fs from 'node:fs';
 import path from 'node:path';
@@ -45,25 +45,6 @@ test('kv runs Themis in processes of its own', async () => {
   assert.ok(lines.length >= 2);
 });
 
-test('consensus runs one voter, three replicas, and three with one dead or slow', async () => {
-  const report = await runBench({ ...tiny, suite: 'consensus', writers: [8] });
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant]),
-    [
-      ['put', 'three replicas'],
-      ['put', 'one dead'],
-      ['put', 'one slow'],
-      ['put', 'one voter'],
-      ['durability', 'sync'],
-      ['durability', 'buffered'],
-    ],
-  );
-  for (const row of report.rows) assert.ok(row.result.operations > 0, row.contestant);
-  const checks = report.verdicts.map(({ check }) => check);
-  assert.ok(checks.some((check) => check.startsWith('one slow: p99')));
-  assert.ok(checks.some((check) => check.includes('20 idle groups')));
-});
-
 test('cost opens stores of Themis and of classic-level, and judges what they take', async () => {
   const report = await runBench({ ...tiny, suite: 'cost' });
   const workloads = ['create', 'reopen', 'processes', 'keep'];
@@ -91,30 +72,6 @@ test('rpc loads a server, alone and beside the library’s', async () => {
   assert.equal(measured, [...unary, ['session', 'themis']]);
 });
 
-test('cluster loads three nodes, and one beside a store of the client', async () => {
-  const report = await runBench({
-    ...tiny,
-    suite: 'cluster',
-    workload: ['put', 'one'],
-    seconds: 1,
-  });
-  const isThere = (name: string): boolean => !report.notes.some((note) => note.includes(name));
-  const contestants = [
-    'themis client',
-    ...(isThere('h2load') ? ['themis'] : []),
-    ...(isThere('h2load') && isThere('etcd-server') ? ['etcd'] : []),
-  ];
-  const puts = contestants.map((name) => ['put', name]);
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant]),
-    [...puts, ['one', 'one node'], ['one', 'embedded']],
-  );
-  for (const { contestant, result } of report.rows) assert.ok(result.operations > 0, contestant);
-  const table = renderReport(report).split('\n\n').slice(1).join('\n');
-  for (const line of table.split('\n')) assert.ok(line.length <= 80, line);
-  assert.match(table, /^Themis reaches \d of \d targets|^There was nothing/m);
-});
-
 test('cluster moves money between shards, and scans beside writers', async () => {
   const workload = ['transfer', 'mixed'];
   const report = await runBench({
@@ -137,62 +94,6 @@ test('cluster moves money between shards, and scans beside writers', async () =>
     report.verdicts.map(({ check }) => check),
     ['transfers, 4 in flight, against our puts'],
   );
-});
-
-test('cluster kills a leader, wants certificates, and runs YCSB', async () => {
-  const report = await runBench({
-    ...tiny,
-    suite: 'cluster',
-    workload: ['kill', 'secure', 'ycsb-e'],
-    seconds: 0.5,
-    keys: 200,
-  });
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant]),
-    [
-      ['secure', 'themis client'],
-      ['secure', 'handshakes'],
-      ['kill', 'themis client'],
-      ...(report.notes.some((note) => note.includes('etcd-server')) ? [] : [['kill', 'etcd']]),
-      ...['three nodes', 'one node', 'embedded'].map((name) => ['ycsb-e', name]),
-    ],
-  );
-  for (const { contestant, result } of report.rows) assert.ok(result.operations > 0, contestant);
-});
-
-test('recovery restarts on a log and on a cluster, in processes', async () => {
-  const report = await runBench({ ...tiny, suite: 'recovery', keys: 300 });
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant, row.result.operations]),
-    [
-      ['log', 'killed', 300],
-      ['log', 'state lost', 300],
-      ['cluster', 'killed', 300],
-      ['cluster', 'state lost', 300],
-    ],
-  );
-  const lost = report.notes.filter((note) => note.includes('state lost'));
-  assert.is(lost.length, 2);
-  assert.match(lost[0] ?? '', /300 records of the log .* 300 not applied/);
-});
-
-test('blob runs values on devices and plain files, in processes of their own', async () => {
-  const report = await runBench({
-    ...tiny,
-    suite: 'blob',
-    peers: ['all'],
-    workload: ['put-small', 'get-degraded'],
-  });
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant]),
-    [
-      ['put-small', 'themis blobs'],
-      ['put-small', 'plain files'],
-      ['get-degraded', 'themis blobs'],
-      ['get-degraded', 'plain files'],
-    ],
-  );
-  for (const row of report.rows) assert.ok(row.result.operations > 0, row.workload);
 });
 
 test('micro runs every entry of the registry', async () => {

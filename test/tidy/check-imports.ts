@@ -105,6 +105,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
     'test/run.ts',
+    'test/bench/long-suites.ts',
     'test/cluster.ts',
     'test/isolation/nodes/client-child.ts',
     'test/isolation/nodes/detours.ts',

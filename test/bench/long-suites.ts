@@ -1,0 +1,136 @@
+/** `npm run test:bench`: the benchmark suites that take long even with tiny inputs. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { runErasureSuite } from '../../bench/erasure/index.js';
+import { renderReport, runBench } from '../../bench/main.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+
+const dir = temporaryFolder();
+const tiny = { dir, quick: true, rounds: 1, seconds: 0.03, peers: ['none'] };
+
+test('consensus runs one voter, three replicas, and three with one dead or slow', async () => {
+  const report = await runBench({ ...tiny, suite: 'consensus', writers: [8] });
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    [
+      ['put', 'three replicas'],
+      ['put', 'one dead'],
+      ['put', 'one slow'],
+      ['put', 'one voter'],
+      ['durability', 'sync'],
+      ['durability', 'buffered'],
+    ],
+  );
+  for (const row of report.rows) assert.ok(row.result.operations > 0, row.contestant);
+  const checks = report.verdicts.map(({ check }) => check);
+  assert.ok(checks.some((check) => check.startsWith('one slow: p99')));
+  assert.ok(checks.some((check) => check.includes('20 idle groups')));
+});
+
+test('cluster loads three nodes, and one beside a store of the client', async () => {
+  const report = await runBench({
+    ...tiny,
+    suite: 'cluster',
+    workload: ['put', 'one'],
+    seconds: 1,
+  });
+  const isThere = (name: string): boolean => !report.notes.some((note) => note.includes(name));
+  const contestants = [
+    'themis client',
+    ...(isThere('h2load') ? ['themis'] : []),
+    ...(isThere('h2load') && isThere('etcd-server') ? ['etcd'] : []),
+  ];
+  const puts = contestants.map((name) => ['put', name]);
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    [...puts, ['one', 'one node'], ['one', 'embedded']],
+  );
+  for (const { contestant, result } of report.rows) assert.ok(result.operations > 0, contestant);
+  const table = renderReport(report).split('\n\n').slice(1).join('\n');
+  for (const line of table.split('\n')) assert.ok(line.length <= 80, line);
+  assert.match(table, /^Themis reaches \d of \d targets|^There was nothing/m);
+});
+
+test('cluster kills a leader, wants certificates, and runs YCSB', async () => {
+  const report = await runBench({
+    ...tiny,
+    suite: 'cluster',
+    workload: ['kill', 'secure', 'ycsb-e'],
+    seconds: 0.5,
+    keys: 200,
+  });
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    [
+      ['secure', 'themis client'],
+      ['secure', 'handshakes'],
+      ['kill', 'themis client'],
+      ...(report.notes.some((note) => note.includes('etcd-server')) ? [] : [['kill', 'etcd']]),
+      ...['three nodes', 'one node', 'embedded'].map((name) => ['ycsb-e', name]),
+    ],
+  );
+  for (const { contestant, result } of report.rows) assert.ok(result.operations > 0, contestant);
+});
+
+test('recovery restarts on a log and on a cluster, in processes', async () => {
+  const report = await runBench({ ...tiny, suite: 'recovery', keys: 300 });
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant, row.result.operations]),
+    [
+      ['log', 'killed', 300],
+      ['log', 'state lost', 300],
+      ['cluster', 'killed', 300],
+      ['cluster', 'state lost', 300],
+    ],
+  );
+  const lost = report.notes.filter((note) => note.includes('state lost'));
+  assert.is(lost.length, 2);
+  assert.match(lost[0] ?? '', /300 records of the log .* 300 not applied/);
+});
+
+test('blob runs values on devices and plain files, in processes of their own', async () => {
+  const report = await runBench({
+    ...tiny,
+    suite: 'blob',
+    peers: ['all'],
+    workload: ['put-small', 'get-degraded'],
+  });
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    [
+      ['put-small', 'themis blobs'],
+      ['put-small', 'plain files'],
+      ['get-degraded', 'themis blobs'],
+      ['get-degraded', 'plain files'],
+    ],
+  );
+  for (const row of report.rows) assert.ok(row.result.operations > 0, row.workload);
+});
+
+test('erasure: every operation gives rows for the kernels, and ratios', async () => {
+  const lines: string[] = [];
+  const { rows, notes } = await runErasureSuite({
+    ...{ folder: dir, rounds: 1, sampleMs: 0.1, coldMiB: 16, workloads: [], withPeers: false },
+    progress: (line) => lines.push(line),
+  });
+  if (/^erasure skipped: /.test(notes[0] ?? '')) return;
+  const operations = [
+    ...['encode', 'decode', 'verify', 'checksums', 'tiers', 'threads'],
+    ...['packages', 'wasm', 'coders', 'addon', 'calls', 'workers'],
+  ];
+  assert.equal(
+    lines,
+    operations.map((operation) => `erasure: ${operation}`),
+  );
+  for (const operation of operations) {
+    const own = rows.filter((row) => row.workload.startsWith(operation));
+    assert.ok(
+      own.some((row) => row.contestant.startsWith('themis')),
+      operation,
+    );
+    for (const row of own) assert.ok(row.result.perSecond > 0, operation);
+  }
+  assert.ok(notes.some((note) => note.includes('geometric mean')));
+});
+
+test.run();
