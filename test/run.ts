@@ -7,6 +7,10 @@
  * Every `*.test.js` below the root runs in a process of its own, two at a time, the ones that
  * took longest last time first. The last line of the output is the verdict and nothing else.
  *
+ * Most tests wait a part of their time, for timers, processes and the disk. With more than one job,
+ * one more lane uses that time for the files below `simulation/`, at the lowest priority: their
+ * time is virtual. The other lanes take the simulations that are left when they have nothing else.
+ *
  * A file that fails has failed, unless it has a line `// real-time: <cause>`: beside other tests a
  * machine can be too busy for elections and deadlines. Such a file runs once more, alone, when the
  * others are done, and that run decides. If it passes then, it is named as unsteady, with its cause
@@ -60,11 +64,13 @@ const secondRunsMax = 3;
 async function runAll(options: Options): Promise<Totals> {
   const times = loadTimes();
   const files = findTestFiles(options.root).filter((file) => file.name.includes(options.filter));
-  const queue = longestFirst(files, times);
+  const ordered = longestFirst(files, times);
+  const simulations = ordered.filter(({ name }) => name.startsWith('simulation/'));
+  const others = ordered.filter((file) => !simulations.includes(file));
   const totals = { passed: 0, failed: 0, skipped: 0 };
   const failing: FileResult[] = [];
-  const run = async (file: TestFile): Promise<FileResult> => {
-    const result = await runTestFile(file, options.limits);
+  const run = async (file: TestFile, isBackground = false): Promise<FileResult> => {
+    const result = await runTestFile(file, options.limits, isBackground);
     times.set(file.name, result.durationMs);
     console.log(summaryOf(result));
     if (isFailing(result)) console.log(outputOf(result));
@@ -76,14 +82,16 @@ async function runAll(options: Options): Promise<Totals> {
     totals.skipped += counts.skipped;
     for (const reason of counts.skips) console.log(reason);
   };
-  const lane = async (): Promise<void> => {
-    for (let file = queue.shift(); file !== undefined; file = queue.shift()) {
-      const result = await run(file);
+  const lane = async (isBackground: boolean): Promise<void> => {
+    const next = () => (isBackground ? undefined : others.shift()) ?? simulations.shift();
+    for (let file = next(); file !== undefined; file = next()) {
+      const result = await run(file, isBackground);
       if (isFailing(result) && file.realTime !== null) failing.push(result);
       else count(result);
     }
   };
-  await Promise.all(Array.from({ length: options.jobs }, lane));
+  const lanes = Array.from({ length: options.jobs }, () => lane(false));
+  await Promise.all(options.jobs > 1 ? [...lanes, lane(true)] : lanes);
   const isDecided = failing.length > secondRunsMax;
   for (const result of failing) count(isDecided ? result : await runAgain(result, run));
   saveTimes(times);

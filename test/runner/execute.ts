@@ -5,8 +5,16 @@
  * grandchild that keeps the descriptor open cannot hold up the runner.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import {
+  closeSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Counts, readCounts } from './counts.js';
 import type { TestFile } from './discover.js';
@@ -32,7 +40,14 @@ const inherited =
 
 const running = new Set<ChildProcess>();
 
-export async function runTestFile(file: TestFile, limits: RunLimits): Promise<FileResult> {
+/** A file in the background gets the processor only while others wait, so it may take longer. */
+const backgroundSlowdown = 3;
+
+export async function runTestFile(
+  file: TestFile,
+  limits: RunLimits,
+  isBackground: boolean,
+): Promise<FileResult> {
   const folder = mkdtempSync(join(tmpdir(), 'themis-run-'));
   const outputPath = join(folder, 'output');
   const descriptor = openSync(outputPath, 'w');
@@ -44,12 +59,14 @@ export async function runTestFile(file: TestFile, limits: RunLimits): Promise<Fi
   });
   closeSync(descriptor);
   running.add(child);
+  if (isBackground && child.pid !== undefined) lowerPriority(child.pid);
   let fault: string | null = null;
   const kill = (why: string): void => {
     fault ??= `${why}, killed`;
     killGroup(child);
   };
-  const { timeoutMs, teardownMs } = limits;
+  const { teardownMs } = limits;
+  const timeoutMs = limits.timeoutMs * (isBackground ? backgroundSlowdown : 1);
   const timer = setTimeout(() => kill(`no end after ${timeoutMs / 1000} s`), timeoutMs);
   const watch = watchTeardown(outputPath, teardownMs, () => {
     kill(`no end ${teardownMs / 1000} s after its last test`);
@@ -66,6 +83,17 @@ export async function runTestFile(file: TestFile, limits: RunLimits): Promise<Fi
   fault ??= faultOf(ending, counts);
   const failed = counts.failed + (fault === null ? 0 : 1);
   return { file, counts: { ...counts, failed }, durationMs, output, fault };
+}
+
+/** Linux may share the processor by sessions first (autogroup), and the child leads its own. */
+function lowerPriority(pid: number): void {
+  const lowest = constants.priority.PRIORITY_LOW;
+  try {
+    setPriority(pid, lowest);
+    writeFileSync(`/proc/${pid}/autogroup`, String(lowest), { flag: 'r+' });
+  } catch {
+    // No autogroups here, or the child has exited. Only the speed of other tests depends on it.
+  }
 }
 
 /** Calls `stuck` when the output says that all passed, and has not changed for so long. */

@@ -55,6 +55,17 @@ test('counts passes of several files and ends with the verdict alone', async () 
   assert.is(filtered.lines.at(-1), '1 passed, 0 failed');
 });
 
+test('simulations run beside the other files, at the lowest priority', async () => {
+  const priority = (wanted: string) =>
+    uvuFile(`import { getPriority } from 'node:os';
+      test('priority', () => { if (getPriority() !== ${wanted}) throw new Error('another one'); });`);
+  const usual = priority('getPriority(process.ppid)');
+  const files = { 'package.json': '{"type":"module"}', 'a.test.js': usual, 'b.test.js': usual };
+  const folder = write('background', files);
+  write('background/simulation', { 'c.test.js': priority('19') });
+  assert.is((await run(folder, '--jobs', '2')).lines.at(-1), '3 passed, 0 failed');
+});
+
 test('shows the whole output of a failing file and exits with 1', async () => {
   const folder = write('failing', {
     'package.json': '{"type":"module"}',
