@@ -2,18 +2,21 @@
 // real-time: node processes must elect leaders before their clients' deadlines
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
-import { killsBetweenTransfers, play, scenarios } from './node-scenarios.js';
+import { killsBetweenTransfers, play } from './node-scenarios.js';
 
-test('a leader is killed under load, and nothing is lost', async () => {
-  const scenario = must(scenarios['kill the leader of a shard'], 'it is in the table');
-  assert.ok((await play(scenario)) > 200);
-});
-
-for (const protocol of ['three-phase', 'percolator'] as const) {
-  test(`a client and a leader are killed between transfers under ${protocol}`, async () => {
-    await play(killsBetweenTransfers(protocol, [1]));
+test('clients and leaders are killed between puts and transfers, and nothing is lost', async () => {
+  const threePhase = killsBetweenTransfers('three-phase', [1]);
+  const percolator = killsBetweenTransfers('percolator', [2]);
+  // One cluster serves both: founding it takes as long as a scenario.
+  const writes = await play({
+    ...threePhase,
+    run: async (scene) => {
+      await threePhase.run(scene);
+      await scene.writers.more(200);
+      await percolator.run(scene);
+    },
   });
-}
+  assert.ok(writes > 200);
+});
 
 test.run();

@@ -1,9 +1,9 @@
-/** Runs the real program in a process of its own. */
+/** Runs the real program, as it is shipped, in a process of its own. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 
-export const program = fileURLToPath(new URL('../../../src/admin/cli/main.js', import.meta.url));
+export const program = fileURLToPath(new URL('../../../bundle/admin/cli/main.js', import.meta.url));
 
 export interface CliResult {
   readonly exit: number | null;
