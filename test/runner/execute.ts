@@ -16,6 +16,7 @@ import {
 } from 'node:fs';
 import { constants, setPriority, tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { codeOf } from '../../src/base/index.js';
 import { type Counts, readCounts } from './counts.js';
 import type { TestFile } from './discover.js';
 
@@ -91,8 +92,9 @@ function lowerPriority(pid: number): void {
   try {
     setPriority(pid, lowest);
     writeFileSync(`/proc/${pid}/autogroup`, String(lowest), { flag: 'r+' });
-  } catch {
+  } catch (error) {
     // No autogroups here, or the child has exited. Only the speed of other tests depends on it.
+    if (codeOf(error) === undefined) throw error;
   }
 }
 

@@ -58,7 +58,7 @@ test('counts passes of several files and ends with the verdict alone', async () 
 test('simulations run beside the other files, at the lowest priority', async () => {
   const priority = (wanted: string) =>
     uvuFile(`import { getPriority } from 'node:os';
-      test('priority', () => { if (getPriority() !== ${wanted}) throw new Error('another one'); });`);
+      test('priority', () => { if (getPriority() !== ${wanted}) throw new Error('other'); });`);
   const usual = priority('getPriority(process.ppid)');
   const files = { 'package.json': '{"type":"module"}', 'a.test.js': usual, 'b.test.js': usual };
   const folder = write('background', files);
