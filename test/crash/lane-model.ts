@@ -115,8 +115,9 @@ export class FolderModel {
       const sure = must(reported[lane], 'all lanes are counted');
       const before = [...must(this.#states[lane], 'all lanes have a state')];
       const first = round * roundStride + 1;
-      for (let i = 0; i < sure; i++) this.#apply(before, lane, first + i);
-      const isExplained = inFlightSets(hasRefusals).some((set) => {
+      const back = hasRefusals ? Math.min(sure, depth) : 0;
+      for (let i = 0; i < sure - back; i++) this.#apply(before, lane, first + i);
+      const isExplained = lastWrites(hasRefusals, back).some((set) => {
         const state = [...before];
         for (const i of set) this.#apply(state, lane, first + sure + i);
         return state.every((n, slot) => n === after[slot]);
@@ -138,9 +139,21 @@ export class FolderModel {
   }
 }
 
-/** Which writes in flight may have taken effect: the first few, or any after refusals. */
-function inFlightSets(hasRefusals: boolean): number[][] {
-  const all = Array.from({ length: depth }, (_, i) => i);
-  if (!hasRefusals) return [...all, depth].map((count) => all.slice(0, count));
-  return Array.from({ length: 2 ** depth }, (_, set) => all.filter((i) => (set >> i) & 1));
+/**
+ * The orders in which the last `back` acknowledged writes (negative numbers) and those in flight
+ * may have taken effect. After a refusal, any later ones may have been accepted before the writer
+ * made the refused one again, and those after it.
+ */
+function lastWrites(hasRefusals: boolean, back: number): number[][] {
+  const all = Array.from({ length: back + depth }, (_, i) => i - back);
+  const inOrder = Array.from({ length: depth + 1 }, (_, count) => all.slice(0, back + count));
+  if (!hasRefusals) return inOrder;
+  const sets = Array.from({ length: 2 ** depth }, (_, set) => {
+    return all.filter((i) => i >= 0 && (set >> i) & 1);
+  });
+  return inOrder.flatMap((order) =>
+    Array.from({ length: order.length + 1 }, (_, after) => order.length - after).flatMap((at) => {
+      return sets.map((early) => [...order.slice(0, at), ...early, ...order.slice(at)]);
+    }),
+  );
 }
