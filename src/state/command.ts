@@ -20,7 +20,7 @@
  * The version of a command's writes is the index of its record.
  */
 import { viewOf, writeU64 } from '../base/index.js';
-import { expiryBytes, manifestBytesMin } from './stored-value.js';
+import { expiresMsMax, expiryBytes, manifestBytesMin } from './stored-value.js';
 
 export const commandHeaderBytes = 8;
 export const operationHeaderBytes = 8;
@@ -90,7 +90,7 @@ export function operationKind(memory: Uint8Array, offset: number): number {
 export function operationExpiry(memory: Uint8Array, offset: number): number {
   if ((memory[offset] as number) < expiryFlag) return 0;
   const at = offset + operationHeaderBytes + operationKeyBytes(memory, offset);
-  return readU32(memory, at) + readU32(memory, at + 4) * 2 ** 32;
+  return Math.min(readU32(memory, at) + readU32(memory, at + 4) * 2 ** 32, expiresMsMax);
 }
 
 /** The value that a put has, or the manifest of a blob, without a copy. */

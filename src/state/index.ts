@@ -80,6 +80,7 @@ export {
   BlobReference,
   blobOf,
   blobOffset,
+  expiresMsMax,
   expiryBytes,
   type StoredValue,
 } from './stored-value.js';

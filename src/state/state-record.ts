@@ -35,7 +35,13 @@
  */
 import { readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { BlobReference, expiryBytes, manifestBytesMin, type StoredValue } from './stored-value.js';
+import {
+  BlobReference,
+  expiresMsMax,
+  expiryBytes,
+  manifestBytesMin,
+  type StoredValue,
+} from './stored-value.js';
 
 export const currentHeaderBytes = 12;
 export const historyHeaderBytes = 20;
@@ -114,7 +120,7 @@ export function currentExpiry(record: Uint8Array): number {
 
 /** When a value of this kind expires whose bytes begin at the offset; 0 for never. */
 export function expiryAt(kind: number, bytes: Uint8Array, offset: number): number {
-  return kind < valueKinds.expiring ? 0 : readU64(viewOf(bytes), offset);
+  return kind < valueKinds.expiring ? 0 : Math.min(readU64(viewOf(bytes), offset), expiresMsMax);
 }
 
 /** The bytes of a current record's value, whatever they mean. */
