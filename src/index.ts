@@ -9,9 +9,11 @@ export type { NodeFailure, NodeOptions, NodeStatus, RunningNode } from './cluste
 export type { ThemisOptions } from './config/index.js';
 export {
   open,
+  type PutStreamOptions,
   type RepairOptions,
   type RestoreOptions,
   restore,
+  type SignalOptions,
   type StreamOptions,
   type SublevelMethods,
   Themis,
@@ -34,7 +36,6 @@ export { startNode } from './server/index.js';
 export type {
   DeviceStatus,
   Health,
-  PutStreamOptions,
   RecoveryReport,
   StoreContents,
   StoreStatus,

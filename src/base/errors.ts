@@ -33,6 +33,7 @@ export interface ErrorTraits {
 
 const registry = {
   LEVEL_ABORTED: { retryable: false, status: 'CANCELLED' }, // An iterator's AbortSignal fired.
+  LEVEL_HOOK_ERROR: { retryable: false, status: 'FAILED_PRECONDITION' }, // A hook of the application threw; `cause` has its error.
   LEVEL_LOCKED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another process or handle has the folder, or a device, open.
   THEMIS_ABORTED: { retryable: false, status: 'CANCELLED' }, // The caller's AbortSignal fired before the work was done.
   THEMIS_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A watch through another process's store spans several shards; it works within one only.
@@ -66,7 +67,7 @@ const registry = {
   THEMIS_LOG_UNKNOWN: { retryable: false, status: 'DATA_LOSS' }, // The end of the log is damaged and may have held acknowledged records.
   THEMIS_MESSAGE_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // A peer's message or a stored block of entries is malformed.
   THEMIS_NOT_LEADER: { retryable: true, status: 'UNAVAILABLE' }, // This replica does not lead its group; the message names the leader, if known.
-  THEMIS_OUTCOME_UNKNOWN: { retryable: false, status: 'UNKNOWN', outcome: 'unknown' }, // Leadership was lost before the answer: the write may or may not survive.
+  THEMIS_OUTCOME_UNKNOWN: { retryable: false, status: 'UNKNOWN', outcome: 'unknown' }, // Leadership was lost, or the signal fired, before the answer: the write may or may not survive.
   THEMIS_OVERLOADED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A bounded queue is full; retry later.
   THEMIS_PERMISSION_DENIED: { retryable: false, status: 'PERMISSION_DENIED' }, // The certificate does not give the role that the call needs.
   THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is in use, or listening on it is not permitted.

@@ -5,6 +5,7 @@ import {
   type Encodings,
   opened,
   RemoteThemis,
+  type SignalOptions,
   type Themis,
 } from '../engine/index.js';
 import type { StoreContents } from '../shard/index.js';
@@ -59,9 +60,9 @@ function clientOf<K, V>(
     }
 
     /** `diskBytes` is that of the entries at one replica each. */
-    override async contents(): Promise<StoreContents> {
-      const totals = await super.contents();
-      return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys) };
+    override async contents(call?: SignalOptions): Promise<StoreContents> {
+      const totals = await super.contents(call);
+      return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys, call) };
     }
   }
   const { keyEncoding, valueEncoding } = options;

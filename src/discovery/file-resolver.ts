@@ -5,7 +5,7 @@
  *   db-1.example.org:7101  zone-a
  *   db-2.example.org:7101  zone-b
  */
-import { ThemisError } from '../base/index.js';
+import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { BackgroundFiles } from '../io/index.js';
 import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
@@ -13,7 +13,9 @@ import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
 export function fileResolver(files: BackgroundFiles, path: string): Resolver {
   return {
     async resolve() {
-      const bytes = await files.read(path, limits.endpointsFileBytesMax);
+      const bytes = await files.read(path, limits.endpointsFileBytesMax).catch((error) => {
+        throw invalid(`${path} cannot be read (${messageOf(error)}); name a file of endpoints.`);
+      });
       if (bytes === null) throw invalid(`${path} does not exist.`);
       return endpointsIn(path, new TextDecoder().decode(bytes));
     },

@@ -1,84 +1,84 @@
 /**
- * Tracks which code runs inside the callback of a transaction, across awaits.
+ * Tracks the code that certainly belongs to the callback of a transaction: up to its first `await`,
+ * and from each `await` of a method of `tx` up to the next one.
  *
- * From Node.js 24 on an AsyncLocalStorage does that at no cost. In older versions it makes every
- * promise of the process several times slower, so V8's promise hooks carry the scope instead. They
- * do not follow it through timers and listeners.
+ * An async context would reach further, but also into the jobs of other callers that a shared queue
+ * runs after one of the callback. Before Node.js 24 it also slows every promise of the process.
  */
-import { AsyncLocalStorage } from 'node:async_hooks';
-import { promiseHooks } from 'node:v8';
+import { ThemisError } from '../base/index.js';
+import type { Attempt, Transactions } from '../transaction/index.js';
 
-export interface CallbackScopes<S> {
-  /** The scope that the caller runs in. */
-  readonly current: S | undefined;
-  /** Calls a function in a scope, until `disable`. */
-  run<T>(scope: S, callback: () => T): T;
-  /** Removes the overhead on promises, when no callback runs any more. */
-  disable(): void;
+const tick = Promise.resolve();
+const ignore = (): void => undefined;
+
+let current: CallbackScope | null = null;
+
+const leave = (): void => {
+  current = null;
+};
+
+/**
+ * Returns the scope of the caller, for a transaction that it begins. Throws
+ * THEMIS_TRANSACTION_NESTED, unless the transactions around it are of other stores.
+ */
+export function outerScope(transactions: Transactions): CallbackScope | null {
+  for (let scope = current; scope !== null; scope = scope.outer) {
+    if (scope.transactions !== transactions || !scope.attempt.isOpen) continue;
+    const message =
+      'A transaction was begun inside of another one; read and write with the one that is there.';
+    throw new ThemisError('THEMIS_TRANSACTION_NESTED', message);
+  }
+  return current;
 }
 
-const firstWithFrames = 24;
+export class CallbackScope {
+  readonly transactions: Transactions;
+  readonly attempt: Attempt;
+  readonly outer: CallbackScope | null;
 
-export function callbackScopes<S>(): CallbackScopes<S> {
-  const major = Number.parseInt(process.versions.node, 10);
-  return major >= firstWithFrames ? new StoredScopes() : new HookedScopes();
-}
-
-export class StoredScopes<S> implements CallbackScopes<S> {
-  readonly #storage = new AsyncLocalStorage<S>();
-
-  get current(): S | undefined {
-    return this.#storage.getStore();
+  constructor(transactions: Transactions, attempt: Attempt, outer: CallbackScope | null) {
+    this.transactions = transactions;
+    this.attempt = attempt;
+    this.outer = outer;
   }
 
-  run<T>(scope: S, callback: () => T): T {
-    return this.#storage.run(scope, callback);
-  }
-
-  disable(): void {
-    this.#storage.disable();
-  }
-}
-
-const scopeKey: unique symbol = Symbol('scope');
-
-/** A promise that was made in a scope. */
-interface Scoped<S> extends Promise<unknown> {
-  [scopeKey]?: S | undefined;
-}
-
-export class HookedScopes<S> implements CallbackScopes<S> {
-  #stop: (() => void) | null = null;
-  current: S | undefined = undefined;
-
-  run<T>(scope: S, callback: () => T): T {
-    this.#stop ??= this.#start();
-    const outer = this.current;
-    this.current = scope;
+  run<T>(callback: () => T): T {
+    const before = current;
+    current = this;
     try {
       return callback();
     } finally {
-      this.current = outer;
+      current = before;
     }
   }
 
-  disable(): void {
-    this.#stop?.();
-    this.#stop = null;
-    this.current = undefined;
+  /**
+   * The outcome of `work`, whose continuations run in this scope: settling a promise queues them
+   * back to back, here between two microtasks that enter and leave it.
+   *
+   * A rejection counts as handled: a conflict rejects calls that the callback has not awaited yet,
+   * and the runner gets it anyway.
+   */
+  resuming<T>(work: Promise<T>): Promise<T> {
+    const outcome = new Promise<T>((resolve, reject) => {
+      work.then(
+        (value) => this.#around(resolve, value),
+        (error: unknown) => {
+          outcome.catch(ignore);
+          this.#around(reject, error);
+        },
+      );
+    });
+    return outcome;
   }
 
-  #start(): () => void {
-    return promiseHooks.createHook({
-      init: (promise: Scoped<S>) => {
-        if (this.current !== undefined) promise[scopeKey] = this.current;
-      },
-      before: (promise: Scoped<S>) => {
-        this.current = promise[scopeKey];
-      },
-      after: () => {
-        this.current = undefined;
-      },
-    }) as () => void;
+  #around<T>(settle: (result: T) => void, result: T): void {
+    void tick.then(this.#enter);
+    settle(result);
+    void tick.then(leave);
   }
+
+  readonly #enter = (): void => {
+    current = this;
+  };
 }

@@ -1,9 +1,12 @@
-/** Reads and updates of single entries, common to databases, sublevels and transactions. */
+/** Reads and updates of single entries, common to databases and sublevels. */
 
 import type { Lifetime } from '../shard/index.js';
 import type { Isolation, ProtocolName } from '../transaction/index.js';
+import type { WriteConditions } from './conditional-writes.js';
+import type { KeyOptions } from './levels.js';
+import type { SignalOptions } from './signals.js';
 
-export interface TransactionOptions {
+export interface TransactionOptions extends SignalOptions {
   /** How long the callback may take each time it runs, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
   /** How often the callback may run. Default 100. */
@@ -22,9 +25,16 @@ export interface ValueEntry<V = string> {
   readonly expiresMs: number | undefined;
 }
 
-export interface EntryMethods<K, V, UpdateOptions = Lifetime> {
+export interface EntryOptions extends KeyOptions {
+  /** Default: that of the level. */
+  readonly valueEncoding?: string | undefined;
+}
+
+export interface UpdateOptions extends EntryOptions, Lifetime, WriteConditions {}
+
+export interface EntryMethods<K, V> {
   /** A value with its version and the time when it expires; undefined for no value. */
-  getEntry(key: K): Promise<ValueEntry<V> | undefined>;
+  getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined>;
   /**
    * Replaces a value by the result of `change`, and resolves with it; writes nothing if it is
    * undefined. The value keeps its expiry unless another one is given.
@@ -32,6 +42,6 @@ export interface EntryMethods<K, V, UpdateOptions = Lifetime> {
   update<T extends V | undefined>(
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
-    options?: UpdateOptions,
+    options?: UpdateOptions & TransactionOptions,
   ): Promise<T>;
 }

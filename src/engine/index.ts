@@ -3,14 +3,16 @@
  * Invariants: they use a store through PublicStore only, whichever form it has.
  */
 export { attach, type Unattached } from './attach.js';
+export { checkedWrite, type EncodedOperation } from './checked-write.js';
 export { type WriteConditions, writeUnder } from './conditional-writes.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type { TransactionOptions, ValueEntry } from './entry-methods.js';
-export type { StreamOptions } from './level-options.js';
+export type { PutStreamOptions, StreamOptions } from './level-options.js';
 export { open, opened } from './open.js';
 export { RemoteThemis } from './remote-themis.js';
 export type { RepairOptions } from './repair-options.js';
 export { type RestoreOptions, restore } from './restore.js';
+export type { SignalOptions } from './signals.js';
 export type { ThemisSnapshot } from './snapshot.js';
 export type { SublevelMethods } from './sublevel.js';
 export { Themis } from './themis.js';

@@ -1,9 +1,10 @@
 /** abstract-level's iterator over a cursor of the store. */
-import { AbstractIterator } from 'abstract-level';
+import { AbstractIterator, type AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { BlobReference, type StoreCursor } from '../state/index.js';
 import type { IteratorOptions } from './level-options.js';
+import { onAbort } from './signals.js';
 
 type IteratorEntry = [Uint8Array | undefined, Uint8Array | undefined, number?];
 type StoredEntry = [Uint8Array | undefined, Uint8Array | BlobReference | undefined, number?];
@@ -25,6 +26,8 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
   #cache: StoredEntry[] = [];
   #at = 0;
   #first = true;
+  /** A read that the signal has left behind; the cursor closes after it. */
+  #abandoned: Promise<unknown> | null = null;
 
   constructor(db: Level, options: IteratorOptions, cursor: StoreCursor, store: IteratedStore) {
     super(db, options);
@@ -71,7 +74,13 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async _close(): Promise<void> {
     this.#cache = [];
-    await this.#cursor.close();
+    if (this.#abandoned === null) return this.#cursor.close();
+    const db = this.db as AbstractLevel<Uint8Array>;
+    const closing = this.#abandoned.then(() => this.#cursor.close());
+    const closed = closing.catch(() => undefined); // Its caller has the error of the signal.
+    const resource = { close: () => closed, [Symbol.asyncDispose]: () => closed };
+    db.attachResource(resource);
+    void closed.then(() => db.detachResource(resource));
   }
 
   /** An expired iterator returns no prefetched entries. */
@@ -87,7 +96,11 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async #wholeEntry([key, value, ...expiry]: StoredEntry): Promise<IteratorEntry> {
     if (!(value instanceof BlobReference)) return [key, value, ...expiry];
-    return [key, await this.#cursor.use(() => this.#store.whole(value)), ...expiry];
+    return [
+      key,
+      await this.#untilAborted(this.#cursor.use(() => this.#store.whole(value))),
+      ...expiry,
+    ];
   }
 
   /** Reads large values sequentially; the caller's count bounds the memory. */
@@ -100,7 +113,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async #fetch(size: number): Promise<StoredEntry[]> {
     this.#checkAborted();
-    const entries: StoredEntry[] = await this.#cursor.nextv(size);
+    const entries: StoredEntry[] = await this.#untilAborted(this.#cursor.nextv(size));
     this.#checkAborted();
     if (!this.#expiries) for (const entry of entries) if (entry.length > 2) entry.length = 2;
     if (!this.#keys) for (const entry of entries) entry[0] = undefined;
@@ -109,16 +122,31 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     return entries;
   }
 
+  #untilAborted<T>(read: Promise<T>): Promise<T> {
+    const signal = this.#signal;
+    if (!(signal instanceof AbortSignal)) return read;
+    return new Promise((resolve, reject) => {
+      const stop = onAbort(signal, () => {
+        this.#abandoned = Promise.allSettled([read]);
+        reject(this.#aborted());
+      });
+      read.then(resolve, reject).finally(stop);
+    });
+  }
+
   #checkAborted(): void {
-    if (this.#signal?.aborted !== true) return;
+    if (this.#signal?.aborted === true) throw this.#aborted();
+  }
+
+  #aborted(): ThemisError {
     const error = new ThemisError(
       'LEVEL_ABORTED',
       'The iterator was aborted.',
-      this.#signal.reason,
+      this.#signal?.reason,
     );
     // The name that abstract-level and the web platform use.
     error.name = 'AbortError';
-    throw error;
+    return error;
   }
 }
 

@@ -2,10 +2,13 @@
 import type { AbstractSnapshot } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
+import type { Lifetime, SourceOptions } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import type { Attempt } from '../transaction/index.js';
+import type { AnyLevel, KeyOptions } from './levels.js';
+import type { SignalOptions } from './signals.js';
 
-export interface ReadOptions {
+export interface ReadOptions extends SignalOptions {
   /** The transaction that reads. */
   readonly transaction?: Attempt;
   /** An explicit snapshot; reads see its version. */
@@ -16,7 +19,9 @@ export interface ReadOptions {
 }
 
 /** A byte range of a value, and the snapshot to read it from. */
-export interface StreamOptions extends ByteRange, ReadOptions {}
+export interface StreamOptions extends ByteRange, ReadOptions, KeyOptions {}
+
+export interface PutStreamOptions extends Lifetime, SourceOptions, Omit<KeyOptions, 'signal'> {}
 
 export interface ClearOptions extends KeyRange, ReadOptions {
   readonly limit?: number;
@@ -30,7 +35,6 @@ export interface IteratorOptions extends KeyRange, ReadOptions {
   /** True: an entry that expires has its expiry time as a third element. Default false. */
   readonly expiries?: boolean;
   readonly limit?: number;
-  readonly signal?: AbortSignal;
 }
 
 /** Throws THEMIS_CONFIG_INVALID. */
@@ -45,4 +49,15 @@ export function checkedRange(options: StreamOptions): StreamOptions {
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
   return options;
+}
+
+/** Encodings that store text and bytes unchanged. */
+const rawEncodings: ReadonlySet<string> = new Set(['utf8', 'buffer', 'view']);
+
+/** A stream carries the stored bytes. Throws THEMIS_CONFIG_INVALID for an encoding to apply. */
+export function checkStreamEncoding(level: AnyLevel, options: object): void {
+  const encoding = level.valueEncoding(Reflect.get(options, 'valueEncoding') as 'utf8');
+  if (encoding === level.valueEncoding() || rawEncodings.has(encoding.commonName)) return;
+  const message = `valueEncoding is ${encoding.commonName}; a stream carries the stored bytes. Leave it out.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

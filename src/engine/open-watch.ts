@@ -3,9 +3,8 @@ import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import { bufferOf } from '../base/index.js';
 import { type PublicStore, positionInvalid, versionsOf, type WatchSince } from '../shard/index.js';
 import { type KeyRange, ownRange } from '../state/index.js';
+import { bytesOf, type Sublevel } from './levels.js';
 import { ThemisSnapshot } from './snapshot.js';
-import type { Sublevel } from './sublevel.js';
-import { bytesOf } from './transaction.js';
 import { Watch } from './watch.js';
 
 type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;

@@ -1,7 +1,8 @@
 /** Options of `repair` and `scrub`. */
 import type { RepairJob } from '../blob/index.js';
+import type { SignalOptions } from './signals.js';
 
-export interface ProgressOptions {
+export interface ProgressOptions extends SignalOptions {
   /** Called as the job progresses. */
   readonly onProgress?: (job: RepairJob) => void;
 }

@@ -1,4 +1,4 @@
-/** Runs the callbacks of `db.transaction`, and commits through abstract-level's hooks and events. */
+/** Runs the callbacks of `db.transaction`, and commits their writes. */
 import type { AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -12,9 +12,12 @@ import {
   type TransactionOperation,
   type Transactions,
 } from '../transaction/index.js';
-import { callbackScopes } from './callback-scopes.js';
-import type { TransactionOptions, ValueEntry } from './entry-methods.js';
-import { Transaction, within } from './transaction.js';
+import { CallbackScope, outerScope } from './callback-scopes.js';
+import { CallbackWrites } from './callback-writes.js';
+import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
+import { optionNames } from './near-misses.js';
+import { abortable } from './signals.js';
+import { Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
@@ -39,19 +42,6 @@ export interface TransactionRecords {
 /** Longest delay of a Node.js timer, in milliseconds. */
 const timeoutMsMax = 2 ** 31 - 1;
 
-const encoded = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
-
-/** A running callback, and the one that called it. */
-interface Scope {
-  readonly transactions: Transactions;
-  readonly attempt: Attempt;
-  readonly outer: Scope | undefined;
-}
-
-const scopes = callbackScopes<Scope>();
-/** Running transactions. Scopes slow down every promise, so they are disabled at zero. */
-let running = 0;
-
 export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;
   const transactions = call.transactions();
@@ -61,63 +51,48 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
     const message = 'The first argument of transaction() is a function that gets the transaction.';
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
-  const outer = scopes.current;
-  checkNotNested(outer, transactions);
+  optionNames.transaction.warnOf(call.options);
+  const { signal } = call.options;
+  const outer = outerScope(transactions);
+  let writes: CallbackWrites | undefined;
   const run = (attempt: Attempt): Promise<T> => {
     try {
       records?.begin(attempt);
-      const transaction = new Transaction(db, attempt, clock);
-      const scope = { transactions, attempt, outer };
-      return Promise.resolve(scopes.run(scope, () => callback(transaction)));
+      const scope = new CallbackScope(transactions, attempt, outer);
+      writes = new CallbackWrites(attempt, clock);
+      const transaction = new Transaction(db, { scope, writes });
+      const { finish } = writes;
+      return abortable(signal, () =>
+        Promise.resolve(scope.run(() => callback(transaction))).then(finish),
+      );
     } catch (error) {
       return Promise.reject(error);
     }
   };
-  const commit = (attempt: Attempt): Promise<void> => {
-    const { operations } = attempt;
-    const own = records?.operations() ?? [];
-    if (operations.length === 0) return attempt.commit(own);
-    if (own.length === 0 && !isObserved(db)) return attempt.commit(operations);
-    const whole: Pick<Attempt, 'commit'> =
-      own.length === 0 ? attempt : { commit: (others) => attempt.commit([...others, ...own]) };
-    return db.batch<Uint8Array, Uint8Array>(operations, within(whole, encoded));
-  };
-  running++;
-  try {
-    return await transactions.run({ run, commit, protocol }, budget);
-  } finally {
-    running--;
-    if (running === 0) scopes.disable();
-  }
-}
-
-/**
- * Whether a batch must go through abstract-level, which copies each operation: for hooks, events or
- * the prefix of a sublevel.
- */
-function isObserved<K, V>(db: Database<K, V>): boolean {
-  if ('db' in db || db.status !== 'open') return true;
-  const { noop } = db.hooks.prewrite as { readonly noop?: boolean };
-  return noop !== true || db.listenerCount('write') > 0;
-}
-
-/** Throws THEMIS_TRANSACTION_NESTED, unless the outer transaction is of another store. */
-function checkNotNested(outer: Scope | undefined, transactions: Transactions): void {
-  for (let scope = outer; scope !== undefined; scope = scope.outer) {
-    if (scope.transactions !== transactions || !scope.attempt.isOpen) continue;
-    const message =
-      'A transaction was begun inside of another one; read and write with the one that is there.';
-    throw new ThemisError('THEMIS_TRANSACTION_NESTED', message);
-  }
+  const result = await abortable(signal, (sending) => {
+    const commit = (attempt: Attempt): Promise<void> => {
+      const operations = attempt.operations.concat(records?.operations() ?? []);
+      if (operations.length > 0) sending();
+      return attempt.commit(operations);
+    };
+    return transactions.run({ run, commit, protocol }, budget);
+  });
+  writes?.committed();
+  return result;
 }
 
 /** Reads an entry in a transaction that may be called from the callback of another one. */
-export async function readEntry<K, V>(
+export function readEntry<K, V>(
   { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
   transactions: Transactions,
   key: K,
+  options: EntryOptions,
 ): Promise<ValueEntry<V> | undefined> {
-  const run = (attempt: Attempt) => new Transaction(db, attempt, clock).getEntry(key);
+  const run = (attempt: Attempt) => {
+    const scope = new CallbackScope(transactions, attempt, null);
+    const writes = new CallbackWrites(attempt, clock);
+    return new Transaction(db, { scope, writes }).getEntry(key, options);
+  };
   const commit = (attempt: Attempt): Promise<void> => attempt.commit([]);
   return transactions.run({ run, commit }, checkedBudget({}));
 }

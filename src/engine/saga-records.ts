@@ -4,8 +4,8 @@ import { type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../s
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
+import { levelOf, type Sublevel } from './levels.js';
 import { runTransaction } from './run-transaction.js';
-import { levelOf, type Sublevel } from './sublevel.js';
 import type { Transaction } from './transaction.js';
 
 /** Records that are read at once. */

@@ -6,30 +6,34 @@
 import {
   type AbstractKeyIteratorOptions,
   AbstractLevel,
+  type AbstractOpenOptions,
   type AbstractValueIteratorOptions,
 } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ThemisOptions } from '../config/index.js';
-import type { Clock } from '../io/index.js';
+import { type Clock, nodeTimers } from '../io/index.js';
 import { outlastCallers } from '../session/index.js';
-import { checkKey, type PublicStore, type WriteOptions, withExpiries } from '../shard/index.js';
+import type { PublicStore } from '../shard/index.js';
 import { checkUserKey, ownKey, ownRange } from '../state/index.js';
-import {
-  type BatchOptions,
-  type EncodedOperation,
-  isConditional,
-  type WriteConditions,
-  writeIf,
-} from './conditional-writes.js';
+import type { TransactionOperation } from '../transaction/index.js';
+import { chainedBatch } from './chained-batch.js';
+import { checkedWrite, type EncodedOperation } from './checked-write.js';
+import { guardCalls, passedCalls } from './guarded-calls.js';
 import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
+import { optionNames } from './near-misses.js';
+import { OrderedWrites } from './ordered-writes.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
+import { RunningTransactions } from './running-transactions.js';
+import { abortable, checkSignal, type SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 
 /** Keys of protected members. Symbols cannot collide with the names of an application's subclass. */
 export const currentStore = Symbol('currentStore');
 export const openedStore = Symbol('openedStore');
+export const orderedWrites = Symbol('orderedWrites');
+export const runningTransactions = Symbol('runningTransactions');
 
 export interface OpenFlags {
   readonly createIfMissing: boolean;
@@ -42,9 +46,21 @@ interface StoreLevelDeps {
   readonly clock: Clock;
 }
 
+interface OpenedLevel {
+  readonly store: PublicStore;
+  readonly writes: OrderedWrites;
+}
+
+type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
+
 export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
+  static {
+    guardCalls(StoreLevel.prototype);
+  }
+
+  protected readonly [runningTransactions] = new RunningTransactions(nodeTimers());
   readonly #deps: StoreLevelDeps;
-  #store: PublicStore | null = null;
+  #level: OpenedLevel | null = null;
 
   constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
     super(features, options);
@@ -53,103 +69,144 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   /** Null unless the database is open. */
   protected get [currentStore](): PublicStore | null {
-    return this.#store;
+    return this.#level?.store ?? null;
   }
 
   /** Throws THEMIS_CLOSED unless the database is open. */
   protected [openedStore](): PublicStore {
-    return this.#opened();
+    return this.#opened().store;
+  }
+
+  /** Throws THEMIS_CLOSED unless the database is open. */
+  protected [orderedWrites](): OrderedWrites {
+    return this.#opened().writes;
+  }
+
+  override open(options?: AbstractOpenOptions): Promise<void> {
+    const open = () => super.open(options as AbstractOpenOptions);
+    const { closing } = this[runningTransactions];
+    // The transactions that a close waits for may need a passive open, of a new sublevel.
+    return closing === null || options?.passive === true ? open() : closing.then(open, open);
+  }
+
+  /** Waits for the writes and transactions that were called before. */
+  override close(): Promise<void> {
+    // Callbacks read through abstract-level, which refuses calls once it is closing.
+    return this[runningTransactions].close(() => super.close());
   }
 
   async _open({ createIfMissing, errorIfExists }: OpenFlags): Promise<void> {
-    this.#store = await this.#deps.open({ createIfMissing, errorIfExists });
+    const store = await this.#deps.open({ createIfMissing, errorIfExists });
+    this.#level = { store, writes: new OrderedWrites(store) };
   }
 
   /** `lastUse` still has the store, while calls of users are already refused. */
   async _close(lastUse?: (store: PublicStore) => Promise<void>): Promise<void> {
-    const store = this.#store;
-    this.#store = null;
-    if (store !== null && lastUse !== undefined) await lastUse(store);
+    const level = this.#level;
+    this.#level = null;
+    if (level !== null && lastUse !== undefined) await lastUse(level.store);
     await outlastCallers();
-    await store?.close();
+    await level?.writes.drain();
+    await level?.store.close();
   }
 
-  _put(key: Uint8Array, value: Uint8Array, options: WriteOptions & WriteConditions): Promise<void> {
+  _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
-    const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
-    const isPlain = ttlMs === undefined && expiresMs === undefined && !isConditional(options);
-    if (isPlain) return this.#opened().put(key, value);
-    const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
-    return this._batch([operation], {});
+    const { store, writes } = this.#opened();
+    if (isPlain(options) && writes.isIdle) return store.put(key, value);
+    return this.#write([{ ...options, type: 'put', key, value }], options, sendSingle);
   }
 
-  _del(key: Uint8Array, options: WriteConditions): Promise<void> {
+  _del(key: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
-    const store = this.#opened();
-    if (!isConditional(options)) return store.delete(key);
-    return writeIf(store.transactions, [{ ...options, type: 'del', key }]);
+    const { store, writes } = this.#opened();
+    if (isPlain(options) && writes.isIdle) return store.delete(key);
+    return this.#write([{ ...options, type: 'del', key }], options, sendSingle);
   }
 
-  async _batch(operations: readonly EncodedOperation[], options: BatchOptions): Promise<void> {
-    if (operations.length === 0) return;
-    for (const { key } of operations) {
-      checkUserKey(key);
-      checkKey(key);
-    }
-    const store = this.#opened();
-    const timed = withExpiries(operations, this.#deps.clock);
-    if (options.transaction !== undefined) await options.transaction.commit(timed);
-    else if (operations.some(isConditional)) await writeIf(store.transactions, timed);
-    else await store.write(timed);
+  async _batch(operations: readonly EncodedOperation[], options: SignalOptions): Promise<void> {
+    for (const operation of operations) optionNames.write.warnOf(operation);
+    if (operations.length > 0) await this.#write(operations, options, sendBatch);
+  }
+
+  _chainedBatch(): object {
+    return chainedBatch(this);
   }
 
   _get(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
+    return options.signal === undefined ? this.#get(key, options) : this.#getUntil(key, options);
+  }
+
+  /** Apart from `_get`, whose hot path must not allocate a closure. */
+  #getUntil(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
+    return abortable(options.signal, () => this.#get(key, options));
+  }
+
+  #get(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
     const own = ownKey(key);
     if (options.transaction !== undefined) return options.transaction.get(own);
-    const store = this.#opened();
+    const { store } = this.#opened();
     return store.get(own, options.snapshot?.versionIn(store));
   }
 
   _getSync(key: Uint8Array, options: ReadOptions): Buffer | undefined {
+    checkSignal(options.signal);
     checkUserKey(key);
-    const store = this.#opened();
+    const { store } = this.#opened();
     return store.getSync(key, options.snapshot?.versionIn(store));
   }
 
   _getMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<(Buffer | undefined)[]> {
-    const own = keys.map(ownKey);
-    if (options.transaction !== undefined) return options.transaction.getMany(own);
-    const store = this.#opened();
-    return store.getMany(own, options.snapshot?.versionIn(store));
+    return abortable(options.signal, () => {
+      const own = keys.map(ownKey);
+      if (options.transaction !== undefined) return options.transaction.getMany(own);
+      const { store } = this.#opened();
+      return store.getMany(own, options.snapshot?.versionIn(store));
+    });
   }
 
-  async _has(key: Uint8Array, options: ReadOptions): Promise<boolean> {
-    const own = ownKey(key);
-    const { transaction } = options;
-    if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
-    const store = this.#opened();
-    return store.has(own, options.snapshot?.versionIn(store));
+  _has(key: Uint8Array, options: ReadOptions): Promise<boolean> {
+    return abortable(options.signal, async () => {
+      const own = ownKey(key);
+      const { transaction } = options;
+      if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
+      const { store } = this.#opened();
+      return store.has(own, options.snapshot?.versionIn(store));
+    });
   }
 
-  async _hasMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<boolean[]> {
-    const own = keys.map(ownKey);
-    const { transaction } = options;
-    if (transaction !== undefined)
-      return (await transaction.getMany(own)).map((value) => value !== undefined);
-    const store = this.#opened();
-    return store.hasMany(own, options.snapshot?.versionIn(store));
+  _hasMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<boolean[]> {
+    return abortable(options.signal, async () => {
+      const own = keys.map(ownKey);
+      const { transaction } = options;
+      if (transaction !== undefined)
+        return (await transaction.getMany(own)).map((value) => value !== undefined);
+      const { store } = this.#opened();
+      return store.hasMany(own, options.snapshot?.versionIn(store));
+    });
   }
 
   async _clear(options: ClearOptions): Promise<void> {
-    const { snapshot, limit, ...range } = ownRange(options);
+    const { snapshot, limit, signal, ...range } = ownRange(options);
     const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
-    const store = this.#opened();
-    await store.clear(range, most, snapshot?.versionIn(store));
+    const { store, writes } = this.#opened();
+    await abortable(signal, (sending) =>
+      writes.clear(range, async () => {
+        sending();
+        // After an abort abstract-level no longer keeps the snapshot open.
+        snapshot?.ref();
+        try {
+          await store.clear(range, most, snapshot?.versionIn(store));
+        } finally {
+          snapshot?.unref();
+        }
+      }),
+    );
   }
 
   _iterator(options: IteratorOptions): ThemisIterator<this> {
     const { snapshot, transaction, limit: _limit, ...range } = ownRange(options);
-    const store = this.#opened();
+    const { store } = this.#opened();
     const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));
     return new ThemisIterator(this, options, cursor, store);
   }
@@ -173,12 +230,49 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   _snapshot(options: { owner: unknown }): ThemisSnapshot {
-    return new ThemisSnapshot(options, this.#opened());
+    return new ThemisSnapshot(options, this.#opened().store);
   }
 
-  #opened(): PublicStore {
-    if (this.#store !== null) return this.#store;
+  #write(
+    encoded: readonly EncodedOperation[],
+    options: SignalOptions,
+    send: typeof sendBatch,
+  ): Promise<void> {
+    const { store, writes } = this.#opened();
+    const { operations, conditions, signal } = checkedWrite(encoded, this.#deps.clock, options);
+    return abortable(signal, (sending) => {
+      if (conditions.length > 0) return writes.writeIf(conditions, operations, sending);
+      return writes.write(operations, (own) => {
+        sending();
+        return send(store, own);
+      });
+    });
+  }
+
+  #opened(): OpenedLevel {
+    passedCalls.count = (passedCalls.count + 1) & 0xffffff;
+    if (this.#level !== null) return this.#level;
     const message = `The database at ${this.#deps.location} is not open; open it first.`;
     throw new ThemisError('THEMIS_CLOSED', message);
   }
+}
+
+function isPlain({ ttlMs, expiresMs, ifVersion, ifAbsent, signal }: SingleOptions): boolean {
+  const isTimed = ttlMs !== undefined || expiresMs !== undefined;
+  return !isTimed && ifVersion === undefined && ifAbsent === undefined && signal === undefined;
+}
+
+function sendBatch(store: PublicStore, operations: readonly TransactionOperation[]): Promise<void> {
+  return store.write(operations);
+}
+
+/** The metrics count it as a put or a delete, and a connection sends a long value in chunks. */
+function sendSingle(
+  store: PublicStore,
+  operations: readonly TransactionOperation[],
+): Promise<void> {
+  const [only] = operations;
+  if (only?.type === 'del') return store.delete(only.key);
+  if (only === undefined || only.expiresMs !== undefined) return store.write(operations);
+  return store.put(only.key, only.value);
 }

@@ -1,28 +1,20 @@
 /** A sublevel of a Themis database: abstract-level's, with a default time to live. */
 import type { Readable } from 'node:stream';
-import {
-  AbstractLevel,
-  AbstractSublevel,
-  type AbstractSublevelOptions,
-  type Transcoder,
-} from 'abstract-level';
-import { bufferOf, ThemisError } from '../base/index.js';
-import { checkTtl, type Lifetime, type PutStreamOptions, type ValueStat } from '../shard/index.js';
-import type { EntryMethods, TransactionOptions, ValueEntry } from './entry-methods.js';
-import type { StreamOptions } from './level-options.js';
-
-/** Any sublevel with these key and value types, of whichever database. */
-export interface Sublevel<K, V> {
-  keyEncoding(): Transcoder.Encoding<K, Uint8Array, K>;
-  valueEncoding(): Transcoder.Encoding<V, Uint8Array, V>;
-}
-
-/** Throws THEMIS_CONFIG_INVALID if it is not a sublevel. */
-export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Array, K, V> {
-  if (sublevel instanceof AbstractLevel) return sublevel;
-  const message = 'That is no sublevel; give what db.sublevel(name) returned.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-}
+import { type AbstractLevel, AbstractSublevel, type AbstractSublevelOptions } from 'abstract-level';
+import { checkTtl, type ValueStat } from '../shard/index.js';
+import { chainedBatch } from './chained-batch.js';
+import type {
+  EntryMethods,
+  EntryOptions,
+  TransactionOptions,
+  UpdateOptions,
+  ValueEntry,
+} from './entry-methods.js';
+import { guardCalls } from './guarded-calls.js';
+import type { PutStreamOptions, StreamOptions } from './level-options.js';
+import { type AnyLevel, forParent, type KeyOptions, optionsOf } from './levels.js';
+import { optionNames } from './near-misses.js';
+import type { Transaction } from './transaction.js';
 
 type HookedLevel = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {
   readonly parent: HookedLevel | null;
@@ -37,9 +29,7 @@ interface HookedOperation {
 }
 
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
-export interface SublevelMethods<K, V>
-  extends ByteMethods<K>,
-    EntryMethods<K, V, TransactionOptions & Lifetime> {}
+export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {}
 
 interface ByteMethods<K> {
   putStream(
@@ -48,42 +38,47 @@ interface ByteMethods<K> {
     options?: PutStreamOptions,
   ): Promise<void>;
   getStream(key: K | Uint8Array, options?: StreamOptions): Readable;
-  stat(key: K | Uint8Array): Promise<ValueStat | undefined>;
-  approximateSize(start: K | Uint8Array, end: K | Uint8Array): Promise<number>;
-  compactRange(start: K | Uint8Array, end: K | Uint8Array): Promise<void>;
+  stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined>;
+  approximateSize(
+    start: K | Uint8Array,
+    end: K | Uint8Array,
+    options?: KeyOptions,
+  ): Promise<number>;
+  compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void>;
 }
 
-/** The database that contains a sublevel. */
-interface RootDatabase extends ByteMethods<Uint8Array> {
+/** The database that contains a sublevel; the option `sublevel` gives its methods these types. */
+interface RootDatabase<K, V> extends ByteMethods<K>, Pick<EntryMethods<K, V>, 'getEntry'> {
   transaction<T>(
-    callback: (tx: RootTransaction) => Promise<T>,
+    callback: (tx: Pick<Transaction, 'in'>) => Promise<T>,
     options?: TransactionOptions,
   ): Promise<T>;
-}
-
-interface RootTransaction {
-  in<K, V>(sublevel: Sublevel<K, V>): EntryMethods<K, V>;
 }
 
 export class ThemisSublevel<Parent, K, V>
   extends AbstractSublevel<Parent, Uint8Array, K, V>
   implements SublevelMethods<K, V>
 {
+  static {
+    guardCalls(ThemisSublevel.prototype);
+  }
+
   /** Time to live of values that are put without a `ttlMs`; undefined for none. */
   readonly ttlMs: number | undefined;
 
-  readonly #root: RootDatabase;
+  readonly #root: RootDatabase<K, V>;
 
   constructor(
     parent: Parent,
     name: string,
     options: AbstractSublevelOptions<K, V>,
-    root: RootDatabase,
+    root: RootDatabase<never, unknown>,
   ) {
     const { ttlMs } = options;
     checkTtl(ttlMs);
+    optionNames.sublevel.warnOf(options);
     super(parent, name, options);
-    this.#root = root;
+    this.#root = root as RootDatabase<K, V>;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
     if (this.ttlMs === undefined) return;
     this.hooks.prewrite.add((operation: HookedOperation) => {
@@ -94,42 +89,53 @@ export class ThemisSublevel<Parent, K, V>
     for (; above !== null; above = above.parent) above.hooks.prewrite.add(giveSublevelTtl);
   }
 
-  getEntry(key: K): Promise<ValueEntry<V> | undefined> {
-    return this.#root.transaction((tx) => tx.in<K, V>(this).getEntry(key));
+  getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    return this.#root.getEntry(key, this.#here(options));
   }
 
   update<T extends V | undefined>(
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
-    options?: TransactionOptions & Lifetime,
+    options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
-    const run = (tx: RootTransaction) => tx.in<K, V>(this).update(key, change, options);
-    return this.#root.transaction(run, options);
+    // In this level, so that its hooks run.
+    return this.#root.transaction((tx) => tx.in<K, V>(this).update(key, change, options), options);
   }
 
   putStream(
     key: K | Uint8Array,
     source: AsyncIterable<Uint8Array | string>,
-    options: PutStreamOptions = {},
+    options?: PutStreamOptions,
   ): Promise<void> {
-    const { expiresMs, ttlMs = expiresMs === undefined ? this.ttlMs : undefined } = options;
-    return this.#root.putStream(this.#keyInRoot(key), source, { ...options, ttlMs });
+    return this.#root.putStream(key, source, this.#here(options));
   }
 
   getStream(key: K | Uint8Array, options?: StreamOptions): Readable {
-    return this.#root.getStream(this.#keyInRoot(key), options);
+    return this.#root.getStream(key, this.#here(options));
   }
 
-  stat(key: K | Uint8Array): Promise<ValueStat | undefined> {
-    return this.#root.stat(this.#keyInRoot(key));
+  stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
+    return this.#root.stat(key, this.#here(options));
   }
 
-  approximateSize(start: K | Uint8Array, end: K | Uint8Array): Promise<number> {
-    return this.#root.approximateSize(this.#keyInRoot(start), this.#keyInRoot(end));
+  approximateSize(
+    start: K | Uint8Array,
+    end: K | Uint8Array,
+    options?: KeyOptions,
+  ): Promise<number> {
+    return this.#root.approximateSize(start, end, this.#here(options));
   }
 
-  compactRange(start: K | Uint8Array, end: K | Uint8Array): Promise<void> {
-    return this.#root.compactRange(this.#keyInRoot(start), this.#keyInRoot(end));
+  compactRange(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): Promise<void> {
+    return this.#root.compactRange(start, end, this.#here(options));
+  }
+
+  _batch(operations: never[], options: object): Promise<void> {
+    return (this.parent as AnyLevel).batch(operations, forParent(options));
+  }
+
+  _chainedBatch(): object {
+    return chainedBatch(this);
   }
 
   _sublevel<SubK, SubV>(
@@ -139,12 +145,9 @@ export class ThemisSublevel<Parent, K, V>
     return new ThemisSublevel<this, SubK, SubV>(this, name, options, this.#root);
   }
 
-  #keyInRoot(key: K | Uint8Array): Uint8Array {
-    if (key === undefined || key === null) {
-      throw new ThemisError('THEMIS_CONFIG_INVALID', 'The key is missing; give one.');
-    }
-    const encoded = key instanceof Uint8Array ? key : this.keyEncoding().encode(key);
-    return this.prefixKey(bufferOf(encoded), 'buffer');
+  /** Options for a method of the database. */
+  #here<T extends KeyOptions>(options: T | undefined): T {
+    return { ...optionsOf(options), sublevel: options?.sublevel ?? this } as T;
   }
 }
 

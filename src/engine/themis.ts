@@ -1,8 +1,7 @@
 /** The public database class: the methods that Themis adds to abstract-level's. */
 import { Readable } from 'node:stream';
 import type { AbstractLevel, AbstractSublevel, AbstractSublevelOptions } from 'abstract-level';
-import { ThemisError } from '../base/index.js';
-import type { ByteRange, RepairJob } from '../blob/index.js';
+import type { RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
 import {
   type Clock,
@@ -19,11 +18,9 @@ import {
   type DeviceStatus,
   expiryOf,
   type Health,
-  type Lifetime,
   leasedChunks,
   type OpenStore,
   type PublicStore,
-  type PutStreamOptions,
   type StoreContents,
   type StoreStatus,
   StreamSource,
@@ -31,21 +28,48 @@ import {
 } from '../shard/index.js';
 import { ownKey } from '../state/index.js';
 import { absolute, databaseOptions } from '../store/index.js';
-import type { UnfinishedTransactions } from '../transaction/index.js';
+import { throwCoded } from './coded-errors.js';
+import { refuseConditions } from './conditional-writes.js';
 import type { Decoded, Encodings } from './encodings.js';
-import type { TransactionOptions, ValueEntry } from './entry-methods.js';
+import type {
+  EntryOptions,
+  TransactionOptions,
+  UpdateOptions,
+  ValueEntry,
+} from './entry-methods.js';
 import { levelManifest } from './level-manifest.js';
-import { checkedRange, type ReadOptions, type StreamOptions } from './level-options.js';
+import {
+  checkedRange,
+  checkStreamEncoding,
+  type PutStreamOptions,
+  type StreamOptions,
+} from './level-options.js';
+import { type KeyOptions, levelIn, levelOf, optionsOf, prefixed, storedKey } from './levels.js';
+import { type OptionNames, optionNames } from './near-misses.js';
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, runTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
+import { abortable, checkSignal, failOnAbort, type SignalOptions } from './signals.js';
 import type { ThemisSnapshot } from './snapshot.js';
-import { currentStore, type OpenFlags, openedStore, StoreLevel } from './store-level.js';
-import { levelOf, type SublevelMethods, ThemisSublevel } from './sublevel.js';
+import {
+  currentStore,
+  type OpenFlags,
+  openedStore,
+  orderedWrites,
+  runningTransactions,
+  StoreLevel,
+} from './store-level.js';
+import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
 import { surveyedHealth } from './surveyed-health.js';
-import { bytesOf, type Transaction } from './transaction.js';
+import type { Transaction } from './transaction.js';
+import {
+  type SagaList,
+  sagaList,
+  type TransactionList,
+  transactionList,
+} from './unfinished-work.js';
 import type { Watch } from './watch.js';
 
 /**
@@ -85,13 +109,13 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /** A verdict, findings in sentences, and the status of devices and shards. */
-  async health(): Promise<Health> {
-    return surveyedHealth(this[openedStore]());
+  health(options?: SignalOptions): Promise<Health> {
+    return this.#call(options, surveyedHealth);
   }
 
   /** Kernel, durability, positions, queues and the report of the last recovery. */
-  async info(): Promise<StoreStatus> {
-    return this[openedStore]().status();
+  info(options?: SignalOptions): Promise<StoreStatus> {
+    return this.#call(options, (store) => store.status());
   }
 
   /**
@@ -102,14 +126,23 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   async putStream(
     key: K | Uint8Array,
     source: AsyncIterable<Uint8Array | string>,
-    options: PutStreamOptions = {},
+    given?: PutStreamOptions,
   ): Promise<void> {
+    const options = optionsOf(given);
     const chunks = new StreamSource(source, options);
     try {
-      const expiresMs = expiryOf(options, this.#clock);
-      // Awaits only if needed, so that later writes stay ordered after this one.
-      if (this.status === 'opening') await this.#deferred();
-      await this[openedStore]().putStream(this.#encodedKey(key), chunks, expiresMs);
+      const level = levelIn(this, options);
+      optionNames.putStream.warnOf(options);
+      refuseConditions('putStream', options as object);
+      checkStreamEncoding(level, options);
+      const { expiresMs, ttlMs = expiresMs === undefined ? ttlOf(level) : undefined } = options;
+      const expiry = expiryOf({ ttlMs, expiresMs }, this.#clock);
+      const own = ownKey(this.#encoded(key, options));
+      const put = async () => this[orderedWrites]().putStream(own, chunks, expiry);
+      // In the queue of abstract-level, so that it keeps its place among the other writes.
+      await (this.status === 'opening'
+        ? Promise.all([this.#deferred(), this.deferAsync(put)])
+        : put());
     } catch (error) {
       chunks.cancel();
       throw error;
@@ -121,36 +154,46 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
    * fails with THEMIS_KEY_NOT_FOUND when there is none.
    */
   getStream(key: K | Uint8Array, options: StreamOptions = {}): Readable {
-    const { start, end, snapshot } = checkedRange(options);
+    optionNames.getStream.warnOf(checkedRange(options));
     // An invalid key fails the stream, not this call.
     const own = key instanceof Uint8Array ? Uint8Array.from(key) : key;
-    const chunks = this.#chunks(own, { start, end }, snapshot);
-    return Readable.from(chunks, { objectMode: false });
+    const stream = Readable.from(this.#chunks(own, { ...options }), { objectMode: false });
+    return failOnAbort(stream, options.signal);
   }
 
   /** The length of a value, and its layout if it is large; undefined for no value. */
-  async stat(key: K | Uint8Array): Promise<ValueStat | undefined> {
-    const own = this.#encodedKey(key);
-    return (await this.#ready()).stat(own);
+  async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
+    const own = ownKey(this.#encoded(key, options));
+    return this.#call(options, (store) => store.stat(own), optionNames.read);
   }
 
   /** Bytes on disk of the keys in [start, end); the newest writes may not be counted yet. */
-  async approximateSize(start: K | Uint8Array, end: K | Uint8Array): Promise<number> {
-    const { space } = await this.#ready();
-    return space.approximateSize(this.#encoded(start), this.#encoded(end));
+  async approximateSize(
+    start: K | Uint8Array,
+    end: K | Uint8Array,
+    options?: KeyOptions,
+  ): Promise<number> {
+    const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
+    return this.#call(options, ({ space }) => space.approximateSize(from, to), optionNames.read);
   }
 
   /**
    * Frees the disk space of deleted and replaced values in [start, end). Also runs automatically.
    */
-  async compactRange(start: K | Uint8Array, end: K | Uint8Array): Promise<void> {
-    await (await this.#ready()).space.compact(this.#encoded(start), this.#encoded(end));
+  async compactRange(
+    start: K | Uint8Array,
+    end: K | Uint8Array,
+    options?: KeyOptions,
+  ): Promise<void> {
+    const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
+    await this.#call(options, ({ space }) => space.compact(from, to), optionNames.read);
   }
 
   /** Keys, large values and disk space. Counts up to 100,000 keys, so it takes a moment. */
-  async contents(): Promise<StoreContents> {
-    const totals = await (await this.#ready()).space.totals();
-    return { ...totals, diskBytes: await folderBytes(this.#location) };
+  contents(options?: SignalOptions): Promise<StoreContents> {
+    return this.#call(options, async ({ space }) => {
+      return { ...(await space.totals()), diskBytes: await folderBytes(this.#location) };
+    });
   }
 
   /**
@@ -167,7 +210,10 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     const transactions = () => this[openedStore]().transactions;
     const run = () =>
       runTransaction({ db: this, clock: this.#clock, transactions, callback, options });
-    return this.status === 'opening' ? this.#deferred().then(run) : run();
+    return this[runningTransactions].run(() => {
+      if (this.status !== 'opening') return run();
+      return abortable(options?.signal, () => this.#deferred()).then(run);
+    });
   }
 
   /**
@@ -177,7 +223,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   update<T extends V | undefined>(
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
-    options: TransactionOptions & Lifetime = {},
+    options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
     return this.transaction((tx) => tx.update(key, change, options), options);
   }
@@ -195,28 +241,31 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
    * same id gives the same outcome. Rejects with THEMIS_SAGA_COMPENSATED after a step failed, and
    * with THEMIS_SAGA_PARKED when it cannot continue without `sagas.resume`.
    */
-  saga<Results extends object = Record<string, Json>>(
+  async saga<Results extends object = Record<string, Json>>(
     name: string,
     input: unknown,
-    { id }: { readonly id: string },
+    options: SignalOptions & { readonly id: string },
   ): Promise<Results> {
-    return this.#sagasHere().run(name, input, id) as Promise<Results>;
+    const { id, signal } = optionsOf(options);
+    const run = () => this.#sagasHere().run(name, input, id as string);
+    return abortable(signal, run) as Promise<Results>;
   }
 
   /** Lists unfinished sagas, and resumes parked ones. */
-  get sagas(): Pick<Sagas<Transaction<K, V>>, 'list' | 'get' | 'resume'> {
-    return this.#sagasHere();
+  get sagas(): SagaList {
+    return sagaList(this.#sagasHere());
   }
 
   /** Lists unfinished cross-shard transactions, and resolves them. */
-  get transactions(): UnfinishedTransactions {
-    return whenOpened(() => this.#ready());
+  get transactions(): TransactionList {
+    return transactionList(whenOpened(() => this.#ready()));
   }
 
   /** A value with its version and the time when it expires; undefined for no value. */
-  async getEntry(key: K): Promise<ValueEntry<V> | undefined> {
-    const { transactions } = await this.#ready();
-    return readEntry({ db: this, clock: this.#clock }, transactions, key);
+  getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    const read = ({ transactions }: PublicStore) =>
+      readEntry({ db: this, clock: this.#clock }, transactions, key, optionsOf(options));
+    return this.#call(options, read, optionNames.read);
   }
 
   /**
@@ -230,6 +279,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   watch<SubK, SubV>(
     options: WatchOptions<K> | SublevelWatchOptions<SubK, SubV> = {},
   ): Watch<K, V> | Watch<SubK, SubV> {
+    optionNames.watch.warnOf(options);
     const open = async (): Promise<PublicStore | null> => {
       await this.#deferred();
       return this[currentStore];
@@ -240,52 +290,55 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   }
 
   /** The devices that hold large values; empty while there are none. */
-  async devices(): Promise<readonly DeviceStatus[]> {
-    return (await this.#ready()).blobs.devices;
+  devices(options?: SignalOptions): Promise<readonly DeviceStatus[]> {
+    return this.#call(options, ({ blobs }) => blobs.devices);
   }
 
   /** Makes an empty folder a device, or a spare for the next one that fails. */
-  async addDevice(path: string, options: { spare?: boolean } = {}): Promise<DeviceStatus> {
-    return (await this.#ready()).blobs.addDevice(absolute(path), options.spare === true);
+  addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
+    const isSpare = options?.spare === true;
+    return this.#call(options, ({ blobs }) => blobs.addDevice(absolute(path), isSpare));
   }
 
   /** Replaces a device by an empty folder, and rebuilds its fragments there. */
-  async replaceDevice(device: number, path: string): Promise<DeviceStatus> {
-    return (await this.#ready()).blobs.replaceDevice(device, absolute(path));
+  replaceDevice(device: number, path: string, options?: SignalOptions): Promise<DeviceStatus> {
+    return this.#call(options, ({ blobs }) => blobs.replaceDevice(device, absolute(path)));
   }
 
   /** Removes a device, and rebuilds its fragments on the others. Its folder is left untouched. */
-  async removeDevice(device: number): Promise<void> {
-    await (await this.#ready()).blobs.removeDevice(device);
+  async removeDevice(device: number, options?: SignalOptions): Promise<void> {
+    await this.#call(options, ({ blobs }) => blobs.removeDevice(device));
   }
 
   /**
    * Surveys all large values by the index, or the value of one key, and rebuilds missing fragments.
    * Also runs automatically; call it to wait for the end. Resolves with the findings.
    */
-  async repair(options: RepairOptions<K> = {}): Promise<RepairJob> {
-    const store = await this.#ready();
-    const { key, onProgress = () => undefined } = options;
-    if (key === undefined) return store.blobs.repair({ kind: 'survey' }, onProgress);
-    return store.blobs.repair({ kind: 'key', key: this.#encodedKey(key) }, onProgress);
+  repair(options?: RepairOptions<K>): Promise<RepairJob> {
+    const { key, onProgress = () => undefined } = optionsOf(options);
+    return this.#call(options, ({ blobs }) => {
+      if (key === undefined) return blobs.repair({ kind: 'survey' }, onProgress);
+      return blobs.repair({ kind: 'key', key: ownKey(this.#encoded(key, options)) }, onProgress);
+    });
   }
 
   /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
-  async scrub({ onProgress = () => undefined }: ProgressOptions = {}): Promise<RepairJob> {
-    return (await this.#ready()).blobs.repair({ kind: 'scrub' }, onProgress);
+  scrub(options?: ProgressOptions): Promise<RepairJob> {
+    const { onProgress = () => undefined } = optionsOf(options);
+    return this.#call(options, ({ blobs }) => blobs.repair({ kind: 'scrub' }, onProgress));
   }
 
   /** All metrics in Prometheus' text format. */
-  async metrics(): Promise<string> {
-    return this[openedStore]().metrics();
+  metrics(options?: SignalOptions): Promise<string> {
+    return this.#call(options, (store) => store.metrics());
   }
 
   /**
    * Writes a snapshot of the state, so that the log before the older snapshot can be dropped. Also
    * runs automatically as the log grows; call it before a backup or a planned stop.
    */
-  async takeSnapshot(): Promise<void> {
-    await this[openedStore]().takeSnapshot();
+  takeSnapshot(options?: SignalOptions): Promise<void> {
+    return this.#call(options, (store) => store.takeSnapshot());
   }
 
   /**
@@ -293,6 +346,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
    * earlier backup there is replaced when the new one is complete; only differences are written.
    */
   async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
+    optionNames.other.warnOf(options);
     await this.#deferred();
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
     return backUp(
@@ -364,11 +418,13 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
 
   async *#chunks(
     key: K | Uint8Array,
-    range: ByteRange,
-    snapshot: ReadOptions['snapshot'],
+    options: StreamOptions,
   ): AsyncGenerator<Buffer, void, undefined> {
+    const { start, end, snapshot } = options;
     const store = await this.#ready();
-    const chunks = store.getStream(this.#encodedKey(key), range, snapshot?.versionIn(store));
+    const own = ownKey(this.#encoded(key, options));
+    checkStreamEncoding(levelIn(this, options), options);
+    const chunks = store.getStream(own, { start, end }, snapshot?.versionIn(store));
     yield* leasedChunks(store.leases, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
   }
 
@@ -382,14 +438,26 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     return this[openedStore]();
   }
 
-  #encodedKey(key: K | Uint8Array): Uint8Array {
-    return ownKey(this.#encoded(key));
+  /** Calls the store once it is open. The signal ends the wait, but not the work. */
+  async #call<T>(
+    given: SignalOptions | undefined,
+    work: (store: PublicStore) => Promise<T> | T,
+    names: OptionNames = optionNames.other,
+  ): Promise<T> {
+    const options = optionsOf(given);
+    names.warnOf(options);
+    return abortable(options.signal, async () => {
+      if (this.status === 'opening') await this.#deferred();
+      checkSignal(options.signal);
+      return work(this[openedStore]());
+    }).catch(throwCoded);
   }
 
-  #encoded(key: K | Uint8Array): Uint8Array {
-    if (key === undefined || key === null) {
-      throw new ThemisError('THEMIS_CONFIG_INVALID', 'The key is missing; give one.');
-    }
-    return key instanceof Uint8Array ? key : bytesOf(this.keyEncoding().encode(key));
+  /** Bytes count as encoded already. */
+  #encoded(key: K | Uint8Array, given: KeyOptions | undefined): Uint8Array {
+    const options = optionsOf(given);
+    const level = levelIn(this, options);
+    if (key instanceof Uint8Array) return prefixed(level, key);
+    return storedKey(level, key, options.keyEncoding);
   }
 }

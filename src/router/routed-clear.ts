@@ -1,9 +1,14 @@
 /**
  * Clears a range over shards. A mark in each shard's log comes first, and the shard deletes only
  * keys that were written before its mark.
+ *
+ * A mark is no write of the session, so a change of leader could reorder it with them. It is sent
+ * when the earlier writes have an outcome, and later writes of the range wait for it.
  */
-import { groupBy, must } from '../base/index.js';
+import { groupBy, isThemisError, must, ThemisError } from '../base/index.js';
+import type { ShardService } from '../shard/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
+import type { ShardLeader } from './shard-leader.js';
 import type { Route } from './shard-route.js';
 
 export interface ClearedShards {
@@ -12,6 +17,8 @@ export interface ClearedShards {
   readonly shardOf: (key: Uint8Array) => number;
   /** Scans the range. */
   readonly iterate: () => StoreCursor;
+  /** Called when all marks are committed. */
+  readonly marked: () => void;
 }
 
 /** Keys that one round deletes. */
@@ -43,9 +50,12 @@ export async function clearScanned(shards: ClearedShards, limit: number): Promis
 /** The version of the mark, by shard. */
 async function markAll(shards: ClearedShards): Promise<Map<number, number>> {
   const marked = shards.all().map(async ({ leader, writer }) => {
-    return [leader.group, await writer.mark()] as const;
+    await writer.whenEnded();
+    return [leader.group, await repeated(leader, (service) => service.mark())] as const;
   });
-  return new Map(await Promise.all(marked));
+  const marks = new Map(await Promise.all(marked));
+  shards.marked();
+  return marks;
 }
 
 function clearAt(
@@ -55,5 +65,15 @@ function clearAt(
   what: KeyRange | readonly Uint8Array[],
 ): Promise<number> {
   const version = must(marks.get(shard), 'every shard is marked');
-  return shards.routeTo(shard).leader.call((service) => service.clear(version, what));
+  return repeated(shards.routeTo(shard).leader, (service) => service.clear(version, what));
+}
+
+/** Marks and deletes up to a mark are idempotent, so an unknown outcome is repeated, too. */
+function repeated<T>(leader: ShardLeader, work: (service: ShardService) => Promise<T>): Promise<T> {
+  return leader.call((service) =>
+    work(service).catch((error: unknown) => {
+      if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
+      throw new ThemisError('THEMIS_NOT_LEADER', 'The leader was lost during a clear.', error);
+    }),
+  );
 }

@@ -168,21 +168,34 @@ export class RoutedStore implements Routed {
     });
   }
 
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    const slots = this.#slots;
+    return this.#writer.afterWrites(keys, async () => {
+      const shards = new Set(keys.map((key) => this.#shardOf(key)));
+      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded()));
+      // A new slot map hands writes over to other shards.
+      await (this.#slots === slots ? write() : this.afterWrites(keys, write));
+    });
+  }
+
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     return this.#writer.putStream(key, source, expiresMs);
   }
 
   /** Must not delete later writes of others, so the router does not repeat it when slots move. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    const shards: ClearedShards = {
-      all: () => this.#all(),
-      routeTo: (shard) => this.routeTo(shard),
-      shardOf: (key) => this.#shardOf(key),
-      iterate: () => this.iterate(range, snapshot),
-    };
-    const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
-    const clear = () => (isWholeRange ? clearRange(shards, range) : clearScanned(shards, limit));
-    return this.#writer.clear(range, limit, () => this.#followed.call(clear, this.#slots));
+    return this.#writer.clear(range, limit, (marked) => {
+      const shards: ClearedShards = {
+        all: () => this.#all(),
+        routeTo: (shard) => this.routeTo(shard),
+        shardOf: (key) => this.#shardOf(key),
+        iterate: () => this.iterate(range, snapshot),
+        marked,
+      };
+      const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
+      const clear = () => (isWholeRange ? clearRange(shards, range) : clearScanned(shards, limit));
+      return this.#followed.call(clear, this.#slots);
+    });
   }
 
   /** Reads at the last known leader, without confirming its leadership. */
@@ -312,6 +325,14 @@ export class RoutedStore implements Routed {
   /** A shard as a peer in transactions. */
   peerOf(shard: number): TransactionPeer {
     return routedCommits(this.routeTo(shard).leader);
+  }
+
+  /** Unlike `close`, waits for leaders: as long as each write does. */
+  async drain(): Promise<void> {
+    const slots = this.#slots;
+    await this.#writer.close();
+    await Promise.all(Array.from(this.#routes.values(), ({ writer }) => writer.whenEnded()));
+    if (this.#slots !== slots) await this.drain();
   }
 
   /** Waits for the answers to pending writes, as far as there are leaders. */

@@ -75,6 +75,10 @@ export class SessionWriter {
   /** In the order of their calls, answered ones included; all before `#from` are answered. */
   readonly #writes: UnansweredWrite[] = [];
   #from = 0;
+  /** Answered writes that were removed from `#writes`. */
+  #trimmed = 0;
+  /** Each waits for the first `count` writes; ascending. */
+  readonly #onEnded: { readonly count: number; readonly resolve: () => void }[] = [];
   /** Writes without an answer, and their memory. */
   #open = 0;
   #bytes = 0;
@@ -165,10 +169,11 @@ export class SessionWriter {
     });
   }
 
-  /** A version that includes all writes that were called before. */
-  async mark(): Promise<number> {
-    if (this.#attached === null || (this.#held ?? this.#gate()) !== null) await this.write([]);
-    return this.#leader.call((service) => service.mark());
+  /** Resolves when the writes so far have an outcome or were handed over; null when all have. */
+  whenEnded(): Promise<void> | null {
+    if (this.#open === 0) return null;
+    const count = this.#trimmed + this.#writes.length;
+    return new Promise((resolve) => this.#onEnded.push({ count, resolve }));
   }
 
   /** Resolves when every write has an answer, or the leader is lost. */
@@ -271,8 +276,13 @@ export class SessionWriter {
   /** Removes the answered prefix; answers mostly come in order. */
   #trimAnswered(): void {
     while (this.#writes[this.#from]?.isAnswered === true) this.#from++;
+    const ended = this.#trimmed + this.#from;
+    while ((this.#onEnded[0]?.count ?? Number.POSITIVE_INFINITY) <= ended) {
+      this.#onEnded.shift()?.resolve();
+    }
     if (this.#from < trimmedMin || this.#from * 2 < this.#writes.length) return;
     this.#writes.splice(0, this.#from);
+    this.#trimmed = ended;
     this.#from = 0;
   }
 

@@ -1,7 +1,7 @@
 /** Converts the keys and writes of gRPC clients to the store's types. */
 import { ThemisError } from '../base/index.js';
+import { checkedWrite, type EncodedOperation } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
-import { checkKey } from '../shard/index.js';
 import { checkUserKey } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 
@@ -16,34 +16,26 @@ interface RequestedWrite {
     | undefined;
 }
 
-/** Throws THEMIS_MESSAGE_INVALID. */
+/** Throws THEMIS_MESSAGE_INVALID, and as `checkedWrite` does. */
 export function writesOf(
   operations: readonly RequestedWrite[],
   clock: Clock,
-): TransactionOperation[] {
-  return operations.map(({ operation }) => {
+): readonly TransactionOperation[] {
+  const encoded = operations.map(({ operation }): EncodedOperation => {
     if (operation === undefined) throw invalid('An operation of the batch is empty.');
     const { $case, value } = operation;
-    if ($case === 'delete') return { type: 'del', key: writtenKey(value) };
+    if ($case === 'delete') return { type: 'del', key: checkedKey(value) };
+    // 0 means no expiry.
     const { key, value: bytes, ttlMs } = value;
-    return { type: 'put', key: writtenKey(key), value: bytes, ...expiryOf(ttlMs, clock) };
+    return { type: 'put', key: checkedKey(key), value: bytes, ttlMs: ttlMs || undefined };
   });
-}
-
-/** 0 means no expiry. */
-export function expiryOf(ttlMs: number, clock: Clock): { readonly expiresMs?: number } {
-  return ttlMs === 0 ? {} : { expiresMs: clock.wallMs() + ttlMs };
+  return checkedWrite(encoded, clock).operations;
 }
 
 export function checkedKey(key: Uint8Array): Uint8Array {
   checkUserKey(key);
   if (key.length > 0) return key;
   throw invalid('A key has one byte or more.');
-}
-
-function writtenKey(key: Uint8Array): Uint8Array {
-  checkKey(key);
-  return checkedKey(key);
 }
 
 export function invalid(message: string): ThemisError {

@@ -5,7 +5,7 @@ import type { RoutedStore } from '../router/index.js';
 import { peerText, type ShardingHandlers } from '../rpc/index.js';
 import { LeasedCursor } from '../shard/index.js';
 import { userRange } from '../state/index.js';
-import { checkedKey, expiryOf, writesOf } from './requested-writes.js';
+import { checkedKey, writesOf } from './requested-writes.js';
 
 export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
 
@@ -16,10 +16,7 @@ const pageBytes = 256 * 1024;
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
 export function dataHandlers(store: () => RoutedStore, clock: Clock): DataHandlers {
   return {
-    put: ({ key, value, ttlMs }) => {
-      const expiry = expiryOf(ttlMs, clock);
-      return store().write([{ type: 'put', key: checkedKey(key), value, ...expiry }]);
-    },
+    put: (value) => store().write(writesOf([{ operation: { $case: 'put', value } }], clock)),
     get: async ({ key }) => ({ value: await store().get(checkedKey(key)) }),
     delete: ({ key }) => store().delete(checkedKey(key)),
     batch: ({ operations }) => store().write(writesOf(operations, clock)),

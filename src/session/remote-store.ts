@@ -95,6 +95,11 @@ export class RemoteStore implements PublicStore {
     return this.#caller.write();
   }
 
+  async afterWrites(_keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    await this.#caller.written();
+    await write();
+  }
+
   async clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
     const at = this.#point(snapshot) ?? (await this.#laterPoint(snapshot));
     const body = this.#caller.begin(methods.clear);

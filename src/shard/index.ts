@@ -81,19 +81,17 @@ export type {
 } from './status.js';
 export { HoldingCursor, WaitingCursor } from './store-cursor.js';
 export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
-export { type PutStreamOptions, StreamSource } from './stream-source.js';
+export { type SourceOptions, StreamSource } from './stream-source.js';
 export type { RawChange } from './subscription.js';
 export {
   checkTtl,
   expiryOf,
   isTime,
   type Lifetime,
-  type TimedOperation,
-  type WriteOptions,
-  withExpiries,
 } from './time-to-live.js';
 export type { ValueChunks, ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
+export { WaitingWrites } from './waiting-writes.js';
 export { positionInvalid, shardSplit, type Versions, versionsOf } from './watch-position.js';
 export { logsOfOne, type StartVersions, throughOutages, type WatchedLogs } from './watched-logs.js';
 export { type StoreWatches, Watches, type WatchSince } from './watches.js';
@@ -103,8 +101,10 @@ export {
   checkValueBytes,
   copyOf,
   notFound,
+  payloadBytes,
   sizeOf,
   tooLarge,
   type WriteOperation,
   type WriteSize,
 } from './write-operation.js';
+export { WriteOrder } from './write-order.js';

@@ -19,6 +19,11 @@ export interface PublicStore {
   delete(key: Uint8Array): Promise<void>;
   /** Writes an atomic batch. */
   write(operations: readonly WriteOperation[]): Promise<void>;
+  /**
+   * Calls `write` when transactions see the earlier writes and clears of these keys, streams apart.
+   * The caller holds back its later writes of the keys.
+   */
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void>;
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void>;
   /** Deletes up to `limit` keys of a range in several atomic rounds. Later writes stay. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void>;
@@ -59,6 +64,8 @@ export interface PublicStore {
   health(): Health | Promise<Health>;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
+  /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */
+  drain?(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -6,12 +6,11 @@
 import { Readable } from 'node:stream';
 import { bufferOf, ThemisError } from '../base/index.js';
 import { abortedStream } from '../blob/index.js';
-import type { Lifetime } from './time-to-live.js';
 
 type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
-export interface PutStreamOptions extends Lifetime {
+export interface SourceOptions {
   /** Aborts the write: THEMIS_ABORTED. No effect once all of it was read. */
   readonly signal?: AbortSignal | undefined;
   /**
@@ -38,7 +37,7 @@ export class StreamSource {
   #isSuspected = false;
 
   /** Throws THEMIS_CONFIG_INVALID for an invalid source or invalid options. */
-  constructor(source: Chunks, { signal, bytesMax }: PutStreamOptions = {}) {
+  constructor(source: Chunks, { signal, bytesMax }: SourceOptions = {}) {
     checkOptions(signal, bytesMax);
     // Its iterator listens for errors only while it reads. One that comes before or later, when
     // a client goes away, would end the process.

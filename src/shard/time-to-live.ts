@@ -6,6 +6,7 @@ import { inspect } from 'node:util';
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import { expiresMsMax } from '../state/index.js';
 
 export interface Lifetime {
   /** Milliseconds until the value is gone: above 0, up to 100 years. Default: it stays. */
@@ -14,7 +15,7 @@ export interface Lifetime {
   readonly expiresMs?: number | undefined;
 }
 
-export interface WriteOptions extends Lifetime {
+interface WriteOptions extends Lifetime {
   /** Has no effect: `durability` says when a write resolves. Programs for classic-level pass it. */
   readonly sync?: boolean | undefined;
 }
@@ -31,8 +32,6 @@ declare module 'abstract-level' {
 
 /** In 1973. A time in seconds is below this, and would make a value vanish at once. */
 const expiresMsMin = 1e11;
-/** Later times are no dates. */
-const expiresMsMax = 8.64e15;
 
 /** Throws THEMIS_CONFIG_INVALID. */
 export function checkTtl(ttlMs: unknown): asserts ttlMs is number | undefined {
@@ -62,28 +61,6 @@ export function expiryOf({ ttlMs, expiresMs }: Lifetime, clock: Clock): number |
 export function isTime(value: unknown): value is number {
   if (typeof value !== 'number' || !Number.isSafeInteger(value)) return false;
   return value >= expiresMsMin && value <= expiresMsMax;
-}
-
-/** As abstract-level hands it over: encoded, with any other fields that the caller set. */
-export type TimedOperation =
-  | (Lifetime & { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array })
-  | { readonly type: 'del'; readonly key: Uint8Array; readonly expiresMs?: undefined };
-
-/** The same with the time when each value expires. Throws THEMIS_CONFIG_INVALID. */
-export function withExpiries<T extends TimedOperation>(
-  operations: readonly T[],
-  clock: Clock,
-): readonly T[] {
-  if (!operations.some(hasOptions)) return operations;
-  return operations.map((operation) => {
-    const expiresMs = operation.type === 'put' ? expiryOf(operation, clock) : undefined;
-    return { ...operation, ttlMs: undefined, expiresMs };
-  });
-}
-
-/** A delete may have them from the options of its batch, or by mistake; it must not pass them on. */
-function hasOptions({ ttlMs, expiresMs }: { ttlMs?: unknown; expiresMs?: unknown }): boolean {
-  return ttlMs !== undefined || expiresMs !== undefined;
 }
 
 function shown(value: unknown): string {

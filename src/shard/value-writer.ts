@@ -6,6 +6,7 @@
  * - Writes that share a key are proposed in the order of their calls. A write that has to wait, for
  *   its own data or for an earlier write, holds back later writes of its keys and no others. A
  *   batch waits for all of its keys at once, so there is no deadlock.
+ * - A clear is a write of all keys of its range.
  * - A write that fails has no effect on later ones.
  * - No write waits for a stream: see streamed-values.ts.
  * - Writes without a common key are in the log in the order in which they became ready.
@@ -14,7 +15,7 @@
  * A batch is atomic whatever its values. Fragments that the log certainly does not name are deleted
  * at once. While no write waits, small ones go straight to the committer.
  */
-import { type ErrorCode, errorCodes, isThemisError, KeyOrder, must } from '../base/index.js';
+import { type ErrorCode, errorCodes, isThemisError, must } from '../base/index.js';
 import type { BlobDraft, BlobWriteStream } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
@@ -23,7 +24,14 @@ import { isInRange, nameOf, type WriteCheck } from '../transaction/index.js';
 import type { StreamSource } from './stream-source.js';
 import { type StreamedValue, StreamedValues } from './streamed-values.js';
 import { WaitingWrites } from './waiting-writes.js';
-import { checkKey, checkPieceBytes, copyOf, type WriteOperation } from './write-operation.js';
+import {
+  checkKey,
+  checkPieceBytes,
+  copyOf,
+  payloadBytes,
+  type WriteOperation,
+} from './write-operation.js';
+import { WriteOrder } from './write-order.js';
 
 /** Staged fragments, or the bytes of a value that has to go to the log after all. */
 export type WrittenValue = BlobDraft | { readonly inline: Uint8Array };
@@ -74,7 +82,9 @@ interface ReadyWrite {
 
 export class ValueWriter {
   readonly #deps: ValueWriterDeps;
-  readonly #order = new KeyOrder();
+  readonly #order = new WriteOrder();
+  /** Clears until their end; they hold back conditional writes and limited clears only. */
+  readonly #clears = new WriteOrder();
   readonly #waiting = new WaitingWrites();
   readonly #streamed = new StreamedValues();
   readonly #sources = new Set<StreamSource>();
@@ -128,7 +138,7 @@ export class ValueWriter {
     operations: readonly WriteOperation[],
     write: (own: readonly WriteOperation[]) => Promise<void>,
   ): Promise<void> {
-    const leave = this.#waiting.enter(bytesOf(operations));
+    const leave = this.#waiting.enter(payloadBytes(operations));
     const own = operations.map(copyOf);
     const keys = own.map(({ key }) => key);
     const written = this.#inOrder(keys, leave, async (before) => {
@@ -140,20 +150,44 @@ export class ValueWriter {
     return written;
   }
 
+  /** See PublicStore.afterWrites: calls `write` when the earlier ones are proposed. */
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    const written = Promise.all([this.#order.before(keys), this.#clears.before(keys)]).then(write);
+    this.#streamed.written(keys, written);
+    return written;
+  }
+
   /**
-   * Clears a range: `clearLogged` deletes the keys that the log has. Keys of earlier writes that
-   * are not proposed yet, streams included, are deleted after those writes. `close` waits for both.
+   * Clears a range. `clearLogged` is called when the earlier writes in the range are proposed, and
+   * later ones wait until it calls `marked`. Earlier streams are replaced by deletes.
    */
-  async clear(range: KeyRange, limit: number, clearLogged: () => Promise<void>): Promise<void> {
+  async clear(
+    range: KeyRange,
+    limit: number,
+    clearLogged: (marked: () => void) => Promise<void>,
+  ): Promise<void> {
+    const isLimited = limit !== Number.POSITIVE_INFINITY;
     const leave = this.#waiting.enter(0);
-    try {
-      const waiting =
-        limit === Number.POSITIVE_INFINITY ? [...this.#order.keys(), ...this.#streamed.keys()] : [];
-      const late = waiting.filter((key) => isInRange(nameOf(key), range));
-      await Promise.all([...late.map((key) => this.delete(key)), clearLogged()]);
-    } finally {
-      leave();
-    }
+    const writes = this.#order.beforeRange(range);
+    // A limit must not count keys that an earlier clear deletes.
+    const clears = isLimited ? this.#clears.beforeRange(range) : null;
+    const streamed = isLimited ? [] : this.#streamed.keys();
+    const replaced = streamed
+      .filter((key) => isInRange(nameOf(key), range))
+      .map(async (key) => this.delete(key));
+    const marked = this.#order.enterRange(range);
+    const ended = this.#clears.enterRange(range);
+    const clear = async (): Promise<void> => {
+      try {
+        if (writes !== null || clears !== null) await Promise.all([writes, clears]);
+        await clearLogged(marked);
+      } finally {
+        marked();
+        ended();
+        leave();
+      }
+    };
+    await Promise.all([...replaced, clear()]);
   }
 
   /**
@@ -197,7 +231,7 @@ export class ValueWriter {
   }
 
   #writeSmallInOrder(operations: readonly WriteOperation[], check?: WriteCheck): Promise<void> {
-    const leave = this.#waiting.enter(bytesOf(operations));
+    const leave = this.#waiting.enter(payloadBytes(operations));
     const own = operations.map(copyOf);
     const keys = own.map(({ key }) => key);
     return this.#inOrder(keys, leave, async (before) => {
@@ -213,7 +247,7 @@ export class ValueWriter {
       checkKey(operation.key);
       if (operation.type === 'put') checkPieceBytes(operation.value.length);
     }
-    const leave = this.#waiting.enter(bytesOf(operations));
+    const leave = this.#waiting.enter(payloadBytes(operations));
     const drafts: (Promise<WrittenValue> | null)[] = [];
     const own = operations.map((operation): WriteOperation => {
       if (operation.type === 'del' || !this.#isLarge(operation)) {
@@ -317,12 +351,7 @@ export class ValueWriter {
     prepare: (before: Promise<unknown> | null) => Promise<ReadyWrite>,
   ): Promise<void> {
     const before = this.#order.before(keys);
-    let end: () => void = () => undefined;
-    const ended = new Promise<void>((resolve) => {
-      end = resolve;
-    });
-    // A write that fails early must still keep later writes after earlier ones.
-    this.#order.enter(keys, before === null ? ended : before.then(() => ended));
+    const end = this.#order.enter(keys, before);
     let answered: Promise<void>;
     try {
       const ready = await prepare(before);
@@ -402,12 +431,4 @@ function named(written: WrittenValue, drafts: BlobDraft[]) {
 
 function mayBeWritten(code: ErrorCode): boolean {
   return unknownOutcomes.has(code) || errorCodes[code].outcome === 'unknown';
-}
-
-function bytesOf(operations: readonly WriteOperation[]): number {
-  let bytes = 0;
-  for (const operation of operations) {
-    bytes += operation.key.length + (operation.type === 'del' ? 0 : operation.value.length);
-  }
-  return bytes;
 }

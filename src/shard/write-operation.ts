@@ -2,7 +2,11 @@
 import { smallBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { commandHeaderBytes } from '../state/index.js';
-import { type CommandOperation, commandOperationBytes } from '../transaction/index.js';
+import {
+  type CommandOperation,
+  commandOperationBytes,
+  type TransactionOperation,
+} from '../transaction/index.js';
 
 export type WriteOperation = CommandOperation;
 
@@ -39,6 +43,15 @@ export function checkedBytes(
   throw new ThemisError('THEMIS_BATCH_TOO_LARGE', message);
 }
 
+/** Bytes of the keys and values. */
+export function payloadBytes(operations: readonly WriteOperation[]): number {
+  let bytes = 0;
+  for (const operation of operations) {
+    bytes += operation.key.length + (operation.type === 'del' ? 0 : operation.value.length);
+  }
+  return bytes;
+}
+
 function copied(bytes: Uint8Array): Uint8Array {
   const copy = smallBytes(bytes.length);
   copy.set(bytes);
@@ -46,6 +59,8 @@ function copied(bytes: Uint8Array): Uint8Array {
 }
 
 /** The same with bytes of its own. */
+export function copyOf(operation: TransactionOperation): TransactionOperation;
+export function copyOf(operation: WriteOperation): WriteOperation;
 export function copyOf(operation: WriteOperation): WriteOperation {
   const { type, expiresMs } = operation;
   const key = copied(operation.key);

@@ -96,6 +96,11 @@ export class Committer {
     return this.#open.size + this.#waiting.size;
   }
 
+  /** Whether a write is not proposed yet. */
+  get hasWaiting(): boolean {
+    return !this.#waiting.isEmpty;
+  }
+
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
     checkKey(key);
     checkValueBytes(value.length);

@@ -127,6 +127,14 @@ export class Store {
     }
   }
 
+  afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
+    return this.#deps.writer.afterWrites(keys, async () => {
+      // Transactions see proposed writes, but not those that wait for room in the log.
+      if (this.#committer.hasWaiting) await this.mark();
+      await write();
+    });
+  }
+
   /**
    * Writes an atomic batch that is built for its log index. An error of `operationsAt` is thrown or
    * rejects the promise. All values stay inline.
@@ -161,7 +169,12 @@ export class Store {
    */
   clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     this.#count.clear.inc();
-    return this.#deps.writer.clear(range, limit, () => this.#clear(range, limit, version));
+    return this.#deps.writer.clear(range, limit, (marked) => {
+      const cleared = this.#clear(range, limit, version);
+      // The committer has queued the mark, and keeps later writes after it.
+      marked();
+      return cleared;
+    });
   }
 
   /** Writes an empty command; its index separates earlier writes from later ones. */

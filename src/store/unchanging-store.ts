@@ -16,6 +16,7 @@ export function unchangingStore(
     put: refuse,
     delete: refuse,
     write: refuse,
+    afterWrites: refuse,
     clear: refuse,
     putStream: refuse,
     takeSnapshot: refuse,

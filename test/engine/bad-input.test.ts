@@ -70,7 +70,7 @@ const rows: readonly Row[] = [
   ['a key of undefined for getSync', 'LEVEL_INVALID_KEY', (db) => db.getSync(wrong(undefined))],
   ['a key of undefined for del', 'LEVEL_INVALID_KEY', (db) => db.del(wrong(undefined))],
   ['a key of null for has', 'LEVEL_INVALID_KEY', (db) => db.has(wrong(null))],
-  ['keys that are no list', 'TypeError', (db) => db.getMany(wrong('abc'))],
+  ['keys that are no list', 'THEMIS_CONFIG_INVALID', (db) => db.getMany(wrong('abc'))],
   ['a key of null among many', 'LEVEL_INVALID_KEY', (db) => db.getMany(['canary', wrong(null)])],
   ['an empty key', 'ok', (db) => db.put('', 'v')],
   ['the longest key', 'ok', (db) => db.put(longest, 'v')],
@@ -96,10 +96,18 @@ const rows: readonly Row[] = [
     'ok',
     (db) => db.batch<string, Buffer>([{ type: 'put', key: 'k', value: valueTooLong }], asBytes),
   ],
-  ['a batch that is no list', 'TypeError', (db) => db.batch(wrong({ type: 'put' }))],
-  ['a batch of null', 'TypeError', (db) => db.batch(wrong(null))],
-  ['an operation of no type', 'TypeError', (db) => db.batch([wrong({ key: 'k', value: 'v' })])],
-  ['an operation of wrong type', 'TypeError', (db) => db.batch([wrong({ type: 'x', key: 'k' })])],
+  ['a batch that is no list', 'THEMIS_CONFIG_INVALID', (db) => db.batch(wrong({ type: 'put' }))],
+  ['a batch of null', 'THEMIS_CONFIG_INVALID', (db) => db.batch(wrong(null))],
+  [
+    'an operation of no type',
+    'THEMIS_CONFIG_INVALID',
+    (db) => db.batch([wrong({ key: 'k', value: 'v' })]),
+  ],
+  [
+    'an operation of wrong type',
+    'THEMIS_CONFIG_INVALID',
+    (db) => db.batch([wrong({ type: 'x', key: 'k' })]),
+  ],
   ['an operation that is none', 'LEVEL_INVALID_KEY', (db) => db.batch([wrong(null)])],
   ['a bad key in a batch', 'LEVEL_INVALID_KEY', (db) => db.batch([put('a'), put(wrong(null))])],
   ['a long key in a batch', 'THEMIS_KEY_TOO_LARGE', (db) => db.batch([put('a'), put(keyTooLong)])],
@@ -122,12 +130,12 @@ const rows: readonly Row[] = [
   ],
   [
     'a wrong encoding of a call',
-    'TypeError',
+    'THEMIS_CONFIG_INVALID',
     (db) => db.put('k', 'v', wrong({ valueEncoding: 5 })),
   ],
   ['a bound of null, which is no bound', 'ok', (db) => db.iterator({ gte: wrong(null) }).all()],
   ['a negative size', 'ok', (db) => db.iterator().nextv(-1)],
-  ['a size that is no number', 'TypeError', (db) => db.iterator().nextv(wrong('ten'))],
+  ['a size that is no number', 'THEMIS_CONFIG_INVALID', (db) => db.iterator().nextv(wrong('ten'))],
   [
     'two reads of one iterator at once',
     'LEVEL_ITERATOR_BUSY',
@@ -189,7 +197,7 @@ test('a snapshot of another database, or something else in its place, is refused
         await codeFrom(() => one.get('canary', { snapshot })),
         await codeFrom(() => one.getSync('canary', { snapshot: wrong<never>({}) })),
       ];
-      assert.equal(outcomes, ['THEMIS_CONFIG_INVALID', 'TypeError']);
+      assert.equal(outcomes, ['THEMIS_CONFIG_INVALID', 'THEMIS_CONFIG_INVALID']);
       await snapshot.close();
       await assertAlive(one);
     }),

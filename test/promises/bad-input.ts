@@ -22,6 +22,7 @@ type Mistake = (db: Themis, key: string) => unknown;
 const tooLong = 'k'.repeat(16 * KiB + 1);
 const reserved = Buffer.alloc(17, 0xff);
 const raw = { keyEncoding: 'buffer' };
+const json = { valueEncoding: 'json' } as const;
 
 const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
   LEVEL_INVALID_KEY: [
@@ -46,11 +47,6 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
       return Promise.all([iterator.next(), iterator.next()]).finally(() => iterator.close());
     },
   ],
-  TypeError: [
-    (db) => db.getMany(wrong('keys')),
-    (db) => db.batch(wrong(null)),
-    (db, key) => db.batch([put(key), wrong({ type: 'merge', key })]),
-  ],
   THEMIS_KEY_TOO_LARGE: [
     (db) => db.put(tooLong, 'v'),
     (db) => db.put('é'.repeat(8 * KiB + 1), 'v'),
@@ -66,7 +62,25 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     (db, key) => db.batch([put(`${key}{tag}`), ...times(65_536, () => del('{tag}'))]),
     (db, key) => db.batch(times(300, (at) => put(`${key}{tag}${at}`, 'x'.repeat(60 * KiB)))),
   ],
+  LEVEL_INVALID_PREFIX: [(db) => db.sublevel('é')],
   THEMIS_CONFIG_INVALID: [
+    (db) => db.getMany(wrong('keys')),
+    (db) => db.batch(wrong(null)),
+    (db, key) => db.batch([put(key), wrong({ type: 'merge', key })]),
+    (db, key) => db.put(key, wrong(1n), json),
+    (db, key) => db.sublevel(key, json).put(key, 1n),
+    (db, key) => db.batch([put(key, wrong(1n))], json),
+    (db, key) => db.transaction((tx) => tx.put(key, wrong(1n), json)),
+    (db, key) => db.get(key, { snapshot: wrong<never>({}) }),
+    (db, key) => db.get(key, { signal: wrong<never>('soon') }),
+    (db, key) => db.update(key, wrong(null)),
+    (db, key) => db.saga(key, null, wrong(undefined)),
+    (db, key) => db.clear(wrong<object>({ gte: key, lte: key, prefix: key })),
+    (db, key) => db.clear({ gte: key, lte: key, limit: wrong<never>('10') }),
+    (db, key) => {
+      const keys = db.sublevel(key).keys();
+      return keys.nextv(wrong('ten')).finally(() => keys.close());
+    },
     (db) => db.put(reserved, 'v', raw),
     (db) => db.get(reserved, raw),
     (db) => db.batch([{ type: 'del', key: reserved }], raw),
@@ -151,10 +165,31 @@ export const badInput: Topic = {
     assert.equal([code === 'ok', await db.has(a)], [false, false]);
   },
 
-  'a near miss of an option is refused or warned of': async ({ db, keys: [a] }) => {
-    const code = await outcome(db.put(a, 'v', wrong<object>({ ttl: 1 })));
-    await db.get(a);
-    assert.ok(code === 'THEMIS_CONFIG_INVALID' || warnings.some((text) => text.includes('ttlMs')));
+  'a near miss of an option gives one warning, and options for hooks give none': async ({
+    db,
+    keys: [a],
+    prefix,
+    range,
+  }) => {
+    for (const _ of [1, 2]) {
+      await db.put(a, 'v', wrong<object>({ ttl: 1, author: 'ada', version: 2 }));
+      await db.sublevel(prefix).batch([wrong({ ...put(a), ttl: 1, ifabsent: true })]);
+      await db.transaction(
+        (tx) => tx.put(a, 'v', wrong<object>({ expires: 1 })),
+        wrong<object>({ timeout: 1 }),
+      );
+      await db.keys(wrong<object>({ ...range, prefix })).all();
+    }
+    const advice = warnings.flatMap(
+      (text) => /^Themis ignores the option (.*)\?$/.exec(text)?.[1] ?? [],
+    );
+    assert.equal(advice, [
+      'ttl; did you mean ttlMs',
+      'ifabsent; did you mean ifAbsent',
+      'timeout; did you mean timeoutMs',
+      'expires; did you mean expiresMs',
+      'prefix; did you mean gte and lt',
+    ]);
   },
 
   // Each snapshot of a client pauses all shards, so 4,096 of them would take too long.

@@ -7,6 +7,7 @@ import {
   chunks,
   del,
   fill,
+  gate,
   large,
   marked,
   numbered,
@@ -50,6 +51,8 @@ export const durability: Topic = {
       large: (key) => [db.put(key, large), large],
       timed: (key) => [db.put(key, 'timed', { ttlMs: 1e9 }), 'timed'],
       del: (key) => [db.del(key), undefined],
+      clear: (key) => [db.clear({ gte: key, lte: key }), undefined],
+      'limited clear': (key) => [db.clear({ gte: key, lte: key, limit: 1 }), undefined],
       batch: (key) => [fill(db, [key, ...keys], 'batch'), 'batch'],
     };
     for (const [first, before] of Object.entries(writes)) {
@@ -71,6 +74,50 @@ export const durability: Topic = {
       ),
     );
     assert.equal([codes, await db.getMany([a, b])], [times(4, () => 'ok'), [undefined, 'second']]);
+  },
+
+  'a condition is checked after the earlier writes of its key, and before later ones': async ({
+    db,
+    prefix,
+    keys,
+  }) => {
+    /** Each write, and the value that it leaves. */
+    const writes: readonly (readonly [(key: string) => Promise<void>, string | undefined])[] = [
+      [(key) => db.put(key, 'v'), 'v'],
+      [(key) => db.put(key, large), large],
+      [(key) => fill(db, [key, ...keys]), 'v'],
+      [(key) => db.del(key), undefined],
+      [(key) => db.clear({ gte: key, lte: key }), undefined],
+    ];
+    const checks = writes.map(async ([write, value], at) => {
+      const [first, second] = [`${prefix}first${at}`, `${prefix}second${at}`];
+      const claim = (key: string) => db.put(key, 'claimed', { ifAbsent: true });
+      if (value === undefined) await db.put(first, 'old');
+      const calls = [write(first), claim(first), claim(second), write(second)];
+      const code = value === undefined ? 'ok' : 'THEMIS_VERSION_CONFLICT';
+      assert.equal(await all(calls.map(outcome)), ['ok', code, 'ok', 'ok'], `${write}`);
+      const found = await db.getMany([first, second]);
+      assert.ok(found[0] === (value ?? 'claimed') && found[1] === value, `${write}`);
+    });
+    await all(checks);
+  },
+
+  'a conditional write and a stream of its key keep their order': async ({ db, keys: [a, b] }) => {
+    const rest = gate();
+    const slow = async function* () {
+      await rest.opened;
+      yield 'stream';
+    };
+    const claim = (key: string) => db.put(key, 'claimed', { ifAbsent: true });
+    const streamed = db.putStream(a, slow());
+    await all([streamed, claim(a).finally(rest.open), claim(b), db.putStream(b, chunks('stream'))]);
+    assert.equal(await db.getMany([a, b]), ['claimed', 'stream']);
+  },
+
+  'clears with a limit each delete keys of their own': async ({ db, keys, range }) => {
+    const clear = () => db.clear({ ...range, limit: 1 });
+    await all([fill(db, keys), clear(), clear()]);
+    assert.equal(await db.keys(range).all(), keys.slice(2));
   },
 
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
@@ -155,6 +202,29 @@ export const durability: Topic = {
       site.reopen(),
     ]);
     assert.equal([written.status, await site.db.get(a)], ['fulfilled', 'v']);
+  },
+
+  'close waits for transactions and a clear, and refuses later transactions': async ({
+    db,
+    site,
+    prefix,
+    keys: [a, b, c, d],
+  }) => {
+    await db.put(d, 'v');
+    const calls = [
+      db.update(a, () => 'v'),
+      db.transaction(async (tx) => {
+        await tx.in(db.sublevel(prefix)).has(a);
+        await tx.batch([put(b), put(c)]);
+      }),
+      db.clear({ gte: d, lte: d }),
+      db.close(),
+      db.update(d, () => 'late'),
+      db.open(),
+    ];
+    const codes = await all(calls.map(outcome));
+    assert.equal([codes, db.status], [['ok', 'ok', 'ok', 'ok', 'THEMIS_CLOSED', 'ok'], 'open']);
+    assert.equal(await site.db.hasMany([a, b, c, d]), [true, true, true, false]);
   },
 
   'a closed database refuses every call, ends what was open, and opens again': async ({

@@ -3,7 +3,6 @@
  * the suite fails until its entry is removed. A race may pass, so remove it with its cause.
  */
 import { clustered, connected, everywhere, type Form, replicated } from './forms.js';
-import { allMethods, cells } from './options.js';
 
 interface KnownFailure {
   readonly promises: readonly string[];
@@ -11,10 +10,6 @@ interface KnownFailure {
   readonly wrong: string;
   readonly isRace?: boolean;
 }
-
-const conditions = ['ifAbsent', 'ifVersion', 'an ifVersion of 0'] as const;
-const lifetimes = ['ttlMs', 'expiresMs', 'a negative ttlMs'] as const;
-const encodings = ['keyEncoding', 'valueEncoding'] as const;
 
 export const knownFailures: readonly KnownFailure[] = [
   {
@@ -24,23 +19,6 @@ export const knownFailures: readonly KnownFailure[] = [
     isRace: true,
   },
 
-  {
-    promises: ['durability: clear is ordered among the writes around it'],
-    forms: clustered,
-    wrong:
-      'The mark of a clear is not in the session: after a change of leader it can pass writes.',
-    isRace: true,
-  },
-  {
-    promises: [
-      'durability: close waits for the writes that were called before it',
-      'durability: close waits for a put while a transaction is under way',
-    ],
-    forms: clustered,
-    wrong:
-      'close gives up batches over several shards, and writes whose leader it has yet to find.',
-    isRace: true,
-  },
   {
     promises: ['client: a new snapshot works after a leader was restarted'],
     forms: ['connect'],
@@ -101,107 +79,7 @@ export const knownFailures: readonly KnownFailure[] = [
     wrong: 'Transactions over several shards take no turns: they starve, or run very often.',
     isRace: true,
   },
-  {
-    promises: ['bad input: an unknown operation in a transaction is refused'],
-    forms: everywhere,
-    wrong: 'tx.batch takes every type but del for a put.',
-  },
 
-  {
-    promises: cells(
-      ['tx.put', 'tx.del', 'tx.batch put', 'tx.batch del', 'whole tx.batch', 'tx.update'],
-      conditions,
-    ),
-    forms: everywhere,
-    wrong: 'Writes in a transaction ignore conditions.',
-  },
-  {
-    promises: cells(['putStream', 'update', 'clear'], conditions),
-    forms: everywhere,
-    wrong: 'These methods ignore conditions.',
-  },
-  {
-    promises: cells(allMethods, ['an ifAbsent that is no boolean']),
-    forms: everywhere,
-    wrong: 'Every ifAbsent but true counts as false.',
-  },
-  {
-    promises: [
-      ...cells(['whole tx.batch'], [...lifetimes, ...encodings]),
-      ...cells(['chained write'], encodings),
-      ...cells(['chained write'], [...lifetimes, ...conditions], ['']),
-    ],
-    forms: everywhere,
-    wrong: 'Only db.batch(operations, options) applies its options to its operations.',
-  },
-  {
-    promises: cells(['putStream', 'update', 'tx.update'], encodings),
-    forms: everywhere,
-    wrong: 'These methods ignore encodings.',
-  },
-  {
-    promises: cells(
-      [
-        'put',
-        'del',
-        'chained write',
-        'putStream',
-        'update',
-        'clear',
-        'tx.put',
-        'tx.del',
-        'whole tx.batch',
-        'tx.update',
-      ],
-      ['sublevel'],
-    ),
-    forms: everywhere,
-    wrong: 'These methods ignore the sublevel, and write the key of their own level.',
-  },
-  {
-    promises: cells(
-      allMethods.filter((method) => method !== 'putStream'),
-      ['signal'],
-    ),
-    forms: everywhere,
-    wrong: 'Only putStream takes a signal; the others write although it has fired.',
-  },
-  {
-    promises: ['bad input: a near miss of an option is refused or warned of'],
-    forms: everywhere,
-    wrong: 'The option ttl is ignored without a warning.',
-  },
-  {
-    promises: ['bad input: every error has a code that the reference lists'],
-    forms: everywhere,
-    wrong: 'The reference lacks most LEVEL_ codes, and some mistakes throw a bare TypeError.',
-  },
-  {
-    promises: [
-      'transactions: hooks of a sublevel see its writes in a transaction, decoded',
-      'transactions: hooks of the database see the keys of a transaction as those of put',
-    ],
-    forms: everywhere,
-    wrong: 'A commit passes encoded operations, and only to the hooks of the database.',
-  },
-  {
-    promises: ['transactions: a refused write fails its transaction, even if nobody awaits it'],
-    forms: everywhere,
-    wrong: 'The other writes are committed.',
-  },
-  {
-    promises: ['transactions: a job of another caller that runs during a callback is not nested'],
-    forms: everywhere,
-    wrong: 'The job is refused with THEMIS_TRANSACTION_NESTED.',
-  },
-  {
-    promises: [
-      'durability: conditional writes keep the order of the calls, too',
-      'durability: close waits for a conditional write',
-    ],
-    forms: everywhere,
-    wrong: 'A conditional write is a transaction, which later calls overtake.',
-  },
   {
     promises: ['watch: a watch since a snapshot does not repeat the batch before it'],
     forms: connected,

@@ -149,11 +149,10 @@ function invalid(options: object, { promised, isOfValue = false }: Omit<Option, 
 }
 
 const timed = {
-  promised: /^(tx\.)?(put|batch put|update)$|^(whole batch|chained put|putStream)$/,
+  promised: /./,
   isOfValue: true,
 };
-const conditional = { promised: /^(tx\.)?(batch )?(put|del)$/ };
-const encoded = /put$|del$|^whole batch$|^clear$/;
+const conditional = { promised: /^(?!putStream|clear)/ };
 const conflict = 'THEMIS_VERSION_CONFLICT';
 const hex = (text: string) => Buffer.from(text).toString('hex');
 
@@ -198,14 +197,14 @@ export const optionChecks = {
   'an ifVersion of 0': invalid({ ifVersion: 0 }, conditional),
   'an ifAbsent that is no boolean': invalid({ ifAbsent: 'yes' }, conditional),
   keyEncoding: {
-    promised: encoded,
+    promised: /^(?!chained write)/,
     async check(cell) {
       await gives('ok', cell.write({ keyEncoding: 'hex' }, hex(cell.key)));
       await holds(cell, cell.written);
     },
   },
   valueEncoding: {
-    promised: encoded,
+    promised: /^(?!chained write|putStream)/,
     isOfValue: true,
     async check(cell) {
       await gives('ok', cell.write({ valueEncoding: 'hex' }, cell.key, hex('new')));
@@ -213,7 +212,7 @@ export const optionChecks = {
     },
   },
   sublevel: {
-    promised: /batch (put|del)$|^chained (put|del)$/,
+    promised: /^(?!chained write)/,
     async check(cell, { prefix }) {
       const sublevel = cell.level.sublevel(`${prefix}below`);
       await sublevel.put(cell.key, 'old');
@@ -223,7 +222,7 @@ export const optionChecks = {
     },
   },
   signal: {
-    promised: /^putStream$/,
+    promised: /./,
     async check(cell) {
       await gives('THEMIS_ABORTED', cell.write({ signal: AbortSignal.abort() }));
       await holds(cell, 'old');
@@ -233,7 +232,7 @@ export const optionChecks = {
   },
   // These stores sync every write, so accepting the option honours it.
   sync: {
-    promised: /^(put|del|whole batch|chained write)$/,
+    promised: /./,
     async check(cell) {
       await gives('ok', cell.write({ sync: true }));
       await holds(cell, cell.written);
@@ -272,11 +271,8 @@ function checkCell(method: MethodName, option: Option, isInSublevel: boolean): C
   };
 }
 
-function cellsOf(
-  methodNames: readonly MethodName[],
-  optionNames: readonly OptionName[],
-  places: readonly Place[] = ['', 'sublevel '],
-) {
+function cellsOf(methodNames: readonly MethodName[], optionNames: readonly OptionName[]) {
+  const places: readonly Place[] = ['', 'sublevel '];
   return optionNames.flatMap((name) => {
     const option: Option = optionChecks[name];
     return methodNames
@@ -296,12 +292,7 @@ function cellsOf(
   });
 }
 
-/** The full names of cells, by default on the database and on a sublevel. */
-export function cells(...selection: Parameters<typeof cellsOf>): string[] {
-  return cellsOf(...selection).map(([name]) => `options: ${name}`);
-}
-
-export const allMethods = Object.keys(methods) as MethodName[];
+const allMethods = Object.keys(methods) as MethodName[];
 
 export const options: Topic = Object.fromEntries(
   cellsOf(allMethods, Object.keys(optionChecks) as OptionName[]),

@@ -9,6 +9,7 @@ import { isolation } from './isolation.js';
 import { options } from './options.js';
 import { reads } from './reads.js';
 import { sagas } from './sagas.js';
+import { signals } from './signals.js';
 import { streams } from './streams.js';
 import { transactions } from './transactions.js';
 import type { Check } from './trial.js';
@@ -24,6 +25,7 @@ const topics = {
   isolation,
   reads,
   options,
+  signals,
   streams,
   'bad input': badInput,
   durability,

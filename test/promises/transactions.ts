@@ -1,6 +1,6 @@
 /** docs/TRANSACTIONS.md: the callback, single keys and errors. Isolation has a file of its own. */
 import * as assert from 'uvu/assert';
-import type { Themis, Transaction } from '../../src/index.js';
+import type { Themis, Transaction, TransactionBatch } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { clustered, openBy, steady } from './forms.js';
 import {
@@ -146,7 +146,10 @@ export const transactions: Topic = {
     assert.ok((await db.transaction((tx) => tx.values(range).all()))[0] === large);
   },
 
-  'hooks run at the commit, and one write event follows it': async ({ db, keys: [a, b, c] }) => {
+  'hooks add to the transaction, and one write event follows its commit': async ({
+    db,
+    keys: [a, b, c],
+  }) => {
     const events: number[] = [];
     const listener = (operations: unknown[]) => events.push(operations.length);
     const hook = (operation: { key: unknown }, batch: { add(operation: object): unknown }) => {
@@ -185,6 +188,87 @@ export const transactions: Topic = {
     const work = all([db.put(a, 'v'), db.transaction((tx) => tx.put(b, 'v'))]);
     await work.finally(() => db.hooks.prewrite.delete(hook));
     assert.equal([...seen], [a, b]);
+  },
+
+  'reads see what hooks add; listeners get the writes as of put, if they are committed': async ({
+    db,
+    prefix,
+  }) => {
+    const people = db.sublevel<string, { city: string }>(`${prefix}people`, {
+      valueEncoding: 'json',
+    });
+    const cities = db.sublevel(`${prefix}cities`);
+    people.hooks.prewrite.add(({ key, value }, batch) => {
+      batch.add({ ...put(value.city, key), sublevel: wrong<never>(cities) });
+    });
+    const events: unknown[] = [];
+    const listener = (operations: { key: unknown; value: unknown }[]) =>
+      events.push(
+        operations.map(({ key, value }) => [`${key}`, Buffer.isBuffer(value) ? `${value}` : value]),
+      );
+    people.on('write', listener);
+    db.on('write', listener);
+    const person = { city: 'London' };
+    const write = async (tx: Transaction) => {
+      // The first run finds the sublevels still opening.
+      void tx.in(people).put('ada', person);
+      assert.is(await tx.in(cities).get('London'), 'ada');
+    };
+    try {
+      await refused(
+        'MINE',
+        db.transaction((tx) => write(tx).then(() => Promise.reject(failure('MINE')))),
+      );
+      await db.transaction(write);
+      const ofTransaction = events.splice(0).reverse();
+      await people.put('ada', person);
+      assert.equal([ofTransaction.length, ofTransaction], [2, events]);
+    } finally {
+      db.off('write', listener);
+    }
+    await refused(
+      'LEVEL_HOOK_ERROR',
+      db.transaction((tx) => tx.in(people).del('ada')),
+    );
+  },
+
+  'the condition of a write does not apply to the writes that its hooks add': async ({
+    db,
+    prefix,
+  }) => {
+    const people = db.sublevel(prefix);
+    await people.put('count', 'old');
+    people.hooks.prewrite.add((_, batch) => void batch.add(put('count', 'new')));
+    await people.put('ada', 'v', { ifAbsent: true });
+    await db.transaction((tx) => tx.in(people).put('grace', 'v', { ifAbsent: true }));
+    assert.equal(await people.values().all(), ['v', 'new', 'v']);
+  },
+
+  'a condition sees the earlier writes of its transaction': async ({ db, keys: [a, b] }) => {
+    await db.put(a, 'old');
+    const ifVersion = (await db.getEntry(a))?.version;
+    const twice = (first: TransactionBatch<string, string>[0], second: typeof first) =>
+      outcome(db.transaction((tx) => all([tx.batch([first]), tx.batch([second])])));
+    const codes = [
+      await twice(put(b), { ...put(b), ifAbsent: true }),
+      await twice(del(a), { ...put(a), ifVersion }),
+      await twice(put(a), { ...put(a), ifVersion }),
+      await twice(del(a), { ...put(a, 'new'), ifAbsent: true }),
+    ];
+    assert.equal(
+      [codes, await db.getMany([a, b])],
+      [
+        [conflict, conflict, 'ok', 'ok'],
+        ['new', undefined],
+      ],
+    );
+  },
+
+  'the commit waits for an update that nobody awaits': async ({ db, keys: [a, b] }) => {
+    await db.transaction((tx) => {
+      for (const key of [a, b]) void tx.update(key, () => 'v');
+    });
+    assert.equal(await db.getMany([a, b]), ['v', 'v']);
   },
 
   'parallel updates of one key each see another value': async ({ db, keys: [a] }) => {
@@ -262,6 +346,24 @@ export const transactions: Topic = {
     'THEMIS_CONFIG_INVALID',
     (tx) => void tx.put('refused', wrong(undefined)),
   ),
+  'a refused write fails its transaction, even if the callback catches it': writesNothing(
+    'THEMIS_KEY_TOO_LARGE',
+    (tx) => outcome(tx.del('k'.repeat(20_000))),
+  ),
+  'a condition that nobody awaits fails its transaction': writesNothing(
+    conflict,
+    (tx) => void tx.put('refused', 'v', { ifVersion: 1 }),
+  ),
+  'a transaction after a read is nested, too': writesNothing(
+    'THEMIS_TRANSACTION_NESTED',
+    async (tx, db) => {
+      await tx.get('never read before');
+      await db.update('nested', () => 'v');
+    },
+  ),
+  'getEntry of a sublevel is no nested transaction': async ({ db, prefix }) => {
+    assert.is(await db.transaction(() => db.sublevel(prefix).getEntry('none')), undefined);
+  },
 
   'a conflict in every attempt ends it after attemptsMax': async ({ db, keys: [a, b] }) => {
     let runs = 0;

@@ -1,0 +1,96 @@
+/**
+ * The writes of one run of a callback. Each takes its place in the attempt at its call. The first
+ * one that is refused fails the transaction, whether or not the callback awaits it.
+ */
+import { ThemisError, Waiters } from '../base/index.js';
+import type { Clock } from '../io/index.js';
+import { type Attempt, endedError, nameOf, type VersionRead } from '../transaction/index.js';
+import { checkedWrite } from './checked-write.js';
+import { coded } from './coded-errors.js';
+import { checkHolds, versionConflict } from './conditional-writes.js';
+import { hookedOperations, type WriteEvents } from './hooked-operations.js';
+import type { AnyLevel } from './levels.js';
+
+const done = Promise.resolve();
+
+export class CallbackWrites {
+  readonly #attempt: Attempt;
+  readonly #clock: Clock;
+  readonly #events: WriteEvents = new Map();
+  /** Writes that still read. */
+  #reading = 0;
+  readonly #onRead = new Waiters();
+  #refusal: { readonly error: unknown } | null = null;
+  #isOver = false;
+  /** The last write of each key, by its name; null until a condition needs it. */
+  #written: Map<string, 'put' | 'del'> | null = null;
+
+  constructor(attempt: Attempt, clock: Clock) {
+    this.#attempt = attempt;
+    this.#clock = clock;
+  }
+
+  /** Resolves when the conditions hold. */
+  write(level: AnyLevel, given: readonly object[], options: object): Promise<void> {
+    try {
+      if (this.#isOver) throw endedError();
+      if (!Array.isArray(given)) {
+        throw new ThemisError('THEMIS_CONFIG_INVALID', 'The operations of a batch are an array.');
+      }
+      const encoded = hookedOperations(level, given, options, this.#events);
+      const { operations, conditions } = checkedWrite(encoded, this.#clock);
+      const stored = conditions.filter((condition) => this.#isOnStored(condition));
+      this.#attempt.write(operations);
+      for (const { key, type } of operations) this.#written?.set(nameOf(key), type);
+      if (stored.length === 0) return done;
+      const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
+      return this.awaited(Promise.all(checks).then(() => undefined));
+    } catch (error) {
+      this.#refusal ??= { error: coded(error) };
+      return Promise.reject(coded(error));
+    }
+  }
+
+  /** Makes the commit wait for a write that reads first. */
+  async awaited<T>(write: Promise<T>): Promise<T> {
+    this.#reading++;
+    try {
+      return await write;
+    } catch (error) {
+      this.#refusal ??= { error };
+      throw error;
+    } finally {
+      if (--this.#reading === 0) this.#onRead.wake();
+    }
+  }
+
+  /** Passes on the result of the callback when all writes are accepted, or throws a refusal. */
+  readonly finish = <T>(result: T): T | Promise<T> => {
+    if (this.#reading > 0 && this.#refusal === null) {
+      return this.#onRead.wait().then(() => this.finish(result));
+    }
+    this.#isOver = true;
+    if (this.#refusal !== null) throw this.#refusal.error;
+    return result;
+  };
+
+  /** Emits one event `write` at each level, after the commit. */
+  committed(): void {
+    for (const [level, operations] of this.#events) {
+      if (operations.length > 0) level.emit('write', operations);
+    }
+  }
+
+  /**
+   * Checks a condition against the earlier writes of the transaction; true if the stored version
+   * decides. A key that was put keeps that version until the commit, as `getEntry` shows.
+   */
+  #isOnStored(condition: VersionRead): boolean {
+    this.#written ??= new Map(this.#attempt.operations.map(({ key, type }) => [nameOf(key), type]));
+    const type = this.#written.get(nameOf(condition.key));
+    if (type === undefined) return true;
+    if ((type === 'del') === (condition.version === 0)) return type === 'put';
+    const state = `was ${type === 'put' ? 'written' : 'deleted'} in this transaction`;
+    throw versionConflict(condition, state);
+  }
+}

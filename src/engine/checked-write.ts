@@ -1,0 +1,63 @@
+/** The one validation of writes: of every method, in and outside of transactions, and of gRPC. */
+import { ThemisError } from '../base/index.js';
+import type { Clock } from '../io/index.js';
+import { checkKey, expiryOf, type Lifetime } from '../shard/index.js';
+import { checkUserKey } from '../state/index.js';
+import type { TransactionOperation, VersionRead } from '../transaction/index.js';
+import { expectedVersion, type WriteConditions } from './conditional-writes.js';
+import { checkSignal, type SignalOptions } from './signals.js';
+
+/** An operation with an encoded key and value, and the options of its caller. */
+export type EncodedOperation = WriteConditions &
+  Lifetime &
+  SignalOptions & { readonly sublevel?: unknown } & (
+    | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+    | { readonly type: 'del'; readonly key: Uint8Array }
+  );
+
+export interface CheckedWrite {
+  /** With the time when each value expires. They share the caller's bytes. */
+  readonly operations: readonly TransactionOperation[];
+  /** With bytes of their own. */
+  readonly conditions: readonly VersionRead[];
+  /** Fires with the signal of the call or of any operation. */
+  readonly signal: AbortSignal | undefined;
+}
+
+/** Throws THEMIS_CONFIG_INVALID, THEMIS_KEY_TOO_LARGE and THEMIS_ABORTED. */
+export function checkedWrite(
+  encoded: readonly EncodedOperation[],
+  clock: Clock,
+  options: SignalOptions = {},
+): CheckedWrite {
+  const conditions: VersionRead[] = [];
+  let signals = withSignal(null, options);
+  const operations = encoded.map((operation): TransactionOperation => {
+    const { key } = operation;
+    // Each level removes a sublevel that lies below it.
+    if (operation.sublevel !== undefined && operation.sublevel !== null) throw foreignSublevel();
+    checkUserKey(key);
+    checkKey(key);
+    const version = expectedVersion(operation);
+    if (version !== null) conditions.push({ key: Uint8Array.from(key), version });
+    signals = withSignal(signals, operation);
+    // A delete may have a lifetime from the options of its batch.
+    if (operation.type === 'del') return { type: 'del', key };
+    return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, clock) };
+  });
+  const all = [...(signals ?? [])];
+  return { operations, conditions, signal: all.length > 1 ? AbortSignal.any(all) : all[0] };
+}
+
+function withSignal(
+  signals: Set<AbortSignal> | null,
+  { signal }: SignalOptions,
+): Set<AbortSignal> | null {
+  checkSignal(signal);
+  return signal ? (signals ?? new Set<AbortSignal>()).add(signal) : signals;
+}
+
+export function foreignSublevel(): ThemisError {
+  const message = 'The sublevel is one of another database; a call works within one.';
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

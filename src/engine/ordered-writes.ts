@@ -1,0 +1,108 @@
+/**
+ * The writes of one handle, in the order of their calls. A conditional write is a transaction,
+ * which bypasses the queues of the store: it begins after the earlier writes of its keys, and later
+ * ones wait here until it has ended. While none waits, writes go straight to the store.
+ */
+import {
+  copyOf,
+  type PublicStore,
+  payloadBytes,
+  type StreamSource,
+  WaitingWrites,
+  WriteOrder,
+} from '../shard/index.js';
+import type { KeyRange } from '../state/index.js';
+import type { TransactionOperation, VersionRead } from '../transaction/index.js';
+import { writeUnder } from './conditional-writes.js';
+import type { BeforeSend } from './signals.js';
+
+export class OrderedWrites {
+  readonly #store: PublicStore;
+  readonly #order = new WriteOrder();
+  readonly #waiting = new WaitingWrites();
+
+  constructor(store: PublicStore) {
+    this.#store = store;
+  }
+
+  /** True while the store may be called directly. */
+  get isIdle(): boolean {
+    return this.#waiting.count === 0;
+  }
+
+  /** `send` hands the operations, or copies of them, to the store. */
+  write(
+    operations: readonly TransactionOperation[],
+    send: (own: readonly TransactionOperation[]) => Promise<void>,
+  ): Promise<void> {
+    const before = this.isIdle ? null : this.#order.before(keysOf(operations));
+    if (before === null) return send(operations);
+    const leave = this.#waiting.enter(payloadBytes(operations));
+    const own = operations.map((one) => copyOf(one));
+    return later(before, this.#order.enter(keysOf(own), before), leave, () => send(own));
+  }
+
+  /** The conditions are on keys of the operations. Throws THEMIS_VERSION_CONFLICT. */
+  async writeIf(
+    conditions: readonly VersionRead[],
+    operations: readonly TransactionOperation[],
+    sending: BeforeSend,
+  ): Promise<void> {
+    const store = this.#store;
+    const leave = this.#waiting.enter(payloadBytes(operations));
+    const own = operations.map((one) => copyOf(one));
+    const keys = keysOf(own);
+    const before = this.#order.before(keys);
+    const end = this.#order.enter(keys, before);
+    try {
+      if (before !== null) await before;
+      await store.afterWrites(keys, () => writeUnder(store.transactions, conditions, own, sending));
+    } finally {
+      end();
+      leave();
+    }
+  }
+
+  /** The caller must not reuse the key. */
+  putStream(key: Uint8Array, source: StreamSource, expiresMs: number | undefined): Promise<void> {
+    const send = () => this.#store.putStream(key, source, expiresMs);
+    const before = this.isIdle ? null : this.#order.before([key]);
+    if (before === null) return send();
+    const leave = this.#waiting.enter(key.length);
+    return later(before, this.#order.enter([key], before), leave, send);
+  }
+
+  /** `send` hands the clear of this range to the store. */
+  clear(range: KeyRange, send: () => Promise<void>): Promise<void> {
+    const before = this.isIdle ? null : this.#order.beforeRange(range);
+    if (before === null) return send();
+    const leave = this.#waiting.enter(0);
+    return later(before, this.#order.enterRange(range), leave, send);
+  }
+
+  /** Resolves when the store may be closed without giving up a write. */
+  async drain(): Promise<void> {
+    await this.#waiting.none();
+    await this.#store.drain?.();
+  }
+}
+
+/** Once the store has a write, it keeps later ones after it. */
+async function later(
+  before: Promise<unknown>,
+  end: () => void,
+  leave: () => void,
+  send: () => Promise<void>,
+): Promise<void> {
+  await before;
+  try {
+    return send();
+  } finally {
+    end();
+    leave();
+  }
+}
+
+function keysOf(operations: readonly TransactionOperation[]): Uint8Array[] {
+  return operations.map(({ key }) => key);
+}

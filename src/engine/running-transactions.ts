@@ -1,0 +1,55 @@
+/** The transactions of one handle, which `close` waits for. */
+import { ThemisError, Waiters } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { holdProcess, type Timers } from '../io/index.js';
+
+export class RunningTransactions {
+  readonly #timers: Timers;
+  readonly #onNone = new Waiters();
+  #count = 0;
+  #closing: Promise<void> | null = null;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** The `close` that has waited for transactions, until it has ended. */
+  get closing(): Promise<void> | null {
+    return this.#closing;
+  }
+
+  /** Rejects with THEMIS_CLOSED after `close` was called. */
+  async run<T>(transaction: () => Promise<T>): Promise<T> {
+    if (this.#closing !== null) {
+      throw new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
+    }
+    this.#count++;
+    try {
+      return await transaction();
+    } finally {
+      if (--this.#count === 0) this.#onNone.wake();
+    }
+  }
+
+  /**
+   * Calls `close` when the transactions have ended. A callback may itself wait for the close, so
+   * those that are left after `closeStalledMs` fail with THEMIS_CLOSED.
+   */
+  close(close: () => Promise<void>): Promise<void> {
+    if (this.#closing === null && this.#count === 0) return close();
+    this.#closing ??= this.#ended()
+      .then(close)
+      .finally(() => {
+        this.#closing = null;
+      });
+    return this.#closing;
+  }
+
+  async #ended(): Promise<void> {
+    const release = holdProcess();
+    const timer = this.#timers.after(limits.closeStalledMs, () => this.#onNone.wake());
+    await this.#onNone.wait();
+    timer.cancel();
+    release();
+  }
+}

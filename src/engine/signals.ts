@@ -1,0 +1,98 @@
+/** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
+import type { Readable } from 'node:stream';
+import { ThemisError } from '../base/index.js';
+
+export interface SignalOptions {
+  /**
+   * Rejects the call with THEMIS_ABORTED; a write that was already sent, and may take effect, with
+   * THEMIS_OUTCOME_UNKNOWN.
+   */
+  readonly signal?: AbortSignal | undefined;
+}
+
+declare module 'abstract-level' {
+  interface AbstractGetOptions<K, V> extends SignalOptions {}
+  interface AbstractGetManyOptions<K, V> extends SignalOptions {}
+  interface AbstractHasOptions<K> extends SignalOptions {}
+  interface AbstractHasManyOptions<K> extends SignalOptions {}
+  interface AbstractPutOptions<K, V> extends SignalOptions {}
+  interface AbstractDelOptions<K> extends SignalOptions {}
+  interface AbstractBatchOptions<K, V> extends SignalOptions {}
+  interface AbstractClearOptions<K> extends SignalOptions {}
+  interface AbstractChainedBatchWriteOptions extends SignalOptions {}
+}
+
+/** Called before the step of a write that cannot be recalled. Throws THEMIS_ABORTED. */
+export type BeforeSend = () => void;
+
+export const noSignal: BeforeSend = () => undefined;
+
+/** One listener a signal: Node.js warns of a leak when more than ten calls share one. */
+const waitingCalls = new WeakMap<AbortSignal, Set<() => void>>();
+
+/** Throws THEMIS_ABORTED if the signal has fired, and THEMIS_CONFIG_INVALID if it is none. */
+export function checkSignal(signal: unknown): void {
+  if (signal === undefined || signal === null) return;
+  if (!(signal instanceof AbortSignal)) {
+    const message = 'The option signal is no AbortSignal; give that of an AbortController.';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  if (signal.aborted) throw aborted(signal);
+}
+
+/** Starts the work unless the signal has fired, and stops waiting for it when it fires. */
+export function abortable<T>(
+  signal: AbortSignal | undefined,
+  work: (sending: BeforeSend) => Promise<T>,
+): Promise<T> {
+  if (signal === undefined || signal === null) return work(noSignal);
+  return new Promise((resolve, reject) => {
+    checkSignal(signal);
+    let isSent = false;
+    const sending = (): void => {
+      checkSignal(signal);
+      isSent = true;
+    };
+    const stop = onAbort(signal, () => reject(isSent ? abandoned(signal) : aborted(signal)));
+    new Promise<T>((start) => start(work(sending))).then(resolve, reject).finally(stop);
+  });
+}
+
+/** Destroys the stream with THEMIS_ABORTED when the signal fires. */
+export function failOnAbort(stream: Readable, signal: AbortSignal | undefined): Readable {
+  if (signal === undefined || signal === null) return stream;
+  const closed = new Promise((resolve) => stream.once('close', resolve));
+  abortable(signal, () => closed).catch((error: Error) => stream.destroy(error));
+  return stream;
+}
+
+/** Calls the listener when the signal fires, until the returned function is called. */
+export function onAbort(signal: AbortSignal, listener: () => void): () => void {
+  const listeners = waitingCalls.get(signal) ?? new Set();
+  if (listeners.size === 0) {
+    waitingCalls.set(signal, listeners);
+    signal.addEventListener('abort', fired);
+  }
+  listeners.add(listener);
+  return () => {
+    if (listeners.delete(listener) && listeners.size === 0) {
+      signal.removeEventListener('abort', fired);
+    }
+  };
+}
+
+function fired(this: AbortSignal): void {
+  for (const listener of waitingCalls.get(this) ?? []) listener();
+}
+
+function aborted(signal: AbortSignal): ThemisError {
+  const message = 'The call was aborted by its signal; `cause` has the reason.';
+  return new ThemisError('THEMIS_ABORTED', message, signal.reason);
+}
+
+function abandoned(signal: AbortSignal): ThemisError {
+  const message =
+    'The signal fired after the write was sent; it may or may not take effect. Read it before ' +
+    'you write it again.';
+  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, signal.reason);
+}

@@ -1,0 +1,36 @@
+/** `db.sagas` and `db.transactions`: the lists of unfinished work, whose calls take a signal. */
+import type { SagaStatus, Sagas } from '../saga/index.js';
+import type {
+  TransactionOutcome,
+  TransactionStatus,
+  UnfinishedTransactions,
+} from '../transaction/index.js';
+import { abortable, type SignalOptions } from './signals.js';
+
+export interface SagaList {
+  list(options?: SignalOptions): Promise<SagaStatus[]>;
+  get(id: string, options?: SignalOptions): Promise<SagaStatus | undefined>;
+  resume(id: string, options?: SignalOptions): Promise<SagaStatus>;
+}
+
+export interface TransactionList {
+  list(options?: SignalOptions): ReturnType<UnfinishedTransactions['list']>;
+  get(id: string, options?: SignalOptions): Promise<TransactionStatus | undefined>;
+  resolve(id: string, options?: SignalOptions): Promise<TransactionOutcome>;
+}
+
+export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
+  return {
+    list: (options) => abortable(options?.signal, () => sagas.list()),
+    get: (id, options) => abortable(options?.signal, () => sagas.get(id)),
+    resume: (id, options) => abortable(options?.signal, () => sagas.resume(id)),
+  };
+}
+
+export function transactionList(unfinished: UnfinishedTransactions): TransactionList {
+  return {
+    list: (options) => abortable(options?.signal, () => unfinished.list()),
+    get: (id, options) => abortable(options?.signal, () => unfinished.get(id)),
+    resolve: (id, options) => abortable(options?.signal, () => unfinished.resolve(id)),
+  };
+}

@@ -1,0 +1,120 @@
+/** "Signals" of docs/REFERENCE.md; options.ts has the writing methods with a signal that has fired. */
+import { getEventListeners } from 'node:events';
+import * as assert from 'uvu/assert';
+import type { SignalOptions, Themis } from '../../src/index.js';
+import { all, gate, outcome, refused, type Topic, times, until } from './trial.js';
+
+const calls: readonly ((db: Themis, key: string, options: SignalOptions) => unknown)[] = [
+  (db, key, options) => db.get(key, options),
+  (db, key, options) => db.getMany([key], options),
+  (db, key, options) => db.has(key, options),
+  (db, key, options) => db.hasMany([key], options),
+  (db, key, options) => db.getEntry(key, options),
+  (db, key, options) => db.stat(key, options),
+  (db, key, options) => db.getStream(key, options).toArray(),
+  (db, key, options) => db.approximateSize(key, key, options),
+  (db, key, options) => db.sublevel(key).get(key, options),
+  (db, key, options) => db.sublevel(key).getEntry(key, options),
+  (db, key, options) => db.transaction((tx) => tx.get(key), options),
+  (db, key, options) => db.transaction((tx) => tx.get(key, options)),
+  (db, _, options) => db.health(options),
+  (db, _, options) => db.info(options),
+  (db, _, options) => db.devices(options),
+  (db, _, options) => db.sagas.list(options),
+  (db, _, options) => db.transactions.list(options),
+];
+
+/** These take long when they run. */
+const chores: typeof calls = [
+  (db, key, options) => db.getSync(key, options),
+  (db, key, options) => db.compactRange(key, key, options),
+  (db, key, options) => db.saga(key, null, { id: key, ...options }),
+  (db, _, options) => db.contents(options),
+  (db, _, options) => db.metrics(options),
+  (db, _, options) => db.takeSnapshot(options),
+  (db, _, options) => db.repair(options),
+  (db, _, options) => db.scrub(options),
+  (db, _, options) => db.removeDevice(1, options),
+];
+
+export const signals: Topic = {
+  'a signal that has fired refuses every call': async ({ db, keys: [a] }) => {
+    for (const call of [...calls, ...chores]) {
+      const code = await outcome(() => call(db, a, { signal: AbortSignal.abort() }));
+      assert.is(code, 'THEMIS_ABORTED', `${call}`);
+    }
+  },
+
+  'a signal ends the calls under way, with its reason as the cause': async ({ db, keys: [a] }) => {
+    await db.put(a, 'v');
+    const stop = new AbortController();
+    const errors = calls.map((call) =>
+      Promise.resolve(call(db, a, { signal: stop.signal })).then(
+        () => null,
+        (error) => error,
+      ),
+    );
+    stop.abort('why');
+    for (const [at, error] of (await all(errors)).entries()) {
+      assert.equal([error?.code, error?.cause], ['THEMIS_ABORTED', 'why'], `${calls[at]}`);
+    }
+  },
+
+  'calls share one listener of a signal, and leave none': async ({ db, keys: [a], range }) => {
+    await db.put(a, 'v');
+    const { signal } = new AbortController();
+    const listeners = () => getEventListeners(signal, 'abort').length;
+    const work = all<unknown>([
+      ...calls.map(async (call) => call(db, a, { signal })),
+      ...times(20, () => db.put(a, 'v', { signal })),
+      db.keys({ ...range, signal }).all(),
+    ]);
+    assert.is(listeners(), 1);
+    await work;
+    await until('the listener is removed', () => listeners() === 0);
+  },
+
+  'an aborted write says whether it was sent': async ({ db, keys: [a, b, c] }) => {
+    const stop = new AbortController();
+    const { signal } = stop;
+    const writes = [
+      db.put(a, 'sent', { signal }),
+      db.put(b, 'first', { ifAbsent: true }),
+      db.put(b, 'waits', { signal }),
+      db.put(c, 'reads', { ifAbsent: true, signal }),
+    ].map((write) =>
+      write.then(
+        () => 'ok',
+        ({ code }) => code,
+      ),
+    );
+    stop.abort();
+    const codes = ['THEMIS_OUTCOME_UNKNOWN', 'ok', 'THEMIS_ABORTED', 'THEMIS_ABORTED'];
+    assert.equal(await all(writes), codes);
+    // These come after the writes above.
+    await refused('THEMIS_VERSION_CONFLICT', db.del(b, { ifAbsent: true }));
+    await db.del(c, { ifAbsent: true });
+    assert.is(await db.get(b), 'first');
+  },
+
+  'a signal ends a transaction whose callback waits, and nothing is written': async ({
+    db,
+    keys: [a],
+  }) => {
+    const stop = new AbortController();
+    const [rest, ended] = [gate(), gate()];
+    const work = db.transaction(
+      async (tx) => {
+        await tx.put(a, 'v');
+        stop.abort();
+        await rest.opened;
+        ended.open();
+      },
+      { signal: stop.signal },
+    );
+    await refused('THEMIS_ABORTED', work);
+    rest.open();
+    await ended.opened;
+    await db.put(a, 'later', { ifAbsent: true });
+  },
+};
