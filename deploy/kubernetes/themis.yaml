@@ -63,7 +63,8 @@ spec:
           args:
             - node
             - --dir=/data/node
-            - --listen=$(POD_NAME).themis:7101
+            - --listen=0.0.0.0:7101
+            - --advertise=$(POD_NAME).themis:7101
             - --peers=themis-0.themis:7101,themis-1.themis:7101,themis-2.themis:7101
             - --certs=/certs
             - --http=0.0.0.0:9101

@@ -16,6 +16,11 @@ export function hostPortOf(address: string): HostPort | null {
   return host === undefined || port > 65_535 ? null : { host, port };
 }
 
+/** True for 0.0.0.0 and ::, in any spelling: all addresses of a machine, for listening only. */
+export function isWildcard(host: string): boolean {
+  return /^(?:[0.:]+|[0:]+:ffff:[0.:]+)$/i.test(host);
+}
+
 /** True for hosts that no other machine can reach. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || (isIPv4(host) && host.startsWith('127.'));

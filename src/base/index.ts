@@ -2,7 +2,7 @@
  * base: vocabulary without I/O. Errors, assertions, bytes, units.
  * Imports nothing of Themis.
  */
-export { hostPortOf, isLoopback } from './address.js';
+export { type HostPort, hostPortOf, isLoopback, isWildcard } from './address.js';
 export { assert, must, unreachable } from './assert.js';
 export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {

@@ -1,5 +1,5 @@
 /** Options of a node, checked once. */
-import { hostPortOf, isLoopback, ThemisError } from '../base/index.js';
+import { type HostPort, hostPortOf, isLoopback, isWildcard, ThemisError } from '../base/index.js';
 import { limits, validateOptions } from '../config/index.js';
 import { etcdAddressOf } from '../discovery/index.js';
 import type { NodeOptions, NodeStoreOptions } from './node.js';
@@ -24,6 +24,7 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
   if (peers.length > 0 && listen === undefined) {
     throw invalid('listen is missing: with peers, give the address of this node, too.');
   }
+  checkAdvertise(options);
   if (zone !== undefined && !/^[\w.-]{1,64}$/.test(zone)) {
     throw invalid(
       `zone is ${JSON.stringify(zone)}; use up to 64 letters, digits, "-", "_" or ".".`,
@@ -39,9 +40,26 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
   return options;
 }
 
+function checkAdvertise({ advertise, listen, peers = [], certificates }: NodeOptions): void {
+  if (advertise === undefined) return;
+  const { host, port } = checkAddress('advertise', advertise, certificates);
+  if (isWildcard(host) || port === 0) {
+    throw invalid(
+      `advertise is ${advertise}; give the host and port at which others call this node.`,
+    );
+  }
+  if (listen === undefined || hostPortOf(listen)?.port === 0) {
+    throw invalid('advertise needs listen, with the port that it leads to.');
+  }
+  if (peers.includes(listen) && !peers.includes(advertise)) {
+    throw invalid(`peers names this node as ${listen}; name it as it is advertised, ${advertise}.`);
+  }
+}
+
 const optionNames: readonly (keyof NodeOptions)[] = [
   'directory',
   'listen',
+  'advertise',
   'peers',
   'certificates',
   'zone',
@@ -87,12 +105,12 @@ function checkNames(what: string, given: unknown, names: readonly string[]): voi
   );
 }
 
-function checkAddress(option: string, address: unknown, certificates: string | null): void {
+function checkAddress(option: string, address: unknown, certificates: string | null): HostPort {
   const parts = typeof address === 'string' ? hostPortOf(address) : null;
   if (parts === null) {
     throw invalid(`${option}: ${String(address)} is no address; write host:port or [IPv6]:port.`);
   }
-  if (certificates !== null || isLoopback(parts.host)) return;
+  if (certificates !== null || isLoopback(parts.host)) return parts;
   const advice = 'Give certificates, or use 127.0.0.1.';
   throw invalid(`${option}: ${String(address)} would be served without encryption. ${advice}`);
 }

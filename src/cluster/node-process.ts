@@ -157,9 +157,10 @@ export class NodeProcess implements RunningNode {
   }
 
   /** Listens, then continues the start in the background. */
-  async begin(listen: string): Promise<void> {
+  async begin(listen: string, advertised: string | null): Promise<void> {
     const { links } = this.#deps.environment;
-    this.#address = await links.listen(listen, this.#services());
+    const bound = await links.listen(listen, this.#services());
+    this.#address = advertised ?? bound;
     this.#network = links.network({
       addressOf: (node) => addressOf(this.#record.current, node),
       start: () => this.#record.membership.self,

@@ -20,14 +20,16 @@ export type NodeStoreOptions = Pick<
 export interface NodeOptions {
   /** The node's folder. Empty at its first start; afterwards it holds all that a start needs. */
   readonly directory: string;
-  /**
-   * `host:port` at which this node serves, and at which the others reach it. Default: the address
-   * of the last start.
-   */
+  /** `host:port` at which this node serves. Default: its address of the last start. */
   readonly listen?: string | undefined;
   /**
+   * `host:port` at which nodes and clients reach this node: its address in `peers` and in the
+   * cluster. Default: `listen`; if that is 0.0.0.0 or [::], the address of the last start.
+   */
+  readonly advertise?: string | undefined;
+  /**
    * Addresses of the nodes that found the cluster, the same list in the same order at all of them.
-   * A list without `listen` makes this node join the cluster of those nodes. Default: this node
+   * A list without this node makes this node join the cluster of those nodes. Default: this node
    * founds a cluster alone.
    */
   readonly peers?: readonly string[] | undefined;
@@ -71,7 +73,7 @@ export interface NodeStatus {
 export type NodeFailure = Error & { readonly code: string };
 
 export interface RunningNode {
-  /** `host:port`; with the port that the system chose when 0 was asked for. */
+  /** The advertised `host:port`; with the port that the system chose when 0 was asked for. */
   readonly address: string;
   readonly phase: NodePhase;
   /** Resolves when the node serves its shards; rejects when it cannot, or is stopped before. */

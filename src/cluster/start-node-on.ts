@@ -8,7 +8,7 @@
  *   gossip     spreads the newest starts and the directory, which the metadata leader updates
  */
 import { resolve } from 'node:path';
-import { ThemisError } from '../base/index.js';
+import { hostPortOf, isWildcard, ThemisError } from '../base/index.js';
 import { NodeFolder } from '../node/index.js';
 import type { NodeOptions, RunningNode } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
@@ -33,6 +33,7 @@ export async function startNodeOn(
       const message = `${directory} is empty: a first start needs the option listen.`;
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
+    const advertised = options.advertise ?? addressBehind(listen, known?.address);
     const node = new NodeProcess({
       options,
       zone: options.zone ?? known?.zone ?? 'default',
@@ -40,10 +41,20 @@ export async function startNodeOn(
       membership,
       environment,
     });
-    await node.begin(listen);
+    await node.begin(listen, advertised);
     return node;
   } catch (error) {
     await folder.close();
     throw error;
   }
+}
+
+/** Null if others can call the node at `listen`; for a wildcard, the address of the last start. */
+function addressBehind(listen: string, last: string | undefined): string | null {
+  const own = hostPortOf(listen);
+  if (own === null || !isWildcard(own.host)) return null;
+  if (last !== undefined && hostPortOf(last)?.port === own.port) return last;
+  const advice = 'give advertise (--advertise), the host:port at which others reach this node';
+  const message = `listen is ${listen}, which other machines cannot call; ${advice}.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

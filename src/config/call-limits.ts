@@ -72,6 +72,10 @@ export const discoveryMs = 30_000;
 export const discoveryMsMin = 1_000;
 /** Timeout of a lookup. */
 export const discoveryTimeoutMs = 5_000;
+/** How long a member of etcd may take before the next one is asked as well. */
+export const etcdMemberMs = 750;
+/** How long a node waits for the name that it listens on to resolve. */
+export const hostWaitMs = 60_000;
 /** How long etcd still lists a node that has exited. */
 export const announcementSeconds = 30;
 /** How long a client waits for nodes that are starting or bootstrapping their cluster. */

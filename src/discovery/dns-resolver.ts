@@ -1,12 +1,14 @@
 /** Endpoints from the DNS: all addresses of one host, or all hosts of a service. */
-import type { NameLookup } from '../io/index.js';
+import { codeOf, messageOf, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { type Clock, type NameLookup, pause, type Timers } from '../io/index.js';
 import { addressOf, type Resolver } from './endpoint.js';
 
 /** One endpoint for each A and AAAA record, as a headless service of Kubernetes has them. */
 export function hostResolver(names: NameLookup, host: string, port: number): Resolver {
   return {
     async resolve() {
-      const addresses = await names.addresses(host);
+      const addresses = await names.addresses(host).catch(unresolved(host));
       return addresses.map((address) => ({ address: addressOf(address, port), zone: null }));
     },
   };
@@ -16,8 +18,42 @@ export function hostResolver(names: NameLookup, host: string, port: number): Res
 export function serviceResolver(names: NameLookup, service: string): Resolver {
   return {
     async resolve() {
-      const records = await names.services(service);
+      const records = await names.services(service).catch(unresolved(service));
       return records.map(({ host, port }) => ({ address: addressOf(host, port), zone: null }));
     },
+  };
+}
+
+/**
+ * Resolves when the host has an address: the record of a new machine may appear after its processes
+ * have started. Throws THEMIS_PORT_UNAVAILABLE after `limits.hostWaitMs`.
+ */
+export async function waitForHost(
+  host: string,
+  deps: { readonly names: NameLookup; readonly clock: Clock; readonly timers: Timers },
+): Promise<void> {
+  const { names, clock, timers } = deps;
+  const endMs = clock.monotonicMs() + limits.hostWaitMs;
+  for (;;) {
+    try {
+      await names.addresses(host);
+      return;
+    } catch (error) {
+      if (clock.monotonicMs() >= endMs) {
+        const advice = 'Correct the name, or listen on 0.0.0.0 and advertise it.';
+        const message = `Cannot listen on ${host}: ${messageOf(error)}. ${advice}`;
+        throw new ThemisError('THEMIS_PORT_UNAVAILABLE', message, error);
+      }
+    }
+    await pause(timers, limits.discoveryMsMin);
+  }
+}
+
+/** Callers wait and retry after THEMIS_UNAVAILABLE: a name that is well formed may appear later. */
+function unresolved(name: string): (error: unknown) => never {
+  return (error) => {
+    const code = codeOf(error) === 'EBADNAME' ? 'THEMIS_CONFIG_INVALID' : 'THEMIS_UNAVAILABLE';
+    const message = `${name} does not resolve (${messageOf(error)}); check the name and the DNS.`;
+    throw new ThemisError(code, message, error);
   };
 }

@@ -2,10 +2,12 @@
  * Lists a node in etcd while it runs: a key with a lease, which the node renews. If the node exits
  * without revoking the lease, etcd deletes the key half a minute later.
  */
+import { messageOf } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { JsonCalls, TimerHandle, Timers } from '../io/index.js';
+import type { TimerHandle, Timers } from '../io/index.js';
 import type { Endpoint } from './endpoint.js';
-import { base64, type EtcdAddress, EtcdGateway, member } from './etcd-gateway.js';
+import type { EtcdAddress } from './etcd-address.js';
+import { base64, type EtcdDeps, EtcdGateway, member } from './etcd-gateway.js';
 
 /** Three renewals may fail before the lease ends. */
 const renewMs = (limits.announcementSeconds * 1000) / 4;
@@ -17,10 +19,12 @@ export class EtcdAnnouncement {
   readonly #timers: Timers;
   readonly #renewals: TimerHandle;
   #lease: string | null = null;
+  #failure: string | null = null;
   #renewing: Promise<void>;
 
-  constructor(calls: JsonCalls, timers: Timers, etcd: EtcdAddress, endpoint: Endpoint) {
-    this.#gateway = new EtcdGateway(calls, etcd.hosts);
+  constructor(deps: EtcdDeps, etcd: EtcdAddress, endpoint: Endpoint) {
+    const { timers } = deps;
+    this.#gateway = new EtcdGateway(deps, etcd);
     this.#prefix = etcd.prefix;
     this.#endpoint = endpoint;
     this.#timers = timers;
@@ -30,10 +34,9 @@ export class EtcdAnnouncement {
     });
   }
 
-  /** Waits for the running attempt, then returns whether etcd lists the node. */
-  async isListed(): Promise<boolean> {
-    await this.#renewing;
-    return this.#lease !== null;
+  /** Why the last renewal failed; null if it did not. */
+  get failure(): string | null {
+    return this.#failure;
   }
 
   /** Deletes the key, if etcd can be reached. */
@@ -47,8 +50,8 @@ export class EtcdAnnouncement {
   }
 
   /** The cluster works without etcd: a failure is left to the next renewal. */
-  #tryToRenew(): Promise<void> {
-    return this.#renew().catch(() => undefined); // `isListed` reports the failure.
+  async #tryToRenew(): Promise<void> {
+    this.#failure = await this.#renew().then(() => null, messageOf);
   }
 
   async #renew(): Promise<void> {

@@ -2,44 +2,135 @@
  * etcd's API over its JSON gateway (`/v3/...`, since etcd 3.4). Keys and values are in base64, and
  * 64-bit numbers are strings. Several hosts are members of one etcd cluster: any of them answers.
  */
-import { ThemisError } from '../base/index.js';
-import type { JsonCalls } from '../io/index.js';
+import { isThemisError, messageOf, must, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { BackgroundFiles, JsonCalls, TimerHandle, Timers } from '../io/index.js';
+import { type EtcdAddress, type EtcdSecrets, readEtcdSecrets } from './etcd-address.js';
 
-export interface EtcdAddress {
-  /** Such as `http://127.0.0.1:2379`. */
-  readonly hosts: readonly string[];
-  /** Nodes are listed at the keys below it: `<prefix>/<address>`. */
-  readonly prefix: string;
+export interface EtcdDeps {
+  readonly calls: JsonCalls;
+  readonly files: BackgroundFiles;
+  readonly timers: Timers;
+}
+
+interface EtcdRequest {
+  readonly path: string;
+  readonly body: object;
+  readonly secrets: EtcdSecrets;
+}
+
+interface EtcdAnswer {
+  readonly first: unknown;
+  readonly rest: AsyncGenerator<unknown, void, undefined>;
 }
 
 export class EtcdGateway {
-  readonly #calls: JsonCalls;
-  readonly #hosts: readonly string[];
-  /** The host that answered last. */
+  readonly #deps: EtcdDeps;
+  readonly #address: EtcdAddress;
+  /** The index of the member that answered last. */
   #current = 0;
+  #token: string | undefined;
 
-  constructor(calls: JsonCalls, hosts: readonly string[]) {
-    this.#calls = calls;
-    this.#hosts = hosts;
+  constructor(deps: EtcdDeps, address: EtcdAddress) {
+    this.#deps = deps;
+    this.#address = address;
   }
 
-  /** The first value of the answer, from the first host that gives one. */
+  /** The first value of the answer. */
   async call(path: string, body: object, signal: AbortSignal): Promise<unknown> {
-    for (let tries = 1; ; tries++) {
-      try {
-        for await (const value of this.stream(path, body, signal)) return value;
-        throw new ThemisError('THEMIS_UNAVAILABLE', 'etcd closed the connection; retry.');
-      } catch (error) {
-        this.#current = (this.#current + 1) % this.#hosts.length;
-        if (tries >= this.#hosts.length || signal.aborted) throw error;
-      }
+    for await (const value of this.stream(path, body, signal)) return value;
+    return undefined;
+  }
+
+  /**
+   * The values of the member that answers first; at least one. Several members may get the request.
+   * Throws THEMIS_CONFIG_INVALID if etcd refuses it, and THEMIS_UNAVAILABLE if no member answers.
+   */
+  async *stream(path: string, body: object, signal: AbortSignal): AsyncGenerator<unknown> {
+    // Read for each call, so that the files can be replaced.
+    const secrets = await readEtcdSecrets(this.#address, this.#deps.files);
+    const controllers = this.#address.hosts.map(() => new AbortController());
+    const abort = (): void => {
+      for (const controller of controllers) controller.abort();
+    };
+    signal.addEventListener('abort', abort);
+    if (signal.aborted) abort();
+    try {
+      const { first, rest } = await this.#race({ path, body, secrets }, controllers);
+      yield first;
+      yield* rest;
+    } finally {
+      signal.removeEventListener('abort', abort);
+      abort();
     }
   }
 
-  /** All values of the answer, from the host that answered last. */
-  stream(path: string, body: object, signal: AbortSignal): AsyncIterable<unknown> {
-    return this.#calls.post(new URL(path, this.#hosts[this.#current]), body, signal);
+  /** Asks the next member whenever one fails or is slow, and aborts the others when one answers. */
+  #race(request: EtcdRequest, controllers: readonly AbortController[]): Promise<EtcdAnswer> {
+    const unasked = controllers.map((_, at) => (this.#current + at) % controllers.length);
+    const failures: unknown[] = [];
+    let timer: TimerHandle | undefined;
+    return new Promise<EtcdAnswer>((resolve, reject) => {
+      const askNext = (): void => {
+        timer?.cancel();
+        const index = unasked.shift();
+        if (index === undefined) return;
+        const own = must(controllers[index], 'each member has a controller');
+        timer = this.#deps.timers.after(limits.etcdMemberMs, askNext);
+        this.#ask(index, request, own.signal).then((answer) => {
+          if (own.signal.aborted) return failed(own.signal.reason);
+          unasked.length = 0;
+          this.#current = index;
+          for (const other of controllers) if (other !== own) other.abort();
+          resolve(answer);
+        }, failed);
+      };
+      const failed = (error: unknown): void => {
+        failures.push(error);
+        // Members share their users, so one refusal stands for all.
+        if (isRefusal(error)) reject(error);
+        else if (failures.length === controllers.length) reject(unanswered(failures));
+        else askNext();
+      };
+      askNext();
+    }).finally(() => {
+      unasked.length = 0;
+      timer?.cancel();
+    });
   }
+
+  async #ask(index: number, request: EtcdRequest, signal: AbortSignal): Promise<EtcdAnswer> {
+    const { login, secureContext } = request.secrets;
+    const post = async (path: string, body: object, token?: string): Promise<EtcdAnswer> => {
+      const url = new URL(path, this.#address.hosts[index]);
+      const rest = this.#deps.calls.post(url, body, signal, { token, secureContext });
+      const { done, value } = await rest.next();
+      if (done !== true) return { first: value, rest };
+      throw new ThemisError('THEMIS_UNAVAILABLE', `${url.host} closed the connection.`);
+    };
+    if (login === null || this.#token !== undefined) {
+      try {
+        return await post(request.path, request.body, this.#token);
+      } catch (error) {
+        // Tokens expire, and a member that restarts drops them.
+        if (login === null || !isRefusal(error)) throw error;
+      }
+    }
+    const { first, rest } = await post('/v3/auth/authenticate', login);
+    await rest.return();
+    const token = String(member(first, 'token'));
+    this.#token = token;
+    return post(request.path, request.body, token);
+  }
+}
+
+function isRefusal(error: unknown): boolean {
+  return isThemisError(error, 'THEMIS_CONFIG_INVALID');
+}
+
+function unanswered(failures: readonly unknown[]): ThemisError {
+  const message = `No member of etcd answers (${failures.map((error) => messageOf(error).trim()).join('; ')}).`;
+  return new ThemisError('THEMIS_UNAVAILABLE', message, failures[0]);
 }
 
 /** Key and end of a range that holds all keys below `prefix`. */

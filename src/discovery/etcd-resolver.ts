@@ -1,12 +1,13 @@
 /** Endpoints that nodes announced in etcd (etcd-announcement.ts), watched for changes. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { JsonCalls } from '../io/index.js';
 import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
-import { type EtcdAddress, EtcdGateway, member, rangeBelow } from './etcd-gateway.js';
+import type { EtcdAddress } from './etcd-address.js';
+import { type EtcdDeps, EtcdGateway, member, rangeBelow } from './etcd-gateway.js';
 
-export function etcdResolver(calls: JsonCalls, { hosts, prefix }: EtcdAddress): Resolver {
-  const gateway = new EtcdGateway(calls, hosts);
+export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
+  const { prefix } = address;
+  const gateway = new EtcdGateway(deps, address);
   const range = rangeBelow(prefix);
   let revision = 0;
   return {
@@ -18,11 +19,18 @@ export function etcdResolver(calls: JsonCalls, { hosts, prefix }: EtcdAddress): 
       if (!Number.isSafeInteger(revision) || !Array.isArray(entries)) throw unexpected();
       return entries.map((entry) => endpointOf(entry, prefix));
     },
-    /** Also resolves without a change, when etcd ends the watch or has compacted the revision. */
+    /** Also resolves without a change, when the watch ends or its revision is compacted. */
     async changed(signal) {
       const request = { create_request: { ...range, start_revision: revision + 1 } };
-      for await (const value of gateway.stream('/v3/watch', request, signal)) {
-        if (member(member(value, 'result'), 'created') !== true) return;
+      let isCreated = false;
+      try {
+        for await (const value of gateway.stream('/v3/watch', request, signal)) {
+          if (member(member(value, 'result'), 'created') !== true) return;
+          isCreated = true;
+        }
+      } catch (error) {
+        // The member is lost: a lookup finds another one, which the next watch uses.
+        if (!isCreated) throw error;
       }
     },
   };

@@ -11,7 +11,9 @@
  */
 export { Balancer } from './balancer.js';
 export { Discovery } from './discovery.js';
+export { waitForHost } from './dns-resolver.js';
 export type { Endpoint } from './endpoint.js';
+export { type EtcdAddress, etcdAddressOf, readEtcdSecrets } from './etcd-address.js';
 export { EtcdAnnouncement } from './etcd-announcement.js';
-export type { EtcdAddress } from './etcd-gateway.js';
-export { etcdAddressOf, type ResolverDeps, resolverOf } from './resolver-of.js';
+export type { EtcdDeps } from './etcd-gateway.js';
+export { type ResolverDeps, resolverOf } from './resolver-of.js';

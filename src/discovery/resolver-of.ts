@@ -5,20 +5,19 @@
  *   file:/etc/themis/nodes             a file with one a line
  *   dns:themis.example.org:7100        all addresses of a host
  *   srv:_themis._tcp.example.org       all hosts of a service
- *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix; etcds: with TLS
+ *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix (etcd-address.ts)
  */
 import { hostPortOf, ThemisError } from '../base/index.js';
-import type { BackgroundFiles, JsonCalls, NameLookup } from '../io/index.js';
+import type { NameLookup } from '../io/index.js';
 import { hostResolver, serviceResolver } from './dns-resolver.js';
 import { isReachable, type Resolver } from './endpoint.js';
-import type { EtcdAddress } from './etcd-gateway.js';
+import { etcdAddressOf } from './etcd-address.js';
+import type { EtcdDeps } from './etcd-gateway.js';
 import { etcdResolver } from './etcd-resolver.js';
 import { fileResolver } from './file-resolver.js';
 
-export interface ResolverDeps {
-  readonly files: BackgroundFiles;
+export interface ResolverDeps extends EtcdDeps {
   readonly names: NameLookup;
-  readonly calls: JsonCalls;
 }
 
 /** Throws THEMIS_CONFIG_INVALID for anything else. */
@@ -31,7 +30,8 @@ export function resolverOf(places: readonly string[], deps: ResolverDeps): Resol
   return { resolve: async () => endpoints };
 }
 
-function resolverOfSource(source: string, { files, names, calls }: ResolverDeps): Resolver {
+function resolverOfSource(source: string, deps: ResolverDeps): Resolver {
+  const { files, names } = deps;
   const [, scheme, rest = ''] = /^(file|dns|srv|etcds?):(.+)$/.exec(source) ?? [];
   if (scheme === 'file') return fileResolver(files, rest);
   if (scheme === 'srv') return serviceResolver(names, rest);
@@ -40,17 +40,8 @@ function resolverOfSource(source: string, { files, names, calls }: ResolverDeps)
     if (address !== null) return hostResolver(names, address.host, address.port);
   }
   const etcd = etcdAddressOf(source);
-  if (etcd !== null) return etcdResolver(calls, etcd);
+  if (etcd !== null) return etcdResolver(deps, etcd);
   throw invalid(source);
-}
-
-/** Hosts and prefix of `etcd:host:port,host:port/prefix`; null for anything else. */
-export function etcdAddressOf(source: string): EtcdAddress | null {
-  const [, secure, hosts = '', path = ''] = /^etcd(s?):([^/]+)(\/.*[^/])$/.exec(source) ?? [];
-  const addresses = hosts.split(',');
-  if (!addresses.every(isReachable)) return null;
-  const scheme = secure === 's' ? 'https' : 'http';
-  return { hosts: addresses.map((address) => `${scheme}://${address}`), prefix: path };
 }
 
 function invalid(place: string): ThemisError {

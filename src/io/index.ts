@@ -38,7 +38,7 @@ export { memoryFramePorts } from './frame-port-memory.js';
 export { socketFramePort } from './frame-port-socket.js';
 export { type HttpPages, type HttpReply, type HttpServer, serveHttpPages } from './http-pages.js';
 export { isIgnoredName } from './ignored-names.js';
-export { type JsonCalls, nodeJsonCalls } from './json-calls.js';
+export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './json-calls.js';
 export { makeFolder, makeWithParents, parentOf } from './make-folder.js';
 export { claimFolder } from './name-lock.js';
 export { type NameLookup, systemNames } from './name-lookup.js';

@@ -1,5 +1,6 @@
 /** Starts a node on real files, sockets and clocks. */
 import { join, resolve } from 'node:path';
+import { hostPortOf } from '../base/index.js';
 import {
   type NodeOptions,
   type RunningNode,
@@ -7,10 +8,17 @@ import {
   validateNodeOptions,
 } from '../cluster/index.js';
 import { limits } from '../config/index.js';
-import { etcdAddressOf } from '../discovery/index.js';
-import { nodeClock, nodeJsonCalls, nodeTimers, systemRandom } from '../io/index.js';
+import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../discovery/index.js';
+import {
+  holdProcess,
+  nodeClock,
+  nodeJsonCalls,
+  nodeTimers,
+  systemNames,
+  systemRandom,
+} from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
-import { announceNode } from './announce-node.js';
+import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 
 export async function startWithSockets(options: NodeOptions): Promise<RunningNode> {
@@ -21,14 +29,21 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   const { callFailed = () => undefined } = options;
   const machine = nodeMachine(engine?.kernel);
   const { files } = machine;
+  const etcd = etcdAddressOf(options.announce ?? '');
+  // Files that cannot be used refuse the start; an etcd that does not answer never does.
+  if (etcd !== null) await readEtcdSecrets(etcd, files);
+  const host = hostPortOf(options.listen ?? '')?.host;
+  if (host !== undefined) {
+    await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
+  }
   const links = await GrpcLinks.open({ auditPath, certificates, callFailed, clock, timers, files });
   const { nodeLostMs } = limits;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
     const node = await startNodeOn(options, environment);
-    const etcd = etcdAddressOf(options.announce ?? '');
-    if (etcd !== null) void announceNode(node, options.zone, etcd, nodeJsonCalls(), timers);
-    return node;
+    if (etcd === null) return node;
+    const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
+    return new AnnouncedNode(node, options.zone, etcd, deps);
   } catch (error) {
     await links.close();
     throw error;

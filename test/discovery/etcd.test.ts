@@ -2,8 +2,10 @@
 // real-time: etcd must start, elect itself and answer within deadlines
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { rmSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { createSecureContext } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
@@ -18,10 +20,12 @@ import {
   nodeBackgroundFiles,
   nodeJsonCalls,
   nodeTimers,
+  pause,
   seededRandom,
   systemNames,
 } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { authority, issueFor, node } from '../security/certificates.js';
 
 const calls = nodeJsonCalls();
 const timers = nodeTimers();
@@ -32,7 +36,7 @@ test.before(() => {
 });
 test.after(() => release());
 
-const deps = { calls, files: nodeBackgroundFiles(), names: systemNames() };
+const deps = { calls, files: nodeBackgroundFiles(), names: systemNames(), timers };
 
 /** Distinct ports: all are taken before the first one is free again. */
 async function freePorts(count: number): Promise<number[]> {
@@ -43,11 +47,41 @@ async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-/** Resolves when etcd serves clients at the port; `stop` resolves when it has ended. */
+/** With users, etcd's gateway refuses a certificate that has a common name. */
+const issued = issueFor(node(1), { name: '' });
+const secrets = { ca: authority.certificate, cert: issued.certificate, key: issued.key };
+
+/** Sends one request with the certificate, and returns the first value of the answer. */
+async function ask(port: number, path: string, body: object): Promise<unknown> {
+  const access = { secureContext: createSecureContext(secrets) };
+  const url = new URL(`https://127.0.0.1:${port}/v3/${path}`);
+  for await (const value of calls.post(url, body, new AbortController().signal, access))
+    return value;
+  return null;
+}
+
+/** The user `themis` may use the keys below /shop. */
+async function addUsers(port: number): Promise<void> {
+  const perm = { permType: 'READWRITE', key: btoa('/shop/'), range_end: btoa('/shop0') };
+  for (const name of ['root', 'themis']) {
+    await ask(port, 'auth/user/add', { name, password: 'right' });
+    await ask(port, 'auth/role/add', { name });
+    await ask(port, 'auth/user/grant', { user: name, role: name });
+  }
+  await ask(port, 'auth/role/grant', { name: 'themis', perm });
+  await ask(port, 'auth/enable', {});
+}
+
+/** Resolves when etcd serves clients with certificates; `stop` resolves when it has ended. */
 async function startEtcd(folder: string, port: number, peerPort: number) {
-  const [url, peerUrl] = [`http://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
+  const [url, peerUrl] = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${peerPort}`];
   const options = {
-    'data-dir': folder,
+    'data-dir': join(folder, 'data'),
+    'trusted-ca-file': join(folder, 'ca'),
+    'cert-file': join(folder, 'cert'),
+    'key-file': join(folder, 'key'),
+    'client-cert-auth': true,
+    'bcrypt-cost': 4,
     'listen-client-urls': url,
     'advertise-client-urls': url,
     'listen-peer-urls': peerUrl,
@@ -61,16 +95,15 @@ async function startEtcd(folder: string, port: number, peerPort: number) {
     etcd.kill();
     await ended;
   };
-  const signal = new AbortController().signal;
   for (;;) {
     if (etcd.exitCode !== null) throw new TypeError(`etcd ended with ${etcd.exitCode}`);
     try {
-      for await (const _ of calls.post(new URL('/v3/lease/leases', url), {}, signal)) {
-        return { stop };
-      }
+      await ask(port, 'lease/leases', {});
+      return { stop };
     } catch (error) {
       // Its port opens before it answers.
       assert.is(codeOf(error), 'THEMIS_UNAVAILABLE');
+      await pause(timers, 20);
     }
   }
 }
@@ -107,18 +140,42 @@ function watchedLists(place: string): {
 }
 
 if (spawnSync('etcd', ['--version']).status === 0) {
-  test('a node is listed while it runs, and clients see it come and go', async () => {
+  test('with users and certificates, clients see nodes come and go', async () => {
     const folder = temporaryFolder();
     const [port = 0, peerPort = 0, closedPort = 0] = await freePorts(3);
+    for (const [name, text] of Object.entries({ ...secrets, right: 'right\n', wrong: 'wrong' })) {
+      writeFileSync(join(folder, name), text);
+    }
     const etcd = await startEtcd(folder, port, peerPort);
     try {
+      await addUsers(port);
       // Nothing listens on the first host.
-      const place = `etcd:127.0.0.1:${closedPort},127.0.0.1:${port}/shop`;
+      const hosts = `etcds:127.0.0.1:${closedPort},127.0.0.1:${port}`;
+      const tls = `ca=${folder}/ca&cert=${folder}/cert&key=${folder}/key`;
+      const login = `user=themis&passwordFile=${folder}`;
+      const place = `${hosts}/shop?${tls}&${login}/right`;
+      const refused: readonly (readonly [string, RegExp])[] = [
+        [`/shop?${tls}&${login}/wrong`, /^THEMIS_CONFIG_INVALID .*invalid user ID or password/],
+        [`/bank?${tls}&${login}/right`, /^THEMIS_CONFIG_INVALID .*permission denied/],
+        [`/shop?${tls}`, /^THEMIS_CONFIG_INVALID .*permission denied/],
+        [`/shop?ca=${folder}/ca&${login}/right`, /^THEMIS_UNAVAILABLE No member of etcd answers/],
+        [`/shop?${login}/right`, /^THEMIS_UNAVAILABLE .*certificate/],
+      ];
+      for (const [rest, expected] of refused) {
+        const lookup = resolverOf([hosts + rest], deps).resolve(new AbortController().signal);
+        assert.match(
+          await lookup.then(String, (error) => `${error.code} ${error.message}`),
+          expected,
+        );
+      }
       const address = must(etcdAddressOf(place), 'an address');
       const announce = (node: string, zone: string | null): EtcdAnnouncement =>
-        new EtcdAnnouncement(calls, timers, address, { address: node, zone });
+        new EtcdAnnouncement(deps, address, { address: node, zone });
       const first = announce('10.0.0.1:7101', 'a');
-      assert.ok(await first.isListed());
+      const resolver = resolverOf([place], deps);
+      while ((await resolver.resolve(new AbortController().signal)).length === 0) {
+        assert.is(first.failure, null);
+      }
       const lists = watchedLists(place);
       await lists.start;
       assert.is(await lists.next(), '10.0.0.1:7101=a');
@@ -136,14 +193,5 @@ if (spawnSync('etcd', ['--version']).status === 0) {
 } else {
   console.log('skip: discovery in etcd: needs etcd');
 }
-
-test('a node runs without etcd, and says that it is not listed', async () => {
-  const [port] = await freePorts(1);
-  const place = must(etcdAddressOf(`etcd:127.0.0.1:${port}/shop`), 'an address');
-  const endpoint = { address: '10.0.0.1:7101', zone: null };
-  const announcement = new EtcdAnnouncement(calls, timers, place, endpoint);
-  assert.not(await announcement.isListed());
-  await announcement.end();
-});
 
 test.run();

@@ -2,9 +2,11 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { type ResolverDeps, resolverOf } from '../../src/discovery/index.js';
-import { backgroundFilesOver } from '../../src/io/index.js';
+import { limits } from '../../src/config/index.js';
+import { type ResolverDeps, resolverOf, waitForHost } from '../../src/discovery/index.js';
+import { backgroundFilesOver, nodeTimers } from '../../src/io/index.js';
 import { MemoryFileSystem } from '../doubles/index.js';
+import { VirtualTime } from '../resilience/virtual-time.js';
 
 const texts: Readonly<Record<string, string>> = {
   '/nodes': '# all of them\n10.0.0.1:7101  zone-a\n\n[::1]:7101 # no zone\r\n',
@@ -23,6 +25,7 @@ function deps(): ResolverDeps {
   }
   return {
     files: backgroundFilesOver(files),
+    timers: nodeTimers(),
     names: {
       addresses: async (host) => (host === 'db' ? ['10.0.0.1', 'fd00::2'] : []),
       services: async () => [{ host: 'n1.example.org', port: 7101 }],
@@ -62,6 +65,45 @@ test('anything else is refused, with what to write', () => {
   const lists = [[], ['a:1', 'b'], ['file:/nodes', 'a:1'], ...wrong.map((place) => [place])];
   for (const places of lists) {
     assert.throws(() => resolverOf(places, deps()), /names no node; write host:port/, `${places}`);
+  }
+});
+
+test('parameters of etcd are honoured or refused, and no password is repeated', async () => {
+  const cases: readonly (readonly [string, RegExp])[] = [
+    ['etcd:me:secret@e1:2379/shop', /takes no user before its host/],
+    ['etcd:e1:2379/shop?user=me&password=secret', /takes these parameters.*passwordFile/],
+    ['etcd:e1:2379/shop?user=me', /needs both user and passwordFile/],
+    ['etcds:e1:2379/shop?cert=/nodes', /needs both cert and key/],
+    ['etcds:e1:2379/shop?ca=/a&ca=/b', /each once/],
+    ['etcd:e1:2379/shop?ca=/nodes', /must begin with etcds:/],
+    ['etcds:e1:2379/shop?ca=/none', /names \/none, which does not exist/],
+    ['etcds:e1:2379/shop?ca=/empty', /names \/empty, which is not in PEM/],
+  ];
+  for (const [place, expected] of cases) {
+    const lookup = async () => resolverOf([place], deps()).resolve(signal);
+    const text = await lookup().then(String, (error) => `${error.code} ${error.message}`);
+    assert.match(text, /^THEMIS_CONFIG_INVALID/);
+    assert.match(text, expected);
+    assert.not.match(text, 'secret');
+  }
+});
+
+test('a name that does not resolve yet is waited for, within a bound', async () => {
+  const fail = () => Promise.reject(Object.assign(new TypeError('no'), { code: 'ENOTFOUND' }));
+  for (const place of ['dns:db:7101', 'srv:_themis._tcp.db']) {
+    const resolver = resolverOf([place], { ...deps(), names: { addresses: fail, services: fail } });
+    assert.is(await resolver.resolve(signal).then(String, codeOf), 'THEMIS_UNAVAILABLE');
+  }
+  for (const [appearsMs, expected] of [
+    [limits.hostWaitMs / 2, 'undefined'],
+    [limits.hostWaitMs * 2, 'THEMIS_PORT_UNAVAILABLE'],
+  ] as const) {
+    const time = new VirtualTime();
+    const { clock, timers } = time;
+    const addresses = async () => (clock.monotonicMs() < appearsMs ? fail() : ['10.0.0.1']);
+    const waiting = waitForHost('db', { names: { addresses, services: fail }, clock, timers });
+    assert.is(await time.until(waiting.then(String, codeOf)), expected);
+    assert.is(clock.monotonicMs(), Math.min(appearsMs, limits.hostWaitMs));
   }
 });
 

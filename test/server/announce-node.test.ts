@@ -1,61 +1,60 @@
 /** What etcd is told about a node, and when. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
+import { must, ThemisError } from '../../src/base/index.js';
 import type { NodeStatus } from '../../src/cluster/index.js';
+import { limits } from '../../src/config/index.js';
 import { etcdAddressOf } from '../../src/discovery/index.js';
-import { type JsonCalls, nodeTimers } from '../../src/io/index.js';
-import { announceNode } from '../../src/server/announce-node.js';
+import { backgroundFilesOver } from '../../src/io/index.js';
+import { AnnouncedNode } from '../../src/server/announce-node.js';
+import { PlayedNode } from '../admin/cli/node/played-node.js';
+import { MemoryFileSystem } from '../doubles/index.js';
+import { VirtualTime } from '../resilience/virtual-time.js';
 
-const etcd = must(etcdAddressOf('etcd:127.0.0.1:2379/shop'), 'an address');
-
-function recorded(): { readonly calls: JsonCalls; readonly paths: string[] } {
-  const paths: string[] = [];
+function announced() {
+  const time = new VirtualTime();
+  const etcd = { isUp: true, paths: [] as string[] };
   const post = async function* (url: URL, body: object) {
+    if (!etcd.isUp) throw new ThemisError('THEMIS_UNAVAILABLE', 'refused');
+    await time.after(1);
     const entry = Object.entries(body).filter(([name]) => name === 'key' || name === 'value');
-    paths.push([url.pathname, ...entry.map(([, text]) => atob(text))].join(' '));
+    etcd.paths.push([url.pathname, ...entry.map(([, text]) => atob(text))].join(' '));
     yield { ID: '7' };
   };
-  return { calls: { post }, paths };
+  const played = new PlayedNode();
+  Object.assign(played, {
+    status: (): Partial<NodeStatus> => ({ node: 1, nodes: [] }),
+    stop: async () => played.fail(new ThemisError('THEMIS_CLOSED', 'stopped')),
+  });
+  const address = must(etcdAddressOf('etcd:127.0.0.1:2379/shop'), 'an address');
+  const files = backgroundFilesOver(new MemoryFileSystem());
+  const deps = { calls: { post }, files, timers: time.timers, hold: () => () => undefined };
+  return { time, etcd, played, node: new AnnouncedNode(played, 'rack-1', address, deps) };
 }
 
-test('a node is listed when it is ready, and deleted when it has stopped', async () => {
-  const { calls, paths } = recorded();
-  let [ready, stop] = [(): void => undefined, (_: null): void => undefined];
-  const [isReady, isStopped] = [
-    new Promise<void>((resolve) => {
-      ready = resolve;
-    }),
-    new Promise<null>((resolve) => {
-      stop = resolve;
-    }),
-  ];
-  const node = {
-    address: '127.0.0.1:7101',
-    status: () => ({ node: 1, nodes: [] }) as Partial<NodeStatus> as NodeStatus,
-    whenReady: () => isReady,
-    whenStopped: () => isStopped,
-  };
-  const ended = announceNode(node, 'rack-1', etcd, calls, nodeTimers());
-  assert.equal(paths, []);
-  ready();
-  stop(null);
-  await ended;
-  const listed = ['/v3/lease/grant', '/v3/kv/put /shop/127.0.0.1:7101 rack-1'];
-  assert.equal(paths, [...listed, '/v3/lease/revoke']);
+const listed = ['/v3/lease/grant', '/v3/kv/put /shop/127.0.0.1:7101 rack-1'];
+
+test('a node is listed when it is ready, and deleted before its stop ends', async () => {
+  const { time, etcd, played, node } = announced();
+  await time.pass(1000);
+  assert.equal(etcd.paths, []);
+  played.becomeReady();
+  await time.pass(1000);
+  assert.equal(etcd.paths, listed);
+  await time.until(node.stop());
+  assert.equal(etcd.paths, [...listed, '/v3/lease/revoke']);
 });
 
-test('a node that never serves is never listed', async () => {
-  const { calls, paths } = recorded();
-  const never = Promise.reject(new TypeError('no quorum'));
-  const node = {
-    address: '127.0.0.1:7101',
-    status: () => assert.unreachable() as never,
-    whenReady: () => never,
-    whenStopped: async () => null,
-  };
-  await announceNode(node, 'rack-1', etcd, calls, nodeTimers());
-  assert.equal(paths, []);
+test('a node serves without etcd, reports that, and lists itself when etcd is back', async () => {
+  const { time, etcd, played, node } = announced();
+  const why = () => node.checks().find(({ name }) => name === 'announce')?.why;
+  etcd.isUp = false;
+  played.becomeReady();
+  await time.pass(1000);
+  assert.match(why() ?? '', /cannot list itself in etcd: No member of etcd answers \(refused\)/);
+  etcd.isUp = true;
+  await time.pass(limits.announcementSeconds * 250);
+  assert.equal([why(), etcd.paths], ['', listed]);
 });
 
 test.run();

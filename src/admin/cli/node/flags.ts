@@ -27,7 +27,13 @@ export const nodeFlags: readonly Flag[] = [
     key: 'listen',
     kind: 'text',
     placeholder: 'host:port',
-    description: 'where this node serves, and where the others reach it',
+    description: 'where this node serves',
+  },
+  {
+    key: 'advertise',
+    kind: 'text',
+    placeholder: 'host:port',
+    description: 'where nodes and clients reach it, if not at the address of listen',
   },
   {
     key: 'peers',
@@ -40,7 +46,7 @@ export const nodeFlags: readonly Flag[] = [
     key: 'certs',
     kind: 'text',
     placeholder: 'folder',
-    description: 'ca.crt, node.crt and node.key, for mutual TLS',
+    description: 'ca.crt, node.crt and node.key (or tls.crt and tls.key), for mutual TLS',
   },
   insecureFlag,
   {
@@ -54,6 +60,12 @@ export const nodeFlags: readonly Flag[] = [
     kind: 'text',
     placeholder: 'name',
     description: 'copies are spread over zones, such as racks',
+  },
+  {
+    key: 'announce',
+    kind: 'text',
+    placeholder: 'etcd:host:port/prefix',
+    description: 'where the node lists itself for clients while it serves',
   },
   {
     key: 'shards',

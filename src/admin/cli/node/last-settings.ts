@@ -20,8 +20,10 @@ export function lastSettings(
   const path = join(directory, fileName);
   if (fileSystem.stat(path)?.kind !== 'file') return null;
   const { values } = readSettingsFile(fileSystem, path);
-  if (encryption.every((key) => given.value(key) === null)) return { path, values };
-  const kept = Object.entries(values).filter(([key]) => !encryption.includes(key));
+  const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
+  // The advertised address leads to the one that the node listened on.
+  if ((given.value('listen') ?? values['listen']) !== values['listen']) replaced.push('advertise');
+  const kept = Object.entries(values).filter(([key]) => !replaced.includes(key));
   return { path, values: Object.fromEntries(kept) };
 }
 

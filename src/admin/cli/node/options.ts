@@ -15,6 +15,9 @@ export function nodeOptions(context: CommandContext): NodeOptions {
   return {
     directory: storeFolder(context),
     listen: settings.text('listen') ?? undefined,
+    // An empty value overrides that of the last start.
+    advertise: settings.text('advertise') || undefined,
+    announce: settings.text('announce') || undefined,
     peers: peers.length === 0 ? undefined : peers,
     certificates: certificatesOf(context),
     zone: settings.text('zone') ?? undefined,

@@ -6,7 +6,7 @@
  * The first signal lets the node transfer its leaderships, within a limit; the second exits the
  * process at once, which is as safe as any crash.
  */
-import { must } from '../../../base/index.js';
+import { hostPortOf, must } from '../../../base/index.js';
 import type { NodeOptions, RunningNode } from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
 import type { CallFailure } from '../../../frames/index.js';
@@ -73,12 +73,15 @@ export async function run(context: CommandContext): Promise<void> {
 /** Saves the settings of a node that has served, so that later starts need only `--dir`. */
 function remember(
   { environment, settings }: CommandContext,
-  { directory, certificates, zone }: NodeOptions,
+  { directory, certificates, zone, listen, advertise, announce }: NodeOptions,
   address: string,
 ): void {
   const http = settings.text('http');
   keepSettings(environment.fileSystem, directory, {
-    listen: address,
+    // The address has the port that the system chose.
+    listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
+    ...(advertise === undefined ? {} : { advertise }),
+    ...(announce === undefined ? {} : { announce }),
     endpoints: address,
     ...(certificates === null ? { insecure: true } : { certs: certificates }),
     ...(zone === undefined ? {} : { zone }),
@@ -105,7 +108,7 @@ function failureText({ method, peer, code, message, skipped }: CallFailure): str
 }
 
 async function introduce(
-  { directory, certificates }: NodeOptions,
+  { directory, certificates, listen, advertise }: NodeOptions,
   { address }: RunningNode,
   http: HttpServer | null,
   { report, manager }: Observers,
@@ -113,6 +116,7 @@ async function introduce(
   const encryption =
     certificates === null ? 'without encryption' : `mutual TLS with ${certificates}`;
   const pairs: Pair[] = [['serves', `${address}, ${encryption}`]];
+  if (listen !== undefined && advertise !== undefined) pairs.push(['listens', listen]);
   const url = http === null ? null : `http://${http.host}:${http.port}`;
   if (url !== null) pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding`]);
   const text = `Node in ${directory}\n${renderPairs(pairs, Infinity, '  ').trimEnd()}`;

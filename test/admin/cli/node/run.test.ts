@@ -152,6 +152,30 @@ test('later starts need --dir alone, and may replace what was chosen', async () 
   assert.equal(settings.drainSeconds, { value: 20, from: null });
 });
 
+test('advertise is remembered until listen changes, and announce until emptied', async () => {
+  const machine = machineWithFolder();
+  const etcd = 'etcd:e1:2379,e2:2379/shop';
+  const steps: [flags: string[], expected: (string | undefined)[]][] = [
+    [
+      ['--listen', 'a:1', '--advertise', 'b:2', '--announce', etcd],
+      ['a:1', 'b:2', etcd],
+    ],
+    [[], ['a:1', 'b:2', etcd]],
+    [
+      ['--listen', 'a:1', '--announce', ''],
+      ['a:1', 'b:2', undefined],
+    ],
+    [
+      ['--listen', 'a:3'],
+      ['a:3', undefined, undefined],
+    ],
+  ];
+  for (const [flags, expected] of steps) {
+    const { options } = await runOnce(machine, ['node', '--dir', 'd', '--certs', 'tls', ...flags]);
+    assert.equal([options?.listen, options?.advertise, options?.announce], expected);
+  }
+});
+
 test('settings come from a file as editors save it, the environment and flags', async () => {
   const machine = machineWithFolder();
   const values = { '//': 'why', dir: 'd', insecure: true, peers: ['a:1', 'b:2'], listen: 'x:1' };
