@@ -11,8 +11,6 @@ export interface SeedTests {
   readonly seeds: number;
   /** Seeds of one test. */
   readonly batch?: number;
-  /** Seeds that are known to fail; each needs its cause beside it. */
-  readonly except?: readonly number[];
   /** One in so many runs again: the same seed is the same run. */
   readonly twiceEvery: number;
 }
@@ -33,7 +31,6 @@ export function testSeeds(test: Register, what: string, tests: SeedTests): void 
   for (let from = first; from < first + seeds; from += batch) {
     test(`seeds from ${from}: ${what}`, async () => {
       for (let seed = from; seed < from + batch; seed++) {
-        if (tests.except?.includes(seed) === true) continue;
         const { events, operations, hash } = await mustPass(seed, profile);
         const isUsed = profile === 'values' ? operations > 0 : events > 100;
         assert.ok(isUsed, `seed ${seed} does something`);

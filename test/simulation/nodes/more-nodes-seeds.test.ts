@@ -7,8 +7,6 @@ testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   from: 1_031,
   seeds: 30,
   batch: 10,
-  // A draining node keeps one fragment, and so does not leave within the oracle's 60 s.
-  except: [1_042],
   twiceEvery: 1_033,
 });
 test.run();

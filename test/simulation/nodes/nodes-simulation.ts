@@ -4,6 +4,7 @@
  * Only sockets, disks, threads and time are simulated. engine/ has a whole cluster in one process.
  */
 import { codeOf } from '../../../src/base/index.js';
+import { limits } from '../../../src/config/index.js';
 import { seededRandom } from '../../../src/io/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import { HistoryRecorder } from '../../linearizability/history-recorder.js';
@@ -25,6 +26,8 @@ import { addressOf, SimMachine } from './sim-machine.js';
 import { whyNotVoters, whyNotWhole } from './whole-nodes.js';
 
 const livenessMs = 60_000;
+/** Enough for a node to hand over its replicas and the fragments of named values. */
+const leaveMs = 10_000;
 const restartMs = 200;
 /** Errors with which a node may exit while its machine fails. */
 const endings: ReadonlySet<string> = new Set([
@@ -179,12 +182,31 @@ export class NodesSimulation {
       if (this.#clients.some(({ store }) => store === null)) return 'one is not connected';
       return this.#users.some(({ isBusy }) => isBusy) ? 'one waits' : null;
     });
+    if (this.#swarm.hasLargeValues) this.#outwaitUnnamedValues();
     run.until(livenessMs, 'the cluster is whole', () => whyNotWhole(this.#machines));
     const checked = this.#checkEnd().catch((error: unknown) => {
       throw codeOf(error) === undefined ? error : new Error(`liveness: a read: ${error}`);
     });
     run.wait(livenessMs, 'everything is read', checked);
     if (!run.hasFailed) run.note(checkHistory(this.#recorder));
+  }
+
+  /**
+   * A node leaves when it has no fragments, and it keeps those of an interrupted put for
+   * `unnamedValueMs`. Simulating that time would take minutes, so all processes are paused for it.
+   */
+  #outwaitUnnamedValues(): void {
+    const { scheduler, note } = this.#run;
+    const isLeaving = () => whyNotWhole(this.#machines)?.endsWith('is DRAINING') === true;
+    scheduler.run(scheduler.nowMs + leaveMs, () => whyNotWhole(this.#machines) === null);
+    if (!isLeaving()) return;
+    note('unnamed values expire');
+    // Clocks may run slow.
+    const untilMs = scheduler.nowMs + 1.1 * limits.unnamedValueMs;
+    for (const { clock } of [...this.#machines, ...this.#clients]) {
+      if (clock !== null) clock.pausedUntilMs = untilMs;
+    }
+    scheduler.run(untilMs);
   }
 
   /** The final reads must agree with the history. */
