@@ -14,12 +14,13 @@ import {
 } from 'node:tls';
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { ByteSocket, Clock } from '../io/index.js';
+import type { ByteSocket, Timers } from '../io/index.js';
 import {
   type CertificateFolder,
   type Chain,
   identityText,
   mayCall,
+  type PeerLost,
   rolesFor,
   tlsContextOf,
 } from '../security/index.js';
@@ -60,28 +61,15 @@ export function serverTls(certificates: Certificates): TlsOptions {
   };
 }
 
-interface SocketOwner {
-  readonly socket: ByteSocket;
-}
-
-/**
- * Calls back for each connection whose peer's certificate is refused. Returns a function that
- * unsubscribes.
- */
-export function followRevocations<C extends SocketOwner>(
-  certificates: Certificates,
-  connections: Iterable<C>,
-  revoked: (connection: C) => void,
-): () => void {
-  return certificates.onChange(() => {
-    for (const connection of connections) {
-      const { socket } = connection;
-      const peer = socket instanceof TLSSocket ? socket.getPeerCertificate(true) : null;
-      try {
-        if (peer?.raw !== undefined) certificates.identify(linkedChain(peer));
-      } catch {
-        revoked(connection);
-      }
+/** Destroys a client's socket, with the reason, once the node's certificate is not acceptable. */
+export function followServer(socket: TLSSocket, certificates: Certificates): void {
+  const lost = (why: Error): void => void socket.destroy(why);
+  socket.once('secureConnect', () => {
+    try {
+      const { release } = certificates.admit(linkedChain(socket.getPeerCertificate(true)), lost);
+      socket.once('close', release);
+    } catch (error) {
+      lost(new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error));
     }
   });
 }
@@ -98,23 +86,24 @@ export function followCertificates(
 }
 
 /**
- * The peer of a connection whose handshake has ended. A stranger's connection is closed at once. A
- * refused peer of a known CA keeps it, and each call fails with the reason. `onExpired` is called
- * when a call starts after the certificate has expired.
+ * The peer of a connection whose handshake has ended. `end` is called, with the reason, when its
+ * certificate is no longer acceptable. A stranger's socket is destroyed at once. A refused peer of
+ * a known CA keeps its connection for a moment, and each call fails with the reason.
  */
 export function certifiedPeer(
   socket: ByteSocket,
   certificates: Certificates,
-  clock: Clock,
-  onExpired: () => void,
+  timers: Timers,
+  end: (reason: ThemisError) => void,
 ): Pick<Peer, 'name' | 'authorize'> {
   try {
-    const { identity, expiresMs } = admitClient(socket, certificates);
+    const { identity, checkExpiry, release } = admitClient(socket, certificates, end);
+    socket.once('close', release);
     const name = identityText(identity);
     return {
       name,
       authorize(method) {
-        if (clock.wallMs() >= expiresMs) onExpired();
+        checkExpiry();
         if (mayCall(identity, method)) return;
         const needed = rolesFor(method).join(' and ');
         const advice = needed === '' ? '' : `; it needs a certificate with the role ${needed}`;
@@ -123,17 +112,21 @@ export function certifiedPeer(
       },
     };
   } catch (error) {
+    const refusal = new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error);
+    // The next connection is judged by the files as they are then.
+    const timer = timers.after(limits.certificatePollMs, () => end(refusal));
+    socket.once('close', () => timer.cancel());
     return {
       name: null,
       authorize() {
-        throw error;
+        throw refusal;
       },
     };
   }
 }
 
 /** Throws THEMIS_UNAUTHENTICATED unless both TLS and the folder accept the client. */
-function admitClient(socket: ByteSocket, certificates: Certificates) {
+function admitClient(socket: ByteSocket, certificates: Certificates, lost: PeerLost) {
   const presented = socket instanceof TLSSocket ? presentedByClient(socket) : null;
   if (!(socket instanceof TLSSocket) || presented === null) throw stranger(socket);
   if (!socket.authorized) {
@@ -144,9 +137,7 @@ function admitClient(socket: ByteSocket, certificates: Certificates) {
     const message = `Certificate ${presented[0].serialNumber} ${why}; "themis cert show" checks it.`;
     throw new ThemisError('THEMIS_UNAUTHENTICATED', message);
   }
-  const admitted = certificates.admit(presented, () => socket.destroy());
-  socket.once('close', admitted.release);
-  return admitted;
+  return certificates.admit(presented, lost);
 }
 
 function stranger(socket: ByteSocket): ThemisError {

@@ -15,6 +15,7 @@ import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import { Authorities, type Chain, subjectText } from './authorities.js';
 import { type FolderPlace, optionalFile, readOwnFiles, readTrustFiles } from './folder-files.js';
+import type { CertificateIdentity } from './identity.js';
 import { IdentityMap } from './identity-map.js';
 import { type Material, readMaterial, readTrust, type Trust } from './material.js';
 import { checkPeer, type VerifiedPeer } from './peer-check.js';
@@ -25,6 +26,13 @@ import { RevokedList } from './revoked-list.js';
 export interface CertificateFolderOptions extends FolderPlace {
   readonly clock: Clock;
   readonly timers: Timers;
+}
+
+export interface AdmittedPeer {
+  readonly identity: CertificateIdentity;
+  /** Once the chain has expired, calls `lost` before the poll and throws THEMIS_UNAUTHENTICATED. */
+  readonly checkExpiry: () => void;
+  readonly release: () => void;
 }
 
 interface Adopted {
@@ -110,9 +118,19 @@ export class CertificateFolder {
    * As `identify`, and calls `lost` when the peer is no longer acceptable as the same identity,
    * until `release` is called.
    */
-  admit(presented: Chain, lost: PeerLost): VerifiedPeer & { readonly release: () => void } {
+  admit(presented: Chain, lost: PeerLost): AdmittedPeer {
     const verified = this.identify(presented);
-    return { ...verified, release: this.#peers.add(presented, verified, lost) };
+    let { expiresMs } = verified;
+    return {
+      identity: verified.identity,
+      checkExpiry: () => {
+        const nowMs = this.#options.clock.wallMs();
+        if (nowMs < expiresMs) return;
+        this.#peers.checkExpired(nowMs);
+        expiresMs = this.identify(presented).expiresMs;
+      },
+      release: this.#peers.add(presented, verified, lost),
+    };
   }
 
   /** Whether a CA signed the certificates that this process trusts or trusted recently. */

@@ -21,5 +21,6 @@ export {
 } from './identity.js';
 export { type HolderKind, tlsContextOf } from './material.js';
 export { isAdministrative, mayCall, rolesFor } from './methods.js';
+export type { PeerLost } from './peer-watch.js';
 export { certificatesIn } from './pem-file.js';
 export { revocationIn } from './revoked-list.js';

@@ -1,13 +1,15 @@
 /** Mutual TLS over sockets of the loopback interface: who gets in, and how certificates change. */
+import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { Client, credentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, messageOf } from '../../src/base/index.js';
-import { nodeClock, nodeTimers } from '../../src/io/index.js';
+import { bufferOf, codeOf, messageOf } from '../../src/base/index.js';
+import { limits } from '../../src/config/index.js';
+import { nodeTimers } from '../../src/io/index.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
-import type { ServerCall } from '../../src/rpc/server/server-call.js';
 import type { CertificateFolder, CertificateIdentity } from '../../src/security/index.js';
 import {
   authority,
@@ -77,7 +79,7 @@ function trusting(identity: CertificateIdentity, changes = {}, issuer = authorit
   return {
     material: { ...serverFolder.material, ...issued, ca: bothCas },
     identify: () => verified,
-    admit: () => ({ ...verified, release: () => undefined }),
+    admit: () => ({ ...verified, checkExpiry: () => undefined, release: () => undefined }),
     isKnown: () => true,
     onChange: () => () => undefined,
   };
@@ -217,7 +219,7 @@ test('replacing certificates and the CA fails no call, and new connections use t
     const ended = echo('');
     for (const one of [server, own]) one.write({ 'ca.crt': stranger.certificate });
     await Promise.all([serverSide.refresh(), clientSide.refresh()]);
-    assert.is(await ended, 'ended THEMIS_UNAVAILABLE', 'it began with certificates of the old CA');
+    assert.match(await ended, /^ended THEMIS_UNA/, 'it began with certificates of the old CA');
     await get(channel);
     assert.equal([...serverSide.findings(), ...clientSide.findings()], []);
     const late = await failure(get(await open(trusting(web))));
@@ -225,65 +227,102 @@ test('replacing certificates and the CA fails no call, and new connections use t
   });
 });
 
-test('a connection outlives no certificate, and no call fails for it', async () => {
-  const addresses = new Set<string>();
-  const real = nodeClock();
-  let isLater = false;
-  const clock = {
-    monotonicMs: () => real.monotonicMs(),
-    wallMs: () => real.wallMs() + (isLater ? 31 * dayMs : 0),
-  };
-  const handlers = {
-    get: async (_: unknown, { peer }: ServerCall) => {
-      addresses.add(peer.address);
-      return { value: undefined };
+/** Each makes one end refuse the certificate of the other, which is valid for a day. */
+const losses: readonly [RegExp, (folder: TestFolder, serial: string) => void][] = [
+  [/is revoked/, (folder, serial) => folder.write({ revoked: serial })],
+  [/expired on/, (folder) => folder.clock.jumpWall(dayMs)],
+  [/not lead to a CA|CA is not in/, (folder) => folder.write({ 'ca.crt': authority.certificate })],
+];
+const brief = { endMs: nowMs + dayMs };
+
+async function poll(folder: TestFolder, opened: CertificateFolder): Promise<void> {
+  folder.clock.advance(limits.certificatePollMs);
+  await opened.refresh();
+}
+
+/** Resolves when a session is open; `ended` has `CODE message` of its end. */
+async function openSession(channel: RpcChannel): Promise<{ readonly ended: Promise<string> }> {
+  const port = channel.openSession();
+  assert.is(await echoes(port)('hello'), 'hello');
+  const ended = new Promise((_, reject) => {
+    port.listener = { ...port.listener, ended: reject };
+  });
+  return { ended: failure(ended) };
+}
+
+/** The same through HTTP/2, as a client in another language has it. */
+async function openGrpcSession(port: number, { certificate, key }: ReturnType<typeof issueFor>) {
+  const tls = credentials.createSsl(
+    Buffer.from(bothCas),
+    Buffer.from(key),
+    Buffer.from(certificate),
+    {
+      checkServerIdentity: () => undefined,
     },
-  };
-  const body = async (open: (own: Certificates) => Promise<RpcChannel>): Promise<void> => {
-    const channel = await open(trusting(web));
-    for (let i = 0; i < 5; i += 1) await get(channel);
-    assert.is(addresses.size, 1);
-    isLater = true;
-    for (let i = 0; i < 5; i += 1) await Promise.all([get(channel), get(channel)]);
-    assert.ok(addresses.size > 1);
-  };
-  await withServer(serverFolder, body, { handlers, clock });
-});
-
-test('a client leaves a node whose certificate is revoked, and does not come back', async () => {
-  const own = new TestFolder('client', issueFor(web));
-  const certificates = await own.open();
-  await withServer(serverFolder, async (open) => {
-    const channel = await open(certificates);
-    const echo = echoes(channel.openSession());
-    assert.is(await echo('hello'), 'hello');
-    const ended = echo('');
-    own.write({ revoked: serverFolder.material.serial });
-    await certificates.refresh();
-    assert.is(await ended, 'ended THEMIS_UNAVAILABLE');
-    assert.match(await failure(get(channel)), /^THEMIS_UNAVAILABLE .* is revoked/);
+  );
+  const grpc = new Client(`127.0.0.1:${port}`, tls, {
+    'grpc.ssl_target_name_override': 'node',
+    'grpc.enable_http_proxy': 0,
   });
+  const path = `/${ShardingServiceDefinition.fullName}/${methods.session.name}`;
+  const stream = grpc.makeBidiStreamRequest<Uint8Array, Buffer>(path, bufferOf, bufferOf);
+  await once(stream.resume(), 'metadata');
+  const ended = once(stream, 'error').then(([{ message }]) => String(message));
+  return { ended: ended.finally(() => grpc.close()) };
+}
+
+test('a client is cut off on both carriers and told why, and others stay', async () => {
+  for (const [reason, lose] of losses) {
+    const server = new TestFolder();
+    server.write({ 'ca.crt': bothCas });
+    const certificates = await server.open();
+    const issued = issueFor(web, brief, stranger);
+    const own = new TestFolder('client', issued);
+    own.write({ 'ca.crt': bothCas });
+    await withServer(certificates, async (open, fixture) => {
+      const channel = await open(await own.open());
+      const other = echoes((await open(trusting(client('other', 'read')))).openSession());
+      assert.is(await other('hello'), 'hello');
+      const bare = await openSession(channel);
+      const grpc = await openGrpcSession(fixture.server.port, issued);
+      lose(server, new X509Certificate(issued.certificate).serialNumber);
+      await poll(server, certificates);
+      for (const told of [await bare.ended, await grpc.ended, await failure(get(channel))]) {
+        assert.match(told, /UNAUTHENTICATED:? Certificate/);
+        assert.match(told, reason);
+      }
+      assert.is(await other('still here'), 'still here');
+    });
+  }
 });
 
-test('a revoked client loses its connection, and does not get another', async () => {
+test('no call begins after an expiry, even before the next poll', async () => {
   const server = new TestFolder();
-  const certificates = await server.open();
-  const own = await new TestFolder('client', issueFor(web)).open();
-  await withServer(certificates, async (open) => {
-    const channel = await open(own);
-    const other = await open(trusting(client('other', 'read')));
-    const echo = echoes(channel.openSession());
-    assert.is(await echo('hello'), 'hello');
-    await get(other);
-    const ended = echo('');
-    server.write({ revoked: own.material.serial });
-    await certificates.refresh();
-    assert.match(await ended, /^ended THEMIS_/);
-    const again = await failure(get(channel));
-    assert.match(again, /^THEMIS_(UNAUTHENTICATED Certificate \w+ is revoked|UNAVAILABLE)/);
-    assert.match(await failure(get(channel)), /^THEMIS_UNAUTHENTICATED Certificate \w+ is revoked/);
-    await get(other);
+  await withServer(await server.open(), async (open) => {
+    const channel = await open(trusting(web, brief));
+    await get(channel);
+    server.clock.jumpWall(dayMs);
+    assert.match(await failure(get(channel)), /^THEMIS_UNAUTHENTICATED .* expired on/);
   });
+});
+
+test('a client leaves a node that it no longer accepts, and does not come back', async () => {
+  for (const [reason, lose] of losses) {
+    const server = new TestFolder('node', issueFor(node(1), brief, stranger));
+    const own = new TestFolder('client', issueFor(web));
+    for (const one of [server, own]) one.write({ 'ca.crt': bothCas });
+    const [serverSide, clientSide] = [await server.open(), await own.open()];
+    await withServer(serverSide, async (open) => {
+      const channel = await open(clientSide);
+      const { ended } = await openSession(channel);
+      lose(own, serverSide.material.serial);
+      await poll(own, clientSide);
+      for (const told of [await ended, await failure(get(channel))]) {
+        assert.match(told, /^THEMIS_UNAVAILABLE/);
+        assert.match(told, reason);
+      }
+    });
+  }
 });
 
 test.run();

@@ -9,7 +9,7 @@ import type { Issued } from '../../src/admin/cli/cert/issue-certificate.js';
 import { readWholeFile } from '../../src/admin/cli/common/read-file.js';
 import { writeText } from '../../src/admin/cli/object/target-file.js';
 import { messageOf } from '../../src/base/index.js';
-import { nodeClock } from '../../src/io/index.js';
+import { nodeTimers } from '../../src/io/index.js';
 import { certifiedPeer, serverTls } from '../../src/rpc/credentials.js';
 import type { CertificateFolder } from '../../src/security/index.js';
 import { Machine } from '../admin/cli/in-process.js';
@@ -176,7 +176,7 @@ check('a CA that is renewed with its key keeps its peers', async () => {
 /** The answers of a server to two connections of a client, the second with the first's ticket. */
 async function verdicts(certificates: CertificateFolder, cert: string, key: string) {
   const server = createServer(serverTls(certificates), (socket) => {
-    const peer = certifiedPeer(socket, certificates, nodeClock(), () => undefined);
+    const peer = certifiedPeer(socket, certificates, nodeTimers(), () => undefined);
     try {
       peer.authorize('/themis.v1.ShardingService/Get');
       socket.end(String(peer.name));

@@ -10,7 +10,7 @@ import { limits } from '../../config/index.js';
 import { type ByteSocket, holdProcess, type TimerHandle, type Timers } from '../../io/index.js';
 import { readFirstBytes } from '../bare/first-bytes.js';
 import { bareProtocol, greeting } from '../bare/records.js';
-import { type Certificates, type ClientTls, followRevocations } from '../credentials.js';
+import { type Certificates, type ClientTls, followServer } from '../credentials.js';
 import { BareClientConnection } from './bare-connection.js';
 import { type ClientConnection, type ConnectionOwner, reasonOf, silentFor } from './client-call.js';
 import { type Dial, encrypt } from './dial.js';
@@ -132,14 +132,9 @@ export class Connector implements ConnectionOwner {
     return socket;
   }
 
-  /** The one place where a change of certificates ends a connection of a client, with a reason. */
   #follow(socket: TLSSocket): void {
     const { certificates } = this.#options;
-    if (certificates === null) return;
-    const unfollow = followRevocations(certificates, [{ socket }], () => {
-      socket.destroy(new ThemisError('THEMIS_UNAUTHENTICATED', 'its certificate is revoked'));
-    });
-    socket.once('close', unfollow);
+    if (certificates !== null) followServer(socket, certificates);
   }
 }
 

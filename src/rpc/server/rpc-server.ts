@@ -15,13 +15,7 @@ import {
 } from '../../io/index.js';
 import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
 import { bareProtocol } from '../bare/records.js';
-import {
-  type Certificates,
-  certifiedPeer,
-  followCertificates,
-  followRevocations,
-  serverTls,
-} from '../credentials.js';
+import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.js';
 import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
 import type { GrpcCarrier } from './grpc-carrier.js';
@@ -89,16 +83,7 @@ export class RpcServer {
         ALPNProtocols: [bareProtocol, 'h2'],
       };
       const server = createTlsServer(tls, (socket) => this.#accept(socket));
-      const unfollow = [
-        followCertificates(certificates, server),
-        followRevocations(certificates, this.#accepted, (accepted) => {
-          const message = 'The certificate of this connection is revoked.';
-          endConnection(accepted, new ThemisError('THEMIS_UNAUTHENTICATED', message));
-        }),
-      ];
-      this.#unfollow = () => {
-        for (const each of unfollow) each();
-      };
+      this.#unfollow = followCertificates(certificates, server);
       this.#server = server;
     }
     this.#server.maxConnections = limits.rpcConnectionsMax;
@@ -185,12 +170,12 @@ export class RpcServer {
 
   #depsOf(accepted: AcceptedSocket): ServerConnectionDeps {
     const { socket } = accepted;
-    const { certificates, clock, timers } = this.#options;
+    const { certificates, timers } = this.#options;
     const address = `${socket.remoteAddress}:${socket.remotePort}`;
     const peer =
       certificates === null
         ? { name: null, authorize: () => undefined }
-        : certifiedPeer(socket, certificates, clock, () => accepted.connection?.drain());
+        : certifiedPeer(socket, certificates, timers, (reason) => endConnection(accepted, reason));
     return {
       peer: { address, ...peer },
       timers,
