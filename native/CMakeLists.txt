@@ -74,6 +74,12 @@ if(CMAKE_JS_VERSION)
     NAPI_VERSION=8 NAPI_DISABLE_CPP_EXCEPTIONS NODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS
     NODE_GYP_MODULE_NAME=themis)
   target_compile_options(themis PRIVATE -fno-exceptions -fno-rtti)
+  if(COMMAND target_precompile_headers)
+    # Parsing napi.h takes most of the time of each file of the glue.
+    target_precompile_headers(themis PRIVATE <napi.h>)
+    set_source_files_properties(${KERNEL_SOURCES} leveldb/database.cc leveldb/environment.cc
+      leveldb/store.cc prebuild/runtime.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+  endif()
   if(NOT APPLE)
     # LevelDB's own thread outlives the thread that loaded the addon.
     target_link_options(themis PRIVATE LINKER:-z,nodelete)
