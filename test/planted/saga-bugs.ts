@@ -34,8 +34,8 @@ export const sagaBugs: readonly PlantedBug[] = [
     'the step of a saga that failed is not compensated',
     'protocol.js',
     [
-      'return { state: compensatingFrom(step, plan), error };',
-      'return { state: compensatingFrom(step - 1, plan), error };',
+      'return { state: compensatingFrom(step, plan), error, thrown };',
+      'return { state: compensatingFrom(step - 1, plan), error, thrown };',
     ],
     ['deaths', 'the last step fails after its transaction took effect'],
   ),

@@ -87,7 +87,7 @@ test('a damaged fragment is found and made anew', async () => {
 /** What `health` and the metrics say of large values. */
 async function toldOf(store: ClusterStore): Promise<string[]> {
   const { verdict, findings, shards } = store.health();
-  const ofValues = findings.filter((finding) => finding.includes('large value'));
+  const ofValues = findings.filter((finding) => /^\d+ large value/.test(finding));
   const lacking = /^themis_shard_redundancy_documents\{.*spare="(\w+)"\} [1-9]/m;
   const [, spare = 'whole'] = lacking.exec(await store.metrics()) ?? [];
   return [verdict, `${shards[0]?.documentsScanned} scanned`, spare, ...ofValues];
