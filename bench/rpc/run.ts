@@ -4,7 +4,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { codeOf, ThemisError } from '../../src/base/index.js';
+import { ThemisError } from '../../src/base/index.js';
 import { nodeClock, nodeTimers } from '../../src/io/index.js';
 import {
   RpcClient,
@@ -27,17 +27,6 @@ export interface RpcRun {
 }
 
 const putPath = '/themis.v1.ShardingService/Put';
-
-/** The library is no dependency of the package. */
-export async function hasGrpcJs(): Promise<boolean> {
-  try {
-    await import('@grpc/grpc-js');
-    return true;
-  } catch (error) {
-    if (codeOf(error) === 'ERR_MODULE_NOT_FOUND') return false;
-    throw error;
-  }
-}
 
 export async function runRpc(run: RpcRun): Promise<Sample> {
   const { port, close } = await (run.server === 'themis' ? serveThemis() : serveGrpcJs());
@@ -72,6 +61,7 @@ async function serveThemis(): Promise<Served> {
     batch: nothing,
     get: async () => ({ value: undefined }),
     scan: async function* () {},
+    watch: async function* () {},
     status: () => ({ version: '', node: 0, replicas: [] }),
     session: (port) => {
       port.listener = {

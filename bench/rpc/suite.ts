@@ -11,7 +11,7 @@ import {
   runIsolated,
   type Sample,
 } from '../harness/index.js';
-import { hasGrpcJs, type RpcRun, servers } from './run.js';
+import { type RpcRun, servers } from './run.js';
 
 export interface RpcSuiteOptions {
   /** An existing folder; the suite removes its files afterwards. */
@@ -31,15 +31,13 @@ export async function runRpcSuite(
   const { folder, workloads, rounds, valueBytes, calls, progress } = options;
   const notes: string[] = [];
   const rows: Row[] = [];
-  const isComparable = await hasGrpcJs();
-  if (!isComparable) notes.push('nothing to compare with: install @grpc/grpc-js beside Themis');
   for (const kind of ['unary', 'session'] as const) {
     if (workloads.length > 0 && !workloads.includes(kind)) continue;
     if (kind === 'unary' && !hasLoadGenerator()) {
       notes.push('unary needs h2load: install nghttp2-client');
       continue;
     }
-    const served = kind === 'unary' && isComparable ? servers : servers.slice(0, 1);
+    const served = kind === 'unary' ? servers : servers.slice(0, 1);
     for (const inFlight of options.inFlight) {
       const contestants = served.map((server) => ({
         name: server,

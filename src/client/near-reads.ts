@@ -1,15 +1,10 @@
-/**
- * Reads at any replica of a shard, with bounded staleness. The client periodically asks the leader
- * for a version that has all acknowledged writes. A replica that has applied this version may
- * answer until that request is too old: only the client's clock is needed, and a replica that is
- * cut off either refuses or has data that is new enough.
- */
+/** Reads at any replica of a shard, with bounded staleness. */
 import { isThemisError, must } from '../base/index.js';
 import { type BalancerName, limits } from '../config/index.js';
 import { Balancer } from '../discovery/index.js';
 import type { Clock, Random } from '../io/index.js';
 import { Deadline, type PeerCalls } from '../resilience/index.js';
-import { peerName, type ShardLeader } from '../router/index.js';
+import { peerName, type ShardLeader, VersionProofs } from '../router/index.js';
 import type { RemoteShard } from '../session/index.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
@@ -33,15 +28,6 @@ export interface ReplicaSource {
   readonly newest: () => ClusterDescription;
   readonly replicasOf: (group: number) => readonly NearReplica[];
 }
-
-/** The leader's committed version, and when it was requested. */
-interface Proof {
-  readonly askedMs: number;
-  readonly version: number;
-}
-
-/** A new proof is asked for after this share of the time: replicas apply it in the rest. */
-const renewalShare = 0.5;
 
 export class NearReads {
   readonly #deps: NearReadsDeps;
@@ -76,21 +62,20 @@ class NearShard {
   readonly #balancer: Balancer;
   readonly #services = new Map<string, RemoteShard>();
   #seen: ClusterDescription | null = null;
-  /** The older one is used as long as it may be: more replicas have applied it. */
-  #proofs: readonly Proof[] = [];
-  #asking: Promise<Proof> | null = null;
+  readonly #proofs: VersionProofs;
 
   constructor(deps: NearReadsDeps, replicas: ReplicaSource, leader: ShardLeader) {
     const { balancer: name, zone, clock, random } = deps;
     this.#deps = deps;
     this.#replicas = replicas;
     this.#leader = leader;
+    this.#proofs = new VersionProofs(leader, clock);
     const stream = random.stream(`replicas of ${leader.group}`);
     this.#balancer = new Balancer({ name, zone, clock, random: stream });
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    const at = { kind: 'applied', from: await this.#version() } as const;
+    const at = await this.#proofs.within(this.#deps.maxStalenessMs);
     this.#look();
     const { calls, clock } = this.#deps;
     return calls.run({
@@ -111,31 +96,5 @@ class NearShard {
     });
     this.#balancer.update(replicas);
     for (const { address, service } of replicas) this.#services.set(address, service);
-  }
-
-  async #version(): Promise<number> {
-    const { clock, maxStalenessMs } = this.#deps;
-    const nowMs = clock.monotonicMs();
-    this.#proofs = this.#proofs.filter(({ askedMs }) => nowMs - askedMs <= maxStalenessMs);
-    const newestMs = this.#proofs.at(-1)?.askedMs ?? Number.NEGATIVE_INFINITY;
-    const isDue = nowMs - newestMs >= maxStalenessMs * renewalShare;
-    if (isDue && this.#asking === null) {
-      this.#asking = this.#ask(nowMs).finally(() => {
-        this.#asking = null;
-      });
-      this.#asking.catch(() => undefined); // Reads that need it get it.
-    }
-    const [oldest] = this.#proofs;
-    if (oldest !== undefined) return oldest.version;
-    const { askedMs, version } = await must(this.#asking, 'without a proof one is asked for');
-    // A shared request may have begun long before this read.
-    return nowMs - askedMs <= maxStalenessMs ? version : this.#version();
-  }
-
-  async #ask(askedMs: number): Promise<Proof> {
-    const version = await this.#leader.read((service) => service.confirm());
-    const proof = { askedMs, version };
-    this.#proofs = [...this.#proofs, proof];
-    return proof;
   }
 }

@@ -25,6 +25,6 @@ export type {
   NodeStoreOptions,
   RunningNode,
 } from './node.js';
-export type { NodeHandlers, NodeLinks } from './node-links.js';
+export type { NodeData, NodeHandlers, NodeLinks } from './node-links.js';
 export { validateNodeOptions } from './node-options.js';
 export { startNodeOn } from './start-node-on.js';

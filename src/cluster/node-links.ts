@@ -7,10 +7,16 @@ import type { RoutedStore } from '../router/index.js';
 import type { SessionGuard } from '../session/index.js';
 import type { VoterStatus } from './replica-statuses.js';
 
+/** The whole cluster's store, as one node serves it to gRPC clients. */
+export interface NodeData extends RoutedStore {
+  /** Sees every write that was acknowledged `maxStalenessMs` before the call. */
+  getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined>;
+}
+
 export type NodeHandlers = MetadataHandlers & {
   status(): { version: string; node: number; replicas: VoterStatus[] };
   /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
-  store(): RoutedStore;
+  store(): NodeData;
   /** Sets the port's listener at once. */
   session(port: FramePort, guard: SessionGuard): void;
 };

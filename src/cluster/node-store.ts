@@ -2,13 +2,13 @@
  * The whole cluster's store as one node reaches it, for clients that send single calls to any node.
  * It calls local replicas directly, and those of other nodes over sessions.
  */
-import { must } from '../base/index.js';
+import { isThemisError, must } from '../base/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
+import { groupOf, type NodeMembership, type NodeRecord, slotOf } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { CallPolicy } from '../resilience/index.js';
-import { RoutedStore } from '../router/index.js';
+import { RoutedStore, VersionProofs } from '../router/index.js';
 import { RemoteNode, RemoteShard } from '../session/index.js';
 import type { ShardService } from '../shard/index.js';
 import { heldByServer } from './node-links.js';
@@ -36,7 +36,9 @@ interface Reached {
 }
 
 export class NodeStore extends RoutedStore {
+  readonly #deps: NodeStoreDeps;
   readonly #reached: Map<number, Reached>;
+  readonly #proofs = new Map<number, VersionProofs>();
 
   constructor(deps: NodeStoreDeps) {
     const { kernel, clock, timers, engine, membership, refresh, openSession, openOwnSession } =
@@ -95,7 +97,26 @@ export class NodeStore extends RoutedStore {
         return connectedAt({ node: service.node, address: '' }, service.group);
       },
     });
+    this.#deps = deps;
     this.#reached = reached;
+  }
+
+  /** Reads this node's replica if it is new enough, and otherwise at the leader. */
+  async getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined> {
+    const { membership, kernel, engine, clock } = this.#deps;
+    const shard = membership().slots?.ownerOf(slotOf(key, kernel));
+    const own = shard === undefined ? undefined : engine.serviceOf(shard);
+    if (shard === undefined || own === undefined) return this.get(key);
+    const proofs = this.#proofs.get(shard) ?? new VersionProofs(this.routeTo(shard).leader, clock);
+    this.#proofs.set(shard, proofs);
+    try {
+      const [value] = await own.getMany([key], await proofs.within(maxStalenessMs));
+      return value;
+    } catch (error) {
+      // Without a leader, asking it would only wait a second time.
+      if (!isThemisError(error) || error.code === 'THEMIS_UNAVAILABLE') throw error;
+      return this.get(key);
+    }
   }
 
   override async close(): Promise<void> {

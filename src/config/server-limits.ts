@@ -39,6 +39,10 @@ export const rpcCallsMax = 32_768;
 export const rpcRetryAfterMs = 100;
 /** Memory for messages that have not arrived whole, on all connections of a node. */
 export const rpcPartialBytesMax = shareOfMemory(1 / 16, { least: 64 * MiB, most: 1 * GiB });
+/** Longest idempotency key of a gRPC write, in bytes. */
+export const idempotencyKeyBytesMax = 128;
+/** How long a write with such a key is recognized. */
+export const idempotencyMs = 10 * 60_000;
 /** Failed calls that are reported in one second. */
 export const rpcFailuresReportedMax = 10;
 /** Upper bound on the deadline of a unary call. */

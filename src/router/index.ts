@@ -6,3 +6,4 @@ export { DirectorySlots } from './directory-slots.js';
 export { RoutedStore } from './routed-store.js';
 export { SessionWriter } from './session-writer.js';
 export { peerName, ShardLeader } from './shard-leader.js';
+export { VersionProofs } from './version-proofs.js';

@@ -27,6 +27,7 @@ const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   // Calls inside it are checked one by one: they are in the next table.
   ['/themis.v1.ShardingService/Session', 'peer'],
   ['/themis.v1.ShardingService/Status', 'peer'],
+  ['/themis.v1.ShardingService/Watch', ['read']],
   ['/themis.v1.TransactionService/ListUnfinished', ['read']],
   ['/themis.v1.TransactionService/Read', ['read']],
   ['/themis.v1.TransactionService/Resolve', ['read', 'write']],

@@ -114,8 +114,8 @@ export class GrpcLinks implements NodeLinks {
       }),
       ...transactionService(transactionHandlers(handlers.store, clock)),
       ...this.#network.methods,
-      ...healthService(this.#health, new Set()),
     ];
+    methods.push(...healthService(this.#health, methods));
     methods.push(...reflectionService(methods));
     this.#server = await RpcServer.listen({
       host,

@@ -6,7 +6,7 @@ import { checkUserKey } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 
 /** As in protos/themis/v1/common.proto. */
-interface RequestedWrite {
+export interface RequestedWrite {
   readonly operation?:
     | { readonly $case: 'delete'; readonly value: Buffer }
     | {

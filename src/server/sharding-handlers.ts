@@ -1,11 +1,12 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
-import { bufferOf } from '../base/index.js';
+import { bufferOf, ThemisError } from '../base/index.js';
+import type { NodeData } from '../cluster/index.js';
 import type { Clock } from '../io/index.js';
-import type { RoutedStore } from '../router/index.js';
 import { peerText, type ShardingHandlers } from '../rpc/index.js';
-import { LeasedCursor } from '../shard/index.js';
-import { userRange } from '../state/index.js';
-import { checkedKey, writesOf } from './requested-writes.js';
+import { type ChangeStream, LeasedCursor } from '../shard/index.js';
+import { type KeyRange, ownRange } from '../state/index.js';
+import { writeOnce } from './idempotent-write.js';
+import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
 
 export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
 
@@ -14,19 +15,29 @@ const pageEntries = 256;
 const pageBytes = 256 * 1024;
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
-export function dataHandlers(store: () => RoutedStore, clock: Clock): DataHandlers {
+export function dataHandlers(store: () => NodeData, clock: Clock): DataHandlers {
+  const write = (operations: readonly RequestedWrite[], idempotencyKey?: string): Promise<void> => {
+    if (idempotencyKey === undefined) return store().write(writesOf(operations, clock));
+    return writeOnce(store(), { idempotencyKey, operations, conditions: [] }, clock);
+  };
   return {
-    put: (value) => store().write(writesOf([{ operation: { $case: 'put', value } }], clock)),
-    get: async ({ key }) => ({ value: await store().get(checkedKey(key)) }),
-    delete: ({ key }) => store().delete(checkedKey(key)),
-    batch: ({ operations }) => store().write(writesOf(operations, clock)),
+    put: (value) => write([{ operation: { $case: 'put', value } }], value.idempotencyKey),
+    get: async ({ key, maxStalenessMs }) => {
+      checkedKey(key);
+      const found =
+        maxStalenessMs === 0 ? store().get(key) : store().getWithin(key, maxStalenessMs);
+      return { value: await found };
+    },
+    delete: ({ key: value, idempotencyKey }) => {
+      return write([{ operation: { $case: 'delete', value } }], idempotencyKey);
+    },
+    batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
+    watch: ({ range, since }, { signal }) => {
+      const position = since === '' ? undefined : since;
+      return commitsOf(store().watches.open(rangeOf(range), { position }), signal);
+    },
     scan: async function* ({ range, limit, reverse }, { peer }) {
-      const { start = Buffer.alloc(0), end = Buffer.alloc(0) } = range ?? {};
-      const bounds = {
-        ...(start.length === 0 ? {} : { gte: start }),
-        ...(end.length === 0 ? {} : { lt: end }),
-      };
-      const found = store().iterate(userRange({ ...bounds, reverse }));
+      const found = store().iterate({ ...rangeOf(range), reverse });
       const holder = { kind: 'iterator', client: peerText(peer) } as const;
       const cursor = new LeasedCursor(found, store().leases, holder);
       try {
@@ -52,4 +63,35 @@ export function dataHandlers(store: () => RoutedStore, clock: Clock): DataHandle
       }
     },
   };
+}
+
+/** An empty bound is none. */
+function rangeOf(range: { readonly start: Buffer; readonly end: Buffer } | undefined): KeyRange {
+  return ownRange({
+    ...(range?.start.length ? { gte: range.start } : {}),
+    ...(range?.end.length ? { lt: range.end } : {}),
+  });
+}
+
+async function* commitsOf(
+  stream: ChangeStream,
+  signal: AbortSignal,
+): ReturnType<DataHandlers['watch']> {
+  signal.addEventListener('abort', () => stream.close());
+  try {
+    await stream.whenStarted();
+    const { position } = stream;
+    if (position !== undefined) yield { position, version: 0, changes: [] };
+    for (let commit = await stream.next(); commit !== null; commit = await stream.next()) {
+      const changes = commit.changes.map((change) => ({
+        key: bufferOf(change.key),
+        value: change.type === 'put' ? change.value && bufferOf(change.value) : undefined,
+        isDeleted: change.type === 'del',
+      }));
+      yield { ...commit, changes };
+    }
+    throw new ThemisError('THEMIS_UNAVAILABLE', 'This node stops; go on watching at another one.');
+  } finally {
+    stream.close();
+  }
 }

@@ -6,6 +6,7 @@ import type { Clock } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { TransactionHandlers } from '../rpc/index.js';
 import { type Attempt, defaultBudget } from '../transaction/index.js';
+import { writeOnce } from './idempotent-write.js';
 import { checkedKey, invalid, writesOf } from './requested-writes.js';
 
 /** Maximum keys that a call reads or has conditions on. */
@@ -29,9 +30,12 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
       const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', `${message} Read fewer keys at once.`);
     },
-    write: ({ conditions, operations }) => {
+    write: ({ conditions, operations, idempotencyKey }) => {
       checkCount('conditions', conditions.length);
       for (const { key } of conditions) checkedKey(key);
+      if (idempotencyKey !== undefined) {
+        return writeOnce(store(), { idempotencyKey, operations, conditions }, clock);
+      }
       return writeUnder(store().transactions, conditions, writesOf(operations, clock));
     },
     listUnfinished: async ({ limit }) => {

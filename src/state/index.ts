@@ -54,6 +54,7 @@ export {
   checkUserKey,
   ownKey,
   ownRange,
+  requestKeysStart,
   reservedKeysStart,
   sagaKeysStart,
   staysWithShard,

@@ -20,6 +20,12 @@ export const territoryKey: Uint8Array = Buffer.concat([
 /** The first key of a command of expiries that says which of them take effect; it has no value. */
 export const lapsedKey: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lapsed')]);
 
+/** Prefix of the records of writes that had an idempotency key. */
+export const requestKeysStart: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('request/'),
+]);
+
 /** Prefix of the records of sagas. */
 export const sagaKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('saga/')]);
 

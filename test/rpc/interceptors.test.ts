@@ -91,7 +91,7 @@ test('reflection lists the services, and has the definition of each', async () =
   const own = shardingService(mapHandlers());
   const { channel, close } = await startFixture({ methods: reflectionService(own) });
   const { serverReflectionInfo } = ServerReflectionDefinition.methods;
-  const port = (await channel()).openStream(ServerReflectionDefinition, serverReflectionInfo);
+  let port = (await channel()).openStream(ServerReflectionDefinition, serverReflectionInfo);
   const ask = (
     messageRequest: ServerReflectionRequest['messageRequest'],
   ): Promise<ServerReflectionResponse['messageResponse']> => {
@@ -118,6 +118,10 @@ test('reflection lists the services, and has the definition of each', async () =
   }
   const none = await ask({ $case: 'fileContainingSymbol', value: 'themis.v1.Nothing' });
   assert.is(none?.$case, 'errorResponse');
+  port.end();
+  const older = { fullName: 'grpc.reflection.v1alpha.ServerReflection' };
+  port = (await channel()).openStream(older, serverReflectionInfo);
+  assert.equal(await ask({ $case: 'listServices', value: '' }), list);
   port.end();
   await close();
 });

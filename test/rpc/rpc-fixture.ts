@@ -47,6 +47,7 @@ export function mapHandlers(values = new Map<string, Buffer>()): ShardingHandler
         yield { entries: [{ key: Buffer.from(key, 'latin1'), value }] };
       }
     },
+    watch: async function* () {},
     status: () => ({ version: '1.2.3', node: 3, replicas: [] }),
     session: (port) => {
       port.listener = {
@@ -84,6 +85,7 @@ export async function startFixture({
 }: FixtureOptions = {}): Promise<Fixture> {
   const health = new ServingStatus();
   health.isServing = true;
+  const sharding = shardingService({ ...mapHandlers(), ...handlers });
   const server = await RpcServer.listen({
     host: '127.0.0.1',
     port: 0,
@@ -93,11 +95,7 @@ export async function startFixture({
     interceptors,
     serve,
     refused,
-    methods: [
-      ...shardingService({ ...mapHandlers(), ...handlers }),
-      ...healthService(health, new Set(['themis.v1.ShardingService'])),
-      ...methods,
-    ],
+    methods: [...sharding, ...healthService(health, sharding), ...methods],
   });
   const channels: RpcChannel[] = [];
   return {

@@ -1,16 +1,27 @@
 /** Calls over real sockets: answers, errors, deadlines, sessions. */
 import { once } from 'node:events';
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { connect as connectHttp2 } from 'node:http2';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { createServer as createTlsServer } from 'node:tls';
+import { ChannelCredentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
 import { type FramePort, nodeTimers } from '../../src/io/index.js';
+import {
+  HealthCheckResponse_ServingStatus,
+  HealthDefinition,
+} from '../../src/rpc/generated/grpc/health/v1/health.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
 import { RpcClient } from '../../src/rpc/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
+import { issueFor, node, TestFolder } from '../security/certificates.js';
+import { GrpcJsClient } from './grpc-js.js';
 import { startFixture } from './rpc-fixture.js';
 
 const service = ShardingServiceDefinition;
 const { methods } = service;
+const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = HealthCheckResponse_ServingStatus;
 const timeoutMs = 10_000;
 
 test('a value that was put is returned, and a key that is not there has none', async () => {
@@ -122,23 +133,77 @@ test('a session carries frames both ways, in order and whole', async () => {
   await close();
 });
 
-test('a connection that is not established in time is given up, and begun anew', async () => {
-  const sockets: Socket[] = [];
-  const silent = createServer((socket) => sockets.push(socket)).listen(0, '127.0.0.1');
-  await once(silent, 'listening');
-  const client = new RpcClient({ certificates: null, timers: nodeTimers() });
-  const channel = client.channel(`127.0.0.1:${(silent.address() as AddressInfo).port}`);
-  const port = channel.openSession();
-  const error = await new Promise((ended) => {
-    port.listener = { received: () => undefined, drained: () => undefined, ended };
+test('health answers for the node and its services; a watch of another stays open', async () => {
+  const { channel, health, close } = await startFixture();
+  const peer = await channel();
+  const { check, watch } = HealthDefinition.methods;
+  const checked = (name: string): Promise<unknown> => {
+    const answer = peer.call(HealthDefinition, check, { service: name }, { timeoutMs });
+    return answer.then(({ status }) => status, codeOf);
+  };
+  const found = await Promise.all(['', service.fullName, 'other.Service'].map(checked));
+  assert.equal(found, [SERVING, SERVING, 'THEMIS_KEY_NOT_FOUND']);
+  const watched = (name: string) => {
+    return peer.list(HealthDefinition, watch, { service: name }, { timeoutMs });
+  };
+  const [known, other] = [watched(service.fullName), watched('other.Service')];
+  assert.equal((await known.next()).value, { status: SERVING });
+  assert.equal((await other.next()).value, { status: SERVICE_UNKNOWN });
+  const ended = other.next().catch(codeOf);
+  health.isServing = false;
+  assert.equal((await known.next()).value, { status: NOT_SERVING });
+  await close();
+  assert.is(await ended, 'THEMIS_UNAVAILABLE');
+});
+
+test('a stopping server finishes calls, and calls no unfinished write undone', async () => {
+  const clock = new ManualClock();
+  const answers: ((answer: { value: Buffer }) => void)[] = [];
+  const { server, close } = await startFixture({
+    timers: memoryTimers(clock),
+    handlers: { get: () => new Promise((resolve) => answers.push(resolve)) },
   });
-  assert.is(codeOf(error), 'THEMIS_UNAVAILABLE');
-  channel.openSession();
-  await once(silent, 'connection');
-  assert.is(sockets.length, 2);
-  channel.close();
-  for (const socket of sockets) socket.destroy();
-  silent.close();
+  const address = `127.0.0.1:${server.port}`;
+  const http2 = connectHttp2(`http://${address}`);
+  await once(http2, 'remoteSettings');
+  const client = new GrpcJsClient(address, ChannelCredentials.createInsecure());
+  const calls: Promise<unknown>[] = [];
+  for (const key of ['quick', 'slow']) {
+    calls.push(client.get(key, timeoutMs).then(String, codeOf));
+    while (answers.length < calls.length) await new Promise(setImmediate);
+  }
+  const finished = server.finishCalls(1000);
+  await once(http2, 'goaway');
+  assert.is(await client.get('late', timeoutMs).catch(codeOf), 'THEMIS_UNAVAILABLE');
+  answers[0]?.({ value: Buffer.from('done') });
+  assert.is(await calls[0], 'done');
+  clock.advance(1000);
+  await finished;
+  assert.is(await calls[1], 'THEMIS_OUTCOME_UNKNOWN');
+  assert.is(answers.length, 2);
+  client.close();
+  await close();
+});
+
+test('the handshake of TLS names the server, unless its address is a number', async () => {
+  const { certificate: cert, key } = issueFor(node(1));
+  const names: unknown[] = [];
+  const router = createTlsServer({ cert, key, ALPNProtocols: ['h2'] }, (socket) => {
+    names.push(socket.servername);
+    socket
+      .on('error', () => undefined)
+      .resume()
+      .end();
+  }).listen(0, '127.0.0.1');
+  await once(router, 'listening');
+  const certificates = await new TestFolder().open();
+  const client = new RpcClient({ certificates, timers: nodeTimers() });
+  for (const host of ['localhost', '127.0.0.1']) {
+    const address = `${host}:${(router.address() as AddressInfo).port}`;
+    assert.is(await client.channel(address).check(timeoutMs).catch(codeOf), 'THEMIS_UNAVAILABLE');
+    assert.equal([...new Set(names.splice(0))], [host === 'localhost' && host]);
+  }
+  router.close();
 });
 
 test.run();

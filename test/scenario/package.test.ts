@@ -55,6 +55,7 @@ test('the package holds its code once, and neither sources, tests nor packages o
       /(?:^|\/)(?:node_modules|build|results|binding\.gyp)(?:\/|$)|\.map$/.test(file),
   );
   assert.equal(strange.slice(0, 10), []);
+  assert.ok(files.includes('protos/themis/v1/sharding.proto'));
   // Tools that look for the package's folder from its entry take the first package.json above.
   assert.not(files.includes('dist/bundle/package.json'));
 });
@@ -79,6 +80,23 @@ test('works from CommonJS, also where that cannot load ES modules', () => {
   const text = `const { open, Themis, ThemisError } = require('themis-engine');
     (async () => {${body}})();`;
   assert.equal(runScript('use.cjs', text, '--no-experimental-require-module'), printed);
+});
+
+test('a node loads grpc-js, and a store with replicas does not', () => {
+  const text = `const { connect, open, startNode } = require('themis-engine');
+    const isLoaded = () => Object.keys(require.cache).some((path) => path.includes('grpc-js'));
+    (async () => {
+      await (await open('./replicas', { replicas: 3 })).close();
+      console.log(isLoaded());
+      const options = { directory: './node', listen: '127.0.0.1:0', certificates: null };
+      const node = await startNode(options);
+      const db = await connect(node.address, { insecure: true });
+      await db.put('a', '1');
+      console.log(isLoaded(), await db.get('a'));
+      await db.close();
+      await node.stop();
+    })();`;
+  assert.equal(runScript('node.cjs', text), ['false', 'true 1']);
 });
 
 test('a bundle that took the package in says how to leave it out', async () => {

@@ -2,9 +2,11 @@
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { must } from '../../src/base/index.js';
 import { nodeTimers } from '../../src/io/index.js';
 import * as sharding from '../../src/rpc/generated/themis/v1/sharding.js';
-import { RpcClient } from '../../src/rpc/index.js';
+import { TransactionServiceDefinition } from '../../src/rpc/generated/themis/v1/transaction.js';
+import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 import { onSockets } from './socket-nodes.js';
 
@@ -54,6 +56,105 @@ test('puts, reads, batches and scans work at every node', async () => {
       assert.is(await codeOfFailure(refused), 'THEMIS_MESSAGE_INVALID');
     }
     for (const channel of channels) channel.close();
+  });
+});
+
+const bytes = (text: string): Buffer => Buffer.from(text);
+const putOf = (key: string, value: string) => ({ key: bytes(key), value: bytes(value), ttlMs: 0 });
+
+async function get(channel: RpcChannel, key: string, maxStalenessMs = 0): Promise<string> {
+  const request = { key: bytes(key), maxStalenessMs };
+  return String((await channel.call(service, methods.get, request, inTime)).value);
+}
+
+/** Requests with idempotency keys; each would be noticed if it were written again. */
+function repeatable(key: string): ((channel: RpcChannel) => Promise<unknown>)[] {
+  const put = (name: string) =>
+    ({ operation: { $case: 'put', value: putOf(name, 'once') } }) as const;
+  const operations = [`${key}}`, `{}${key}`, `${key}3`].map(put);
+  const conditions = [{ key: bytes(`{${key}}new`), version: 0 }];
+  const write = { conditions, operations: [put(`{${key}}new`)], idempotencyKey: 'w' };
+  const transactions = TransactionServiceDefinition;
+  return [
+    (at) => at.call(service, methods.put, { ...putOf(key, 'once'), idempotencyKey: 'p' }, inTime),
+    (at) =>
+      at.call(service, methods.delete, { key: bytes(`${key}1`), idempotencyKey: 'd' }, inTime),
+    (at) => at.call(service, methods.batch, { operations, idempotencyKey: 'b' }, inTime),
+    (at) => at.call(transactions, transactions.methods.write, write, inTime),
+  ];
+}
+
+async function entriesAt(channel: RpcChannel): Promise<string[][]> {
+  const all = { range: undefined, limit: 0, reverse: false, maxStalenessMs: 0 };
+  const found: string[][] = [];
+  for await (const { entries } of channel.list(service, methods.scan, all, inTime)) {
+    found.push(...entries.map(({ key, value }) => [String(key), String(value)]));
+  }
+  return found;
+}
+
+test('idempotency keys and watches outlast a leader, and stale reads a quorum', async () => {
+  await onSockets(3, async (addresses, nodes) => {
+    const client = new RpcClient({ certificates: null, timers: nodeTimers() });
+    const channels = addresses.map((address) => client.shared(address));
+    const leader = must(
+      nodes[0]?.status().groups.find(({ group }) => group === 1)?.leader,
+      'ready',
+    );
+    const at = (offset: number) => (leader - 1 + offset) % 3;
+    const channelAt = (offset: number) => must(channels[at(offset)], 'three nodes');
+    const [first, second, third] = [channelAt(0), channelAt(1), channelAt(2)];
+    const range = { start: bytes('a'), end: bytes('a2') };
+    const watch = (channel: RpcChannel, since: string) => {
+      return channel.list(service, methods.watch, { range, since }, { timeoutMs: 60_000 });
+    };
+    const early = watch(first, '');
+    const start = (await early.next()).value;
+    assert.equal(start.changes, []);
+
+    const requests = ['a', 'b', 'c', 'd'].flatMap(repeatable);
+    // Each is sent to two nodes at once.
+    for (const request of requests) await Promise.all([request(first), request(second)]);
+    const keys = [...(await entriesAt(first)).map(([key = '']) => key), 'a1'];
+    assert.is(keys.length, 4 * 5 + 1, 'the records are hidden');
+    const seen = (await early.next()).value;
+    assert.equal(seen.changes, [{ key: bytes('a'), value: bytes('once'), isDeleted: false }]);
+    await early.return(undefined);
+    for (const key of keys) await first.call(service, methods.put, putOf(key, 'later'), inTime);
+
+    await nodes[at(0)]?.stop();
+    for (const request of requests) await request(third);
+    assert.equal([...new Set((await entriesAt(third)).map(([, value]) => value))], ['later']);
+    assert.is(await get(third, 'a1'), 'later');
+    for (const idempotencyKey of ['p', '', 'x'.repeat(129)]) {
+      const other = { ...putOf('a', 'other'), idempotencyKey };
+      const refused = () => third.call(service, methods.put, other, inTime);
+      assert.is(await codeOfFailure(refused), 'THEMIS_MESSAGE_INVALID');
+    }
+
+    await third.call(service, methods.delete, { key: bytes('a') }, inTime);
+    const changes: string[] = [];
+    for await (const commit of watch(second, seen.position)) {
+      for (const { key, value, isDeleted } of commit.changes) {
+        if (String(key) === 'a') changes.push(isDeleted ? 'deleted' : String(value));
+      }
+      if (changes.includes('deleted')) break;
+    }
+    assert.equal(changes, ['later', 'deleted']);
+
+    // The replica may lag at first, and the leader then answers.
+    assert.is(await get(third, 'b', 60_000), 'later');
+    const applied = async (channel: RpcChannel) => {
+      const { replicas } = await channel.call(service, methods.status, {}, inTime);
+      return replicas
+        .map(({ shard, appliedIndex }) => `${shard}:${appliedIndex}`)
+        .sort()
+        .join();
+    };
+    while ((await applied(second)) !== (await applied(third)));
+    await nodes[at(1)]?.stop();
+    assert.is(await get(third, 'b', 60_000), 'later');
+    client.close();
   });
 });
 

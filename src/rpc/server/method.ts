@@ -93,6 +93,11 @@ export function port(
   return { kind: 'port', path: `/${service.fullName}/${name}`, messageBytesMax, run: handle };
 }
 
+/** The full name of a method's service. */
+export function serviceOf({ path }: Method): string {
+  return path.split('/')[1] as string;
+}
+
 export function decoded<T>(codec: MessageCodec<T>, bytes: Uint8Array): T {
   try {
     return codec.decode(bytes);

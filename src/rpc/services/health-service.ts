@@ -5,9 +5,9 @@ import {
   HealthCheckResponse_ServingStatus,
   HealthDefinition,
 } from '../generated/grpc/health/v1/health.js';
-import { feed, type Method, unary } from '../server/method.js';
+import { feed, type Method, serviceOf, unary } from '../server/method.js';
 
-const { SERVING, NOT_SERVING } = HealthCheckResponse_ServingStatus;
+const { SERVING, NOT_SERVING, SERVICE_UNKNOWN } = HealthCheckResponse_ServingStatus;
 
 export class ServingStatus {
   #isServing = false;
@@ -37,19 +37,26 @@ export class ServingStatus {
   }
 }
 
-/** `services` are those that a client may ask for by name; an empty name means the node. */
-export function healthService(health: ServingStatus, services: ReadonlySet<string>): Method[] {
-  const check = ({ service }: { readonly service: string }): HealthCheckResponse => {
-    if (service !== '' && !services.has(service)) {
-      throw new ThemisError('THEMIS_KEY_NOT_FOUND', `This node has no service ${service}.`);
-    }
+/** Answers for the services of `served` by their names; an empty name means the node. */
+export function healthService(health: ServingStatus, served: readonly Method[]): Method[] {
+  const names = new Set(['', HealthDefinition.fullName, ...served.map(serviceOf)]);
+  const statusOf = (service: string): HealthCheckResponse => {
+    if (!names.has(service)) return { status: SERVICE_UNKNOWN };
     return { status: health.isServing ? SERVING : NOT_SERVING };
   };
   const { methods } = HealthDefinition;
   return [
-    unary(HealthDefinition, methods.check, check),
-    feed(HealthDefinition, methods.watch, async function* (request, { signal }) {
-      for await (const _ of health.values(signal)) yield check(request);
+    unary(HealthDefinition, methods.check, ({ service }) => {
+      if (names.has(service)) return statusOf(service);
+      throw new ThemisError('THEMIS_KEY_NOT_FOUND', `This node has no service ${service}.`);
+    }),
+    feed(HealthDefinition, methods.watch, async function* ({ service }, { signal }) {
+      let sent: HealthCheckResponse | null = null;
+      for await (const _ of health.values(signal)) {
+        const next = statusOf(service);
+        if (next.status !== sent?.status) yield next;
+        sent = next;
+      }
     }),
   ];
 }

@@ -1,11 +1,11 @@
-/** grpc.reflection.v1: definitions of the services, for tools such as grpcurl. */
+/** grpc.reflection.v1 and v1alpha: definitions of the services, for tools such as grpcurl. */
 import { descriptors } from '../generated/descriptors.js';
 import {
   ServerReflectionDefinition,
   ServerReflectionRequest,
   ServerReflectionResponse,
 } from '../generated/grpc/reflection/v1/reflection.js';
-import { decoded, type Method, port } from '../server/method.js';
+import { decoded, type Method, port, serviceOf } from '../server/method.js';
 import { statusCodes } from '../status-codes.js';
 
 type ReflectionAnswer = NonNullable<ServerReflectionResponse['messageResponse']>;
@@ -18,7 +18,7 @@ const notFound: ReflectionAnswer = {
 /** Lists the services of `methods` and its own. */
 export function reflectionService(methods: readonly Method[]): Method[] {
   const own = ServerReflectionDefinition;
-  const names = [own.fullName, ...methods.map(({ path }) => path.split('/')[1] as string)];
+  const names = [own.fullName, ...methods.map(serviceOf)];
   const service = [...new Set(names)].sort().map((name) => ({ name }));
   const answer = ({ messageRequest: request }: ServerReflectionRequest): ReflectionAnswer => {
     switch (request?.$case) {
@@ -32,8 +32,9 @@ export function reflectionService(methods: readonly Method[]): Method[] {
         return notFound;
     }
   };
-  return [
-    port(own, own.methods.serverReflectionInfo, (messages) => {
+  // v1alpha has the same messages under another name. Python's client speaks no other.
+  return [own, { fullName: own.fullName.replace('.v1.', '.v1alpha.') }].map((version) =>
+    port(version, own.methods.serverReflectionInfo, (messages) => {
       messages.listener = {
         received: (message) => {
           const originalRequest = decoded(ServerReflectionRequest, message);
@@ -45,7 +46,7 @@ export function reflectionService(methods: readonly Method[]): Method[] {
         ended: () => undefined,
       };
     }),
-  ];
+  );
 }
 
 function fileWith(isWanted: (file: (typeof descriptors)[number]) => boolean): ReflectionAnswer {

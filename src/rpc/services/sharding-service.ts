@@ -11,8 +11,10 @@ import {
   type ScanResponse,
   ShardingServiceDefinition,
   type StatusResponse,
+  type WatchRequest,
+  type WatchResponse,
 } from '../generated/themis/v1/sharding.js';
-import { list, type Method, port, unary } from '../server/method.js';
+import { feed, list, type Method, port, unary } from '../server/method.js';
 import type { ServerCall } from '../server/server-call.js';
 
 export interface ShardingHandlers {
@@ -21,6 +23,7 @@ export interface ShardingHandlers {
   delete(request: DeleteRequest, call: ServerCall): Promise<void>;
   batch(request: BatchRequest, call: ServerCall): Promise<void>;
   scan(request: ScanRequest, call: ServerCall): AsyncIterable<ScanResponse>;
+  watch(request: WatchRequest, call: ServerCall): AsyncIterable<WatchResponse>;
   status(call: ServerCall): StatusResponse;
   /** Sets the port's listener at once. */
   session(port: FramePort, call: ServerCall): void;
@@ -37,6 +40,7 @@ export function shardingService(handlers: ShardingHandlers): Method[] {
     unary(service, methods.delete, (request, call) => handlers.delete(request, call).then(done)),
     unary(service, methods.batch, (request, call) => handlers.batch(request, call).then(done)),
     list(service, methods.scan, (request, call) => handlers.scan(request, call)),
+    feed(service, methods.watch, (request, call) => handlers.watch(request, call)),
     unary(service, methods.status, (_, call) => handlers.status(call)),
     port(service, methods.session, (messages, call) => {
       handlers.session(new FrameMessages(messages), call);

@@ -1,0 +1,80 @@
+/**
+ * Writes with an idempotency key. Each commits a record in its own transaction, on the condition
+ * that the record is absent. The record is an expiring key, so replication, restarts and splits
+ * need nothing of their own.
+ *
+ *   key    reserved prefix | "{" tag "}" | SHA-256 of the first key and the idempotency key
+ *   value  SHA-256 of the request
+ */
+import { createHash } from 'node:crypto';
+import { bufferOf, isThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { writeUnder } from '../engine/index.js';
+import type { Clock } from '../io/index.js';
+import type { RoutedStore } from '../router/index.js';
+import { requestKeysStart } from '../state/index.js';
+import type { VersionRead } from '../transaction/index.js';
+import { invalid, type RequestedWrite, writesOf } from './requested-writes.js';
+
+export interface IdempotentRequest {
+  readonly idempotencyKey: string;
+  readonly operations: readonly RequestedWrite[];
+  readonly conditions: readonly VersionRead[];
+}
+
+/** A longer tag is cut: the record may then be in another shard, which only costs time. */
+const tagBytesMax = 1024;
+
+/** Throws THEMIS_MESSAGE_INVALID for a key that another request has used, and as `writeUnder`. */
+export async function writeOnce(
+  store: Pick<RoutedStore, 'transactions' | 'get'>,
+  request: IdempotentRequest,
+  clock: Clock,
+): Promise<void> {
+  const { idempotencyKey, conditions } = request;
+  const bytes = Buffer.byteLength(idempotencyKey);
+  if (bytes === 0 || bytes > limits.idempotencyKeyBytesMax) {
+    const allowed = `1 to ${limits.idempotencyKeyBytesMax}`;
+    throw invalid(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
+  }
+  const writes = writesOf(request.operations, clock);
+  const [first] = writes;
+  if (first === undefined) return writeUnder(store.transactions, conditions, writes);
+  const key = recordKeyOf(bufferOf(first.key), idempotencyKey);
+  const value = digestOf(request);
+  const expiresMs = clock.wallMs() + limits.idempotencyMs;
+  try {
+    const all = [...writes, { type: 'put', key, value, expiresMs } as const];
+    await writeUnder(store.transactions, [{ key, version: 0 }, ...conditions], all);
+  } catch (error) {
+    // The first call may also have changed the versions that the caller's conditions name.
+    const isConflict = isThemisError(error, 'THEMIS_VERSION_CONFLICT');
+    const recorded = isConflict ? await store.get(key) : undefined;
+    if (recorded === undefined) throw error;
+    if (recorded.equals(value)) return;
+    throw invalid('Another request had this idempotency key; give each write its own.');
+  }
+}
+
+/** In the slot of the first key, so that a write within one shard stays within it. */
+function recordKeyOf(first: Buffer, idempotencyKey: string): Buffer {
+  const name = first.toString('latin1');
+  const tag = (/^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name).slice(0, tagBytesMax);
+  const hash = createHash('sha256').update(`${first.length}:`).update(first).update(idempotencyKey);
+  return Buffer.concat([requestKeysStart, Buffer.from(`{${tag}}`, 'latin1'), hash.digest()]);
+}
+
+function digestOf({ operations, conditions }: IdempotentRequest): Buffer {
+  const hash = createHash('sha256');
+  const add = (label: string, bytes: Uint8Array): void => {
+    hash.update(`${label} ${bytes.length}:`).update(bytes);
+  };
+  for (const { key, version } of conditions) add(`if ${version}`, key);
+  for (const { operation } of operations) {
+    if (operation?.$case === 'delete') add('delete', operation.value);
+    if (operation?.$case !== 'put') continue;
+    add(`put ${operation.value.ttlMs}`, operation.value.key);
+    add('value', operation.value.value);
+  }
+  return hash.digest();
+}
