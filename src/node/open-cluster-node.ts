@@ -13,8 +13,8 @@ import {
   reviveGroup,
 } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
-import type { Identity } from '../wal/index.js';
-import { ClusterNode, type ClusterNodeOptions } from './cluster-node.js';
+import type { Identity, LogWriterStatus } from '../wal/index.js';
+import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';
 import {
   blockBytesMaxOf,
@@ -67,11 +67,11 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
       appliedIndex >= logStart
         ? replica
         : await prepareReplicaState(backend, replica.setting, logStart);
-    hosts.push(createHost(options, values, whole, group, report));
+    hosts.push(createHost(options, values, whole, group, { log, report }));
   }
   const openHost = async (group: number, logStart: number): Promise<ReplicaHost> => {
     const opened = await prepareShard(options, identity, group, logStart);
-    return createHost(options, values, opened, group, report);
+    return createHost(options, values, opened, group, { log, report });
   };
   const lastStart = { clusterId, ...options.self, ...options.lastBoot };
   const ends = readLogEnds(portsOf(backend), directory, lastStart);
@@ -192,6 +192,7 @@ function startLog(
       identity,
       syncMode: options.syncMode === 'auto' ? 'direct' : options.syncMode,
       segmentBytes: options.segmentBytes,
+      historyBytes: options.snapshotLogBytes,
       acceptLoss: false,
       appliedIndex: 0,
       journals: { groups, keptBytesMax: keptBytesMaxOf(options) },
@@ -205,7 +206,7 @@ function createHost(
   values: ClusterValues,
   prepared: PreparedReplica,
   group: number,
-  report: LogReport,
+  { log, report }: Pick<OpenedNode, 'log' | 'report'>,
 ): ReplicaHost {
   const { backend, metrics, options, groups, changed, peerOf } = node;
   return new ReplicaHost(
@@ -214,6 +215,12 @@ function createHost(
       group,
       setting: prepared.setting,
       readJournal: () => readJournal(node, prepared.setting, group),
+      readJournalChanges: async (query) => {
+        const { position: limit } = await log.status<LogWriterStatus>();
+        const place = { directory: node.directory, segmentBytes: report.segmentBytes, limit };
+        const argument = { ...prepared.setting, ...query, stream: group, log: place };
+        return backend.compute('read-journal-changes', argument);
+      },
       metrics,
       values,
       changed,

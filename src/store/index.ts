@@ -23,6 +23,7 @@ export {
   lockFileIn,
   useWhileLocked,
 } from './backend/folder-lock.js';
+export { addEntries, type JournalQuery } from './backend/journal-changes.js';
 export { reviveGroup } from './backend/journal-recovery.js';
 export type { LogReport } from './backend/log-service.js';
 export { defineMetrics, type EngineMetrics, type OperationKind } from './backend/metric-catalog.js';

@@ -21,6 +21,7 @@ import { fillRecord, LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
 import { recordKinds } from './record.js';
 import { decodeSegmentHeader, segmentDataOffset, segmentName, segmentTag } from './segment.js';
+import { historyName } from './segment-history.js';
 import { logDirectory } from './segment-store.js';
 import { SegmentWindow } from './segment-window.js';
 
@@ -33,6 +34,8 @@ export interface LogReaderDeps {
   readonly segmentBytes?: number;
   /** Read buffer, at least as large as the writer's staging memory. */
   readonly staging: Uint8Array;
+  /** Reads retired segments, too: see SegmentHistory. */
+  readonly readsHistory?: boolean;
 }
 
 interface OpenSegment {
@@ -127,11 +130,18 @@ export class LogReader {
     segment?.handle.close();
   }
 
+  #pathOf(sequence: number): string {
+    const { fileSystem, directory, readsHistory = false } = this.#deps;
+    const path = `${logDirectory(directory)}/${segmentName(sequence)}`;
+    if (!readsHistory || fileSystem.stat(path) !== null) return path;
+    return `${logDirectory(directory)}/${historyName(sequence)}`;
+  }
+
   #openSegment(sequence: number): OpenSegment {
     if (this.#segment?.sequence === sequence) return this.#segment;
     this.close();
-    const { fileSystem, directory, kernel } = this.#deps;
-    const path = `${logDirectory(directory)}/${segmentName(sequence)}`;
+    const { fileSystem, kernel } = this.#deps;
+    const path = this.#pathOf(sequence);
     const handle = fileSystem.open(path, { access: 'read' });
     this.#window.attach(handle);
     this.#segment = { sequence, path, handle, tag: 0 };
@@ -174,8 +184,8 @@ export class LogReader {
    * written, so damage to them is harmless.
    */
   #isAfterData({ sequence }: OpenSegment, offset: number): boolean {
-    const { fileSystem, directory, kernel } = this.#deps;
-    const path = `${logDirectory(directory)}/${segmentName(sequence + 1)}`;
+    const { fileSystem, kernel } = this.#deps;
+    const path = this.#pathOf(sequence + 1);
     if (fileSystem.stat(path) === null) return false;
     const bytes = new Uint8Array(limits.blockBytes);
     const handle = fileSystem.open(path, { access: 'read' });

@@ -1,5 +1,5 @@
 /**
- * The files of the log: segments, spares and the ballast, all in `<directory>/log`.
+ * The files of the log: segments, their history, spares and the ballast, all in `<directory>/log`.
  *
  * Invariants:
  * - Every `.wal` file has the size that its header names, and a synced header under a synced name
@@ -10,8 +10,8 @@
  * - Sequences have no holes: segments leave oldest first, each with a sync of the folder before
  *   the next one goes.
  * - The ballast is reserved space. It is released when the disk is full, so that work which frees
- *   space (snapshots, truncation, closing) can run, and is recreated when there is enough. Spares
- *   are released first.
+ *   space (snapshots, truncation, closing) can run, and is recreated when there is enough. History
+ *   and spares are released first.
  * - A quota may allow less than the file system reports as free. Once that is detected, free space
  *   is probed by allocating it: only deletes are accepted while there is no ballast.
  */
@@ -27,6 +27,7 @@ import {
   segmentName,
   segmentSequence,
 } from './segment.js';
+import { SegmentHistory } from './segment-history.js';
 import { SpareMaker } from './spare-maker.js';
 import { spaceOf, stateSpaceOf } from './state-space.js';
 
@@ -41,6 +42,8 @@ export interface SegmentStoreDeps {
   readonly spareSegments?: number;
   /** Default limits.ballastBytes; 0 for none. */
   readonly ballastBytes?: number;
+  /** Bytes of retired segments that are kept while there is space. Default 0. */
+  readonly historyBytes?: number | undefined;
 }
 
 /** Size of the first segment of a log. */
@@ -97,6 +100,7 @@ export class SegmentStore {
   readonly #sparesWanted: number;
   readonly #ballastBytes: number;
   readonly #spares: SpareMaker;
+  readonly #history: SegmentHistory;
   /** Size of the next segment, if its first batch fits. */
   #nextBytes: number;
   /** Sequence of the newest segment, 0 before the first. */
@@ -123,6 +127,7 @@ export class SegmentStore {
       fileSystem.makeDirectory(this.#folder);
       fileSystem.syncDirectory(directory);
     }
+    this.#history = new SegmentHistory(fileSystem, this.#folder, deps.historyBytes ?? 0);
     this.#newest = this.sequences().at(-1) ?? 0;
     this.#nextBytes =
       this.#newest === 0
@@ -157,6 +162,7 @@ export class SegmentStore {
     const needed = this.#neededBytes(space);
     const kept = this.#isSpaceLow ? 1.25 * needed : needed;
     const left = this.#isBallastDue ? 0 : space.freeBytes - kept;
+    if (left < 2 * this.#segmentBytes && this.#history.shorten()) return this.measureSpace();
     this.#isSpaceLow = left <= 0;
     if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
     if (this.#spares.discard()) return this.measureSpace();
@@ -231,19 +237,17 @@ export class SegmentStore {
   }
 
   /**
-   * Turns the oldest segment into a spare, or deletes it when it is short or there are enough
-   * spares. A call that threw can be repeated.
+   * Moves the oldest segment to the history. A segment that leaves the history becomes a spare, or
+   * is deleted when it is short or there are enough spares. A call that threw can be repeated.
    */
   retire(sequence: number): void {
-    const path = this.path(sequence);
-    const found = this.#fileSystem.stat(path);
-    if (found !== null) {
+    this.#history.add(sequence, (path, bytes) => {
       const waiting = this.spares() + this.#spares.numbers('raw').length;
-      const isLong = found.bytes === this.#segmentBytes;
+      const isLong = bytes === this.#segmentBytes;
       const isWanted = waiting < this.#sparesWanted && isLong && !this.#isSpaceLow;
       if (isWanted) this.#fileSystem.rename(path, this.#spares.nextRawPath());
       else this.#fileSystem.unlink(path);
-    }
+    });
     this.syncNames();
   }
 
@@ -314,6 +318,7 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const isHidden = space !== null && space.freeBytes > this.#neededBytes(space);
     if (isHidden && this.#ballastBytes > 0) this.#isLimited = true;
+    this.#history.shorten();
     this.releaseBallast();
   }
 

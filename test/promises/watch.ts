@@ -216,6 +216,53 @@ export const watch: Topic = {
     await beside([() => db.put(a, 'later')], check);
   },
 
+  'a watch has a position from its start': async ({ db, keys: [a, b], range, own }) => {
+    await db.put(a, 'before');
+    const feed = own(db.watch(range));
+    const written = db.put(b, 'after');
+    const since = await feed.started();
+    await written;
+    assert.is(feed.position, since);
+    assert.equal(changesOf(await take(own(db.watch({ ...range, since })), 1)), [put(b, 'after')]);
+  },
+
+  'a watch does not repeat the batch before its call': async ({ db, keys, range, own }) => {
+    for (let round = 0; round < 4; round++) {
+      await fill(db, keys, 'before');
+      const feed = own(db.watch(range));
+      await fill(db, keys, 'after');
+      assert.equal(
+        changesOf(await take(feed, 4)).map(({ value }) => value),
+        times(4, () => 'after'),
+      );
+    }
+  },
+
+  'each of a thousand watches gets its part of one batch': async ({ db, prefix, own }) => {
+    const keys = numbered(prefix, 1_000);
+    const taken = keys.map((key) => take(own(db.watch({ gte: key, lte: key })), 1));
+    await fill(db, keys);
+    assert.equal(
+      (await all(taken)).map(keysOf),
+      keys.map((key) => [key]),
+    );
+  },
+
+  'a position of another store is refused, and one without a tag is taken': async ({
+    db,
+    keys: [a],
+    own,
+  }) => {
+    const other = own(await openBy({ kind: 'plain', folder: temporaryFolder() }));
+    const [range, since] = [{ gte: `{${a}}`, lte: `{${a}}` }, await other.watch().started()];
+    await refused('THEMIS_POSITION_FOREIGN', () => db.watch({ ...range, since }));
+    const [part = ''] = (await db.watch(range).started()).split(',');
+    await db.put(range.gte, 'v');
+    for (const since of [part, part.replace(/^.*:/, '')]) {
+      assert.equal(keysOf(await take(own(db.watch({ ...range, since })), 1)), [range.gte]);
+    }
+  },
+
   'a large value comes as undefined': async ({ db, keys: [a], range }) => {
     const feed = db.watch(range);
     await db.put(a, large);
@@ -261,7 +308,7 @@ export const watch: Topic = {
     assert.equal(changesOf(await take(rest, 1)), [put(key, 'second')]);
   },
 
-  // Only a plain store can be told to keep little; a cluster keeps 64 MiB a shard.
+  // The shared clusters keep too much for this; store/backend/journal-changes covers nodes.
   'a watch that fell behind the log is refused': marked({ forms: ['plain'] }, async ({ own }) => {
     const access = { kind: 'plain', folder: temporaryFolder() } as const;
     const db = own(await openBy(access, { segmentBytes: MiB, snapshotLogBytes: MiB }));
@@ -299,10 +346,11 @@ export const watch: Topic = {
       await take(feed, 1);
       const next = take(feed, 1).then(keysOf, (error) => error.code);
       await nodes.stop(0, 'drained');
+      const opened = take(db.watch(), 1).then(keysOf, (error) => error.code);
       await setTimeout(12_000);
       await nodes.start(0);
       await db.put(b, 'v');
-      assert.equal(await next, [b]);
+      assert.equal(await all([next, opened]), [[b], [b]]);
     },
   ),
 };

@@ -1,28 +1,57 @@
-/** Reads the changes of a replicated shard from the entries that its leader keeps for followers. */
-import { entryKinds, type GroupReplica } from '../../consensus/index.js';
-import {
-  type ChangePage,
-  ChangePageBuilder,
-  type ChangePlace,
-  changesGone,
-} from '../../shard/index.js';
+/**
+ * Reads the changes of a replicated shard: from the entries that its replica keeps in memory, and
+ * older ones from the node's log.
+ */
+import { ThemisError } from '../../base/index.js';
+import type { GroupReplica } from '../../consensus/index.js';
+import { type ChangePage, ChangePageBuilder, changesGone } from '../../shard/index.js';
 import type { KeyRange } from '../../state/index.js';
+import { addEntries, type JournalQuery } from '../../store/index.js';
 
-/** Throws THEMIS_REVISION_COMPACTED. */
-export function readGroupChanges(
-  replica: Pick<GroupReplica, 'firstIndex' | 'blocksBetween'>,
-  { after }: ChangePlace,
-  range: KeyRange,
-  upTo: number,
-): ChangePage {
-  if (after + 1 < replica.firstIndex) throw changesGone(after, replica.firstIndex - 1);
-  const page = new ChangePageBuilder(range, after);
-  for (const block of replica.blocksBetween(after + 1, upTo)) {
-    for (const { kind, index, payload } of block.entries()) {
-      if (kind === entryKinds.command) page.add(index, payload);
-      else page.skipTo(index);
-    }
-    if (page.isFull) break;
+export type ReadJournalChanges = (
+  query: Omit<JournalQuery, 'log' | 'stream'>,
+) => Promise<ChangePage>;
+
+export interface GroupChangesDeps {
+  /** Undefined once the node has stopped. */
+  readonly replica: () => Pick<GroupReplica, 'firstIndex' | 'blocksBetween' | 'nameAt'> | undefined;
+  readonly readJournalChanges: ReadJournalChanges;
+}
+
+/** Readers of the log whose position is kept. */
+const positionsMax = 256;
+
+export class GroupChanges {
+  readonly #deps: GroupChangesDeps;
+  /** By the end of a page. Callers get none: they might bring it to another node. */
+  readonly #positions = new Map<number, number | null>();
+
+  constructor(deps: GroupChangesDeps) {
+    this.#deps = deps;
   }
-  return page.build(null);
+
+  /** Throws THEMIS_REVISION_COMPACTED. */
+  async read(after: number, range: KeyRange, upTo: number): Promise<ChangePage> {
+    const replica = this.#deps.replica();
+    if (replica === undefined) {
+      throw new ThemisError('THEMIS_UNAVAILABLE', 'The node has stopped; another one answers.');
+    }
+    const base = replica.firstIndex - 1;
+    if (after >= base) {
+      const page = new ChangePageBuilder(range, after);
+      for (const block of replica.blocksBetween(after + 1, upTo)) {
+        if (!page.isFull) addEntries(page, block, upTo);
+      }
+      return page.build(null);
+    }
+    const last = replica.nameAt(base);
+    if (last === null) throw changesGone(after, base);
+    const positions = this.#positions;
+    const position = positions.get(after) ?? null;
+    const page = await this.#deps.readJournalChanges({ after, range, last, position });
+    positions.set(page.upTo, page.position);
+    const [oldest = 0] = positions.keys();
+    if (positions.size > positionsMax) positions.delete(oldest);
+    return { ...page, position: null };
+  }
 }

@@ -4,6 +4,7 @@ import type { RecoveredGroup } from '../../consensus/index.js';
 import type { Backend, ComputeTarget, EngineMetrics } from '../../store/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
+import type { ReadJournalChanges } from './group-changes.js';
 
 export interface ReplicaHostOptions<Host> {
   readonly backend: Backend;
@@ -11,6 +12,7 @@ export interface ReplicaHostOptions<Host> {
   readonly setting: ComputeTarget;
   /** Reads the group's entries from the log on disk, including those evicted from memory. */
   readonly readJournal: () => Promise<RecoveredGroup>;
+  readonly readJournalChanges: ReadJournalChanges;
   readonly metrics: EngineMetrics;
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;

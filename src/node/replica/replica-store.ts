@@ -1,5 +1,5 @@
 /** Builds the store of a replica: the same `Store` as a plain one, over the log of a group. */
-import { must, ThemisError } from '../../base/index.js';
+import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { SnapshotLeases, ValueWriter } from '../../shard/index.js';
 import type { PendingIndex, VersionedReader } from '../../state/index.js';
@@ -16,7 +16,7 @@ import {
   Store,
 } from '../../store/index.js';
 import type { ShardValues } from '../values/shard-values.js';
-import { readGroupChanges } from './group-changes.js';
+import { GroupChanges, type ReadJournalChanges } from './group-changes.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
 import type { ShardLog } from './shard-log.js';
@@ -26,6 +26,7 @@ interface ReplicaStoreDeps {
   readonly backend: Backend;
   readonly group: number;
   readonly setting: ComputeTarget;
+  readonly readJournalChanges: ReadJournalChanges;
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly metrics: EngineMetrics;
@@ -64,14 +65,15 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
     inlineBytesMax: limits.clusterInlineBytesMax,
     rejected: metrics.countFailure,
   });
+  const changes = new GroupChanges({
+    replica: () => (node.isRunning ? node.replica(group) : undefined),
+    readJournalChanges: deps.readJournalChanges,
+  });
   return new Store({
     backend,
     storeId: Buffer.from(deps.setting.identity.clusterId).toString('hex'),
     confirm,
-    readChanges: async (place, range, upTo) => {
-      const replica = must(node.replica(group), 'a node that serves has its replicas');
-      return readGroupChanges(replica, place, range, upTo);
-    },
+    readChanges: ({ after }, range, upTo) => changes.read(after, range, upTo),
     log,
     pending,
     reader,

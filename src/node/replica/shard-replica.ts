@@ -35,6 +35,7 @@ import { recordKeys, type TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
+import type { ReadJournalChanges } from './group-changes.js';
 import { ReadBarriers } from './read-barriers.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
@@ -48,6 +49,7 @@ export interface ShardReplicaDeps {
   readonly backend: Backend;
   readonly group: number;
   readonly setting: ComputeTarget;
+  readonly readJournalChanges: ReadJournalChanges;
   readonly node: ReplicaNode;
   readonly state: ReplicaState;
   readonly metrics: EngineMetrics;

@@ -31,6 +31,7 @@ import {
   removeCorruptionMarker,
   writeCorruptionMarker,
 } from './corruption-marker.js';
+import { type JournalQuery, readJournalChanges } from './journal-changes.js';
 import type { JournalFound } from './journal-recovery.js';
 import { type ChangeQuery, readChanges } from './log-changes.js';
 import { examineLog, type LogStart, stagingBytes } from './log-service.js';
@@ -113,6 +114,7 @@ export interface ComputeTasks {
   'mark-corrupt': { argument: MarkCorruptArgument; result: null };
   'find-in-log': { argument: FindArgument; result: KeyOperation[] };
   'read-changes': { argument: ChangesArgument; result: ChangePage };
+  'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: ChangePage };
   'read-journals': { argument: JournalArgument; result: readonly JournalFound[] };
 }
 
@@ -172,6 +174,8 @@ const tasks: ComputeTaskTable = {
     findInLog(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
   'read-changes': (query, { fileSystem, kernel }) =>
     readChanges(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
+  'read-journal-changes': (query, { fileSystem, kernel }) =>
+    readJournalChanges(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
   // The log may be in use.
   'read-journals': (start, { fileSystem, kernel }) => {
     const staging = alignedBytes(stagingBytes);

@@ -23,7 +23,7 @@ export interface ChangeQuery {
 }
 
 /** Most bytes of log that one call scans while few changes are in the range. */
-const scannedBytesMax = 16 << 20;
+export const scannedBytesMax = 16 << 20;
 
 /** Throws THEMIS_REVISION_COMPACTED when the log no longer has all of the changes. */
 export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
@@ -33,7 +33,8 @@ export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
     const [oldest = 0] = sequences;
     if (position !== null && position < oldest * query.log.segmentBytes) position = null;
     try {
-      return readPage(query, deps, position ?? startOf(query, deps, sequences));
+      const firstIn = (sequence: number) => firstIndexIn(sequence, query, deps);
+      return readPage(query, deps, position ?? startOf(query, sequences, firstIn));
     } catch (error) {
       // Truncation removes segments and reuses their files, which may look like damage.
       if (sequencesOf(query, deps)[0] === oldest) throw error;
@@ -66,11 +67,15 @@ function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangeP
 }
 
 /** Start of the newest segment that begins at or before the first change after `after`. */
-function startOf(query: ChangeQuery, deps: LogFiles, sequences: readonly number[]): number {
+export function startOf(
+  query: Pick<ChangeQuery, 'log' | 'after'>,
+  sequences: readonly number[],
+  firstIn: (sequence: number) => number | null,
+): number {
   let [from, to] = [0, sequences.length];
   while (to - from > 1) {
     const middle = (from + to) >>> 1;
-    const first = firstIndexIn(sequences[middle] as number, query, deps);
+    const first = firstIn(sequences[middle] as number);
     if (first !== null && first <= query.after + 1) from = middle;
     else to = middle;
   }

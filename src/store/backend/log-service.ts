@@ -39,6 +39,8 @@ export interface LogStart {
   readonly syncMode: SyncMode;
   /** Default: that of the log, limits.segmentBytes for a new one. */
   readonly segmentBytes?: number | undefined;
+  /** See SegmentStoreDeps. */
+  readonly historyBytes?: number;
   readonly acceptLoss: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
@@ -156,6 +158,7 @@ function readLog(start: LogStart, deps: LogFiles) {
     segmentBytes,
     staging: deps.staging,
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
+    historyBytes: start.historyBytes,
     reached: (position: number) => {
       raiseLogPosition(fileSystem, start.directory, kernel, position);
     },

@@ -39,4 +39,25 @@ test('a watch gets deletions of expired values, not of what was written again', 
   await db.close();
 });
 
+test('a watch that reads late gets each expiry where it happened, and none of a renewal', async () => {
+  const world = await openWorld();
+  const { db } = world;
+  const watch = db.watch();
+  await db.put('lock', 'a', { ttlMs: 100 });
+  for (let beat = 0; beat < 5; beat++) {
+    await db.put('beat', 'v', { ttlMs: 3_000 });
+    await pass(world, 2);
+  }
+  await db.put('lock', 'b');
+  await pass(world, 4);
+  await db.put('last', 'v');
+  const types: Record<string, string> = { lock: '', beat: '' };
+  for await (const { changes } of watch) {
+    if (changes[0]?.key === 'last') break;
+    for (const { key, type } of changes) types[key] += `${type} `;
+  }
+  assert.equal(types, { lock: 'put del put ', beat: `${'put '.repeat(5)}del ` });
+  await db.close();
+});
+
 test.run();

@@ -2,6 +2,7 @@
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { codeOf, MiB } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
 import type { ChangeStream } from '../../../src/shard/index.js';
@@ -53,6 +54,63 @@ test('a watch that is opened without a leader begins between the writes around i
   await Promise.all(['first', 'second'].map((value) => store.put(bytes('k'), bytes(value))));
   await store.put(bytes('k'), bytes('third'));
   assert.equal([await nextValue(watch), await nextValue(watch)], ['first', 'second']);
+  await store.close();
+});
+
+test('writes of other keys do not wake the reader of the watches', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ replicas: 1 }));
+  await store.put(bytes('k'), bytes('v'));
+  const { feed } = (await store.cluster.whenServed(1)).store;
+  const [follow, commands] = [feed.follow.bind(feed), [] as number[]];
+  feed.follow = () => {
+    const follower = follow();
+    const next: typeof follower.next = async (edit) => {
+      const followed = await follower.next(edit);
+      commands.push(followed.page.commands.length);
+      return followed;
+    };
+    return { ...follower, next };
+  };
+  const keyOf = (at: number) => bytes(`${at}`.padStart(4, '0'));
+  const watches = Array.from({ length: 500 }, (_, at) => {
+    return store.watches.open({ gte: keyOf(2 * at), lte: keyOf(2 * at) });
+  });
+  const values = watches.map(nextValue);
+  const before = watches[7]?.position;
+  for (let at = 0; at < 200; at++) await store.put(keyOf(2 * at + 1), bytes('between'));
+  await store.put(keyOf(0), bytes('own'));
+  assert.is(await values[0], 'own');
+  assert.equal(commands.filter(Boolean), [1]);
+  assert.ok(commands.length < 50, `${commands.length} pages`);
+  assert.is.not(watches[7]?.position, before);
+  await store.close();
+});
+
+test('a watch catches up from the log on disk, also at a leader that got a snapshot', async () => {
+  const options = clusterOptions({ segmentBytes: MiB, snapshotLogBytes: 16 * MiB });
+  const [disk, range] = [newDisk(), { gte: bytes('k'), lte: bytes('k') }];
+  let store = await openOnDisk(disk, options);
+  await store.whenServed();
+  const { position } = store.watches.open(range);
+  const away = (leaderNode(store) % 3) + 1;
+  await store.cluster.stopNode(away);
+  for (let i = 0; i < 30; i++) {
+    await store.put(bytes('filler'), Buffer.alloc(100_000));
+    await store.put(bytes('k'), bytes(`${i}`));
+    if (i % 10 === 9) await store.takeSnapshot();
+  }
+  await store.close();
+  store = await openOnDisk(disk, options);
+  const { cluster } = store;
+  while (leaderNode(store) !== away) {
+    await store.put(bytes('filler'), bytes('v'));
+    await cluster.transfer(1, away);
+  }
+  await store.put(bytes('k'), bytes('30'));
+  const own = (await cluster.whenServed(1)).store.feed.read({ after: 5, position: null }, {});
+  assert.is(await own.catch(codeOf), 'THEMIS_REVISION_COMPACTED');
+  const watch = store.watches.open(range, { position });
+  for (let i = 0; i <= 30; i++) assert.is(await nextValue(watch), `${i}`);
   await store.close();
 });
 
