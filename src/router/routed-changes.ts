@@ -1,7 +1,7 @@
 /** The logs of a router's shards for watches, read at their leaders. */
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Timers } from '../io/index.js';
+import type { TimerHandle, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { generationOf, groupOf, type SlotMap } from '../metadata/index.js';
 import {
@@ -32,6 +32,9 @@ export interface RoutedChangesDeps {
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
 }
+
+/** Longest wait of a watch's start for the locks of transactions, in milliseconds. */
+const locksWaitMs = 500;
 
 export class RoutedChanges implements WatchedLogs {
   readonly storeId: string;
@@ -89,13 +92,13 @@ export class RoutedChanges implements WatchedLogs {
   }
 
   start(range: KeyRange, snapshot: number | undefined, isWanted: () => boolean): StartVersions {
-    const { snapshots, leaderOf, isRemote } = this.#deps;
+    const { snapshots } = this.#deps;
     const map = snapshot === undefined ? undefined : snapshots.slotsOf(snapshot);
     const known = new Map<number, number>();
     const asked: Promise<Iterable<readonly [number, number]>>[] = [];
     for (const shard of this.shardsOf(range, map)) {
-      const local = isRemote ? null : (leaderOf(shard).current?.version ?? null);
-      const version = snapshot === undefined ? local : snapshots.versionOf(snapshot, shard);
+      const version =
+        snapshot === undefined ? this.#localVersion(shard) : snapshots.versionOf(snapshot, shard);
       if (typeof version === 'number') known.set(shard, version);
       else if (version === null) asked.push(this.starts.ask(shard, isWanted));
       else asked.push(version.then((held) => [[shard, held]]));
@@ -157,12 +160,31 @@ export class RoutedChanges implements WatchedLogs {
     }
   }
 
-  /** The version is read first, so that it precedes the writes that are sent after this call. */
+  /** Null unless the leader is in this process, and no transaction has yet to be written there. */
+  #localVersion(shard: number): number | null {
+    const service = this.#deps.isRemote ? null : this.#deps.leaderOf(shard).current;
+    if (service === null || service.version === null) return null;
+    return service.transactionShard().locks.isEmpty ? service.version : null;
+  }
+
+  /**
+   * A transaction is acknowledged before all its shards have written it, so this waits for their
+   * locks; but not for long, since writes wait for the answer.
+   */
   #newestAt(shard: number): Promise<number> {
     return this.#deps.leaderOf(shard).call(async (service) => {
-      const version = service.changes({}).then((feed) => feed.version);
-      const confirmed = service.getMany([], { kind: 'newest' });
-      return (await Promise.all([version, confirmed]))[0];
+      // Unlike `confirm`, this is refused after a split.
+      const versionNow = async () => (await service.changes({})).version;
+      let timer: TimerHandle | undefined;
+      const despiteLocks = new Promise<void>((resolve) => {
+        timer = this.timers.after(locksWaitMs, resolve);
+      }).then(() => service.getMany([], { kind: 'newest' }).then(versionNow));
+      try {
+        const confirmed = Promise.race([service.confirm(), despiteLocks]);
+        return Math.max(...(await Promise.all([confirmed, versionNow()])));
+      } finally {
+        timer?.cancel();
+      }
     });
   }
 

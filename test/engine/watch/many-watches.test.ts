@@ -2,9 +2,11 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { GiB, KiB, MiB } from '../../../src/base/index.js';
 import type { Watch } from '../../../src/engine/watch.js';
 import { openWorld, pass } from '../expiry/expiry-world.js';
 
+const options = { inlineBytesMax: 64 * KiB, segmentBytes: MiB, snapshotLogBytes: GiB };
 const key = fc.constantFrom(...'abcdef');
 const action = fc.oneof(
   fc.record({ kind: fc.constant('write'), keys: fc.uniqueArray(key, { minLength: 1 }) }),
@@ -34,7 +36,7 @@ async function read(watcher: Watcher, count: number): Promise<void> {
 test('each gets the commits of its range once, also when it resumes at its position', async () => {
   const actions = fc.array(action, { minLength: 30, maxLength: 40 });
   const property = fc.asyncProperty(actions, async (all) => {
-    const world = await openWorld();
+    const world = await openWorld(undefined, options);
     const { db } = world;
     const watchers: Watcher[] = [];
     let [count, floods] = [0, 0];
@@ -67,7 +69,7 @@ test('each gets the commits of its range once, also when it resumes at its posit
     await Promise.all(watchers.map((watcher) => read(watcher, watcher.owed.length)));
     await db.close();
   });
-  await fc.assert(property, { numRuns: 12 });
+  await fc.assert(property, { numRuns: 12, includeErrorInReport: true });
 });
 
 test.run();
