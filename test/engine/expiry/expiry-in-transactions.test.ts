@@ -39,7 +39,7 @@ test('a watch gets deletions of expired values, not of what was written again', 
   await db.close();
 });
 
-test('a watch that reads late gets each expiry where it happened, and none of a renewal', async () => {
+test('a late watch gets each expiry where it happened, and none for a renewal', async () => {
   const world = await openWorld();
   const { db } = world;
   const watch = db.watch();

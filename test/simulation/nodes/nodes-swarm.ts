@@ -139,8 +139,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
     onlyNode: 0,
   };
   const drawn = has(0.4) ? atOneNode(swarm, 1 + random.below(swarm.nodes)) : swarm;
-  // A watch ends when its shard is split, and does not go on at its position.
-  const splitMs = every(has(0.6) && !drawn.hasWatch, 500, 3_000);
+  const splitMs = every(has(0.6), 500, 3_000);
   const copyMs = every(has(0.3), 500, 3_000);
   // An operator who removes a node removes no copy of it.
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
