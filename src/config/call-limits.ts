@@ -48,7 +48,7 @@ export const loadIntervalMs = 100;
 export const overloadIntervals = 5;
 export const overloadWaitMs = 250;
 /** An overloaded queue is then kept to this wait, plus two usual answers. */
-export const overloadedWaitMs = 15;
+export const overloadedWaitMs = 10;
 /** Calls that an overloaded queue always takes. */
 export const overloadedCallsMin = 16;
 /** An overload is over after this long without a refusal. */

@@ -1,0 +1,97 @@
+/**
+ * Puts past the saturation of three nodes with four shards. Each round measures their capacity in a
+ * closed loop, then offers half of it and three times as much at a fixed rate.
+ */
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import path from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { codeOf } from '../../src/base/index.js';
+import { connect } from '../../src/client/index.js';
+import { startNodes } from './themis-members.js';
+
+const { values } = parseArgs({
+  options: {
+    rounds: { type: 'string', default: '3' },
+    'value-bytes': { type: 'string', default: '100' },
+    writers: { type: 'string', default: '256' },
+  },
+});
+const value = 'v'.repeat(Number(values['value-bytes']));
+const measuredMs = 2_000;
+/** An overload is noticed within a second, and its queue takes another two to drain. */
+const settleMs = 3_000;
+const keys = 10_000;
+
+type Put = () => Promise<void>;
+
+/** Puts a second. */
+async function capacityOf(put: Put): Promise<number> {
+  const endMs = performance.now() + measuredMs;
+  let done = 0;
+  const write = async (): Promise<void> => {
+    for (; performance.now() < endMs; done++) await put();
+  };
+  await Promise.all(Array.from({ length: Number(values.writers) }, write));
+  return (1000 * done) / measuredMs;
+}
+
+/** A latency counts from when its put was due. */
+async function offer(put: Put, perSecond: number, warmupMs: number) {
+  const beganMs = performance.now();
+  const [fromMs, endMs] = [beganMs + warmupMs, beganMs + warmupMs + measuredMs];
+  const latencies: number[] = [];
+  let [sent, open, refused] = [0, 0, 0];
+  const failed = (error: unknown): void => {
+    if (codeOf(error) !== 'THEMIS_OVERLOADED') throw error;
+    open--;
+    refused++;
+  };
+  for (let nowMs = beganMs; nowMs < endMs; nowMs = performance.now()) {
+    for (; sent < ((nowMs - beganMs) * perSecond) / 1000; sent++, open++) {
+      const dueMs = beganMs + (1000 * sent) / perSecond;
+      put().then(() => {
+        const doneMs = performance.now();
+        open--;
+        if (doneMs >= fromMs && doneMs < endMs) latencies.push(doneMs - dueMs);
+      }, failed);
+    }
+    await sleep(1);
+  }
+  while (open > 0) await sleep(10);
+  latencies.sort((a, b) => a - b);
+  const at = (share: number) => Number(latencies[Math.floor(share * latencies.length)]?.toFixed(1));
+  return {
+    'offered/s': Math.round(perSecond),
+    'done/s': Math.round((1000 * latencies.length) / measuredMs),
+    'refused %': Math.round((100 * refused) / sent),
+    'p50 ms': at(0.5),
+    'p99 ms': at(0.99),
+  };
+}
+
+const folder = mkdtempSync(path.join(tmpdir(), 'themis-overload-'));
+const nodes = await startNodes(path.join(folder, 'nodes'), 3, { shards: 4 });
+try {
+  const db = await connect(nodes.addresses, { insecure: true });
+  let next = 0;
+  const put = () => db.put(`key:${next++ % keys}`, value);
+  await capacityOf(put);
+  const rows = [];
+  for (let round = 0; round < Number(values.rounds); round++) {
+    const capacity = await capacityOf(put);
+    const [half, thrice] = [
+      await offer(put, capacity / 2, 0),
+      await offer(put, 3 * capacity, settleMs),
+    ];
+    rows.push(...[half, thrice].map((row) => ({ 'capacity/s': Math.round(capacity), ...row })));
+    // Until the client no longer counts as overloaded.
+    await sleep(1_200);
+  }
+  console.table(rows);
+  await db.close();
+} finally {
+  await nodes.close();
+  rmSync(folder, { recursive: true, force: true });
+}

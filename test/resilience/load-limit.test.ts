@@ -1,0 +1,105 @@
+/** Callers of a peer that answers ten calls a millisecond, in virtual time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { seededRandom } from '../../src/io/index.js';
+import { CallPolicy, type LoadLimit } from '../../src/resilience/index.js';
+import { MetricsArena } from '../../src/telemetry/index.js';
+import { VirtualTime } from './virtual-time.js';
+
+const capacity = 10;
+const tripMs = 4;
+
+class Peer {
+  readonly waits: number[] = [];
+  readonly queue: number[] = [];
+  readonly limit: LoadLimit;
+  refused = 0;
+  perMs = capacity;
+
+  constructor(policy: CallPolicy) {
+    this.limit = policy.newLimit('Calls', () => undefined);
+  }
+
+  offer(nowMs: number, calls: number): void {
+    for (let call = 0; call < calls; call++) {
+      if (this.limit.refusal()?.code === 'THEMIS_OVERLOADED') this.refused++;
+      else {
+        this.limit.began();
+        this.queue.push(nowMs);
+      }
+    }
+  }
+
+  answer(nowMs: number): void {
+    const due = this.queue.slice(0, this.perMs).filter((sentMs) => nowMs - sentMs >= tripMs);
+    for (const sentMs of this.queue.splice(0, due.length)) {
+      this.limit.ended();
+      this.waits.push(nowMs - sentMs);
+    }
+  }
+}
+
+function world() {
+  const { clock, timers } = new VirtualTime();
+  const policy = new CallPolicy({
+    clock,
+    timers,
+    random: seededRandom(1),
+    arena: new MetricsArena(),
+  });
+  const peers = [new Peer(policy), new Peer(policy)] as const;
+  /** `offered` returns the calls of one millisecond to each peer. */
+  const run = (durationMs: number, offered: () => readonly number[]): void => {
+    for (const peer of peers) {
+      peer.waits.length = 0;
+      peer.refused = 0;
+    }
+    for (let passed = 0; passed < durationMs; passed++) {
+      clock.advance(1);
+      for (const peer of peers) peer.answer(clock.monotonicMs());
+      for (const [at, calls] of offered().entries()) peers[at]?.offer(clock.monotonicMs(), calls);
+    }
+  };
+  return { run, peer: peers[0], other: peers[1] };
+}
+
+test('at three times its capacity a peer stays busy, and accepted calls wait little', () => {
+  const { run, peer, other } = world();
+  run(1_000, () => [capacity / 2, 1]);
+  assert.equal([peer.refused, Math.max(...peer.waits)], [0, tripMs]);
+  run(3_000, () => [3 * capacity, 1]);
+  run(1_000, () => [3 * capacity, 1]);
+  assert.is(peer.waits.length, 1_000 * capacity);
+  assert.ok(Math.max(...peer.waits) <= 5 * tripMs, `${Math.max(...peer.waits)} ms`);
+  assert.is(other.refused, 0, 'other peers are not affected');
+  run(1_200, () => [capacity / 2]);
+  run(1, () => [50_000]);
+  assert.is(peer.refused, 0, 'the overload is over');
+});
+
+test('callers that await their calls are never refused, however many they are', () => {
+  const { run, peer, other } = world();
+  run(5_000, () => [20_000 - peer.queue.length]);
+  assert.is(peer.refused, 0, 'a deep pipeline');
+  run(5_000, () => [peer.queue.length === 0 ? 10_000 : 0]);
+  assert.is(peer.refused, 0, 'bursts');
+  peer.perMs = 2;
+  run(5_000, () => {
+    const half = Math.max(0, 12_000 - peer.queue.length - other.queue.length) / 2;
+    return [Math.floor(half), Math.floor(half)];
+  });
+  assert.is(peer.refused + other.refused, 0, 'calls that gather at the slower peer');
+});
+
+test('calls that pile up during an election are not refused', () => {
+  const { run, peer } = world();
+  run(1_000, () => [capacity / 2]);
+  peer.perMs = 0;
+  run(2_000, () => [capacity / 2]);
+  assert.is(peer.refused, 0);
+  peer.perMs = capacity;
+  run(3_000, () => [capacity / 2]);
+  assert.equal([peer.refused, peer.waits.at(-1)], [0, tripMs]);
+});
+
+test.run();
