@@ -14,8 +14,8 @@ import { startNodes } from './themis-members.js';
 const { values } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
-    'value-bytes': { type: 'string', default: '100' },
-    writers: { type: 'string', default: '256' },
+    'value-bytes': { type: 'string', default: '1000' },
+    writers: { type: 'string', default: '1024' },
   },
 });
 const value = 'v'.repeat(Number(values['value-bytes']));

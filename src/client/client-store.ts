@@ -54,11 +54,14 @@ export class ClientStore extends RoutedStore {
       leaderWaitMs: limits.leaderWaitMs,
       leaderMissing: () => view.refresh(),
     });
+    const beganMs = deps.clock.monotonicMs();
     try {
       const source = new DirectorySlots(metadata, await firstSlots(metadata));
       const store = new ClientStore(deps, nodes, metadata, source);
       // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
-      await Promise.all(store.leaders.map((leader) => leader.seek(limits.clientLeadersMs)));
+      const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
+      const waitMs = Math.max(leftMs, limits.clientRefreshMs);
+      await Promise.all(store.leaders.map((leader) => leader.seek(waitMs)));
       return store;
     } catch (error) {
       metadata.close();

@@ -45,7 +45,7 @@ export const leaderSilenceMsMax = 1_600;
 /** Interval in which the calls to a shard are counted. */
 export const loadIntervalMs = 100;
 /** A queue is overloaded when it has grown for so many intervals, to a wait of `overloadWaitMs`. */
-export const overloadIntervals = 5;
+export const overloadIntervals = 6;
 export const overloadWaitMs = 250;
 /** An overloaded queue is then kept to this wait, plus two usual answers. */
 export const overloadedWaitMs = 10;

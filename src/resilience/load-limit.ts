@@ -1,6 +1,6 @@
 /**
  * Refuses calls to a peer past its saturation, before they cost it anything. A queue is unlimited
- * until it has kept growing for half a second: bursts and deep pipelines pass. From then on it
+ * until it has kept growing for 600 ms or more: bursts and deep pipelines pass. From then on it
  * takes as many calls as the peer answers within a short wait (Little's law), until a second has
  * passed without a refusal.
  */

@@ -1,20 +1,23 @@
 /** Tracks whether a queue of calls keeps growing although calls are answered. */
 import { limits } from '../config/index.js';
 
+/** Intervals between two that are compared: answers come in batches, which hide a short trend. */
+const comparedIntervals = limits.overloadIntervals - 2;
+
 export class QueueTrend {
   /** Calls without an answer. */
   open = 0;
   /** Answers so far. */
   answers = 0;
-  /** Answers per millisecond in the newest interval that had any. */
+  /** Answers per millisecond in the last interval. */
   rate = 0;
   #growingIntervals = 0;
   #beganMs = Number.NEGATIVE_INFINITY;
   #answersBefore = 0;
   #least = 0;
   #most = 0;
-  /** `#most` of the last interval, and of the one before it. */
-  #mostBefore = [0, 0];
+  /** `#most` of earlier intervals, oldest first. */
+  readonly #mostBefore = new Array<number>(comparedIntervals).fill(0);
 
   /**
    * A caller that awaits its calls never exceeds its own number of them, however large: so its
@@ -33,18 +36,15 @@ export class QueueTrend {
     if (--this.open < this.#least) this.#least = this.open;
   }
 
-  /** True if an interval has ended. */
+  /** True if an interval has ended. One lasts until an answer, so an election is no trend. */
   advance(nowMs: number): boolean {
     const tookMs = nowMs - this.#beganMs;
-    if (tookMs < limits.loadIntervalMs) return false;
-    const [last = 0, earlier = 0] = this.#mostBefore;
     const answers = this.answers - this.#answersBefore;
-    // Without answers the leader is missing, which says nothing about its capacity.
-    if (answers > 0) {
-      this.rate = answers / tookMs;
-      this.#growingIntervals = this.#least > earlier ? this.#growingIntervals + 1 : 0;
-    }
-    this.#mostBefore = [this.#most, last];
+    if (tookMs < limits.loadIntervalMs || (answers === 0 && this.open > 0)) return false;
+    const earlier = this.#mostBefore.shift() as number;
+    this.#mostBefore.push(this.#most);
+    this.#growingIntervals = this.#least > earlier ? this.#growingIntervals + 1 : 0;
+    this.rate = answers / tookMs;
     this.#least = this.open;
     this.#most = this.open;
     this.#beganMs = nowMs;

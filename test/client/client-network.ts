@@ -5,6 +5,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, Socket } from 'node:net';
+import { setTimeout } from 'node:timers/promises';
 
 const networks = new AsyncLocalStorage<ClientNetwork>();
 const { connect } = Socket.prototype;
@@ -14,6 +15,9 @@ Socket.prototype.connect = function (this: Socket, ...taken: unknown[]) {
   options.port = networks.getStore()?.portFor(Number(options.port)) ?? options.port;
   return Reflect.apply(connect, this, taken);
 };
+
+/** A slow link passes so many bytes at once. */
+const sliceBytes = 2_048;
 
 const portOf = (address: string): number => Number(address.split(':')[1]);
 
@@ -77,12 +81,20 @@ export class Link {
       near.write(bytes);
     });
     near.on('data', (bytes) => {
-      far.write(bytes);
+      if (this.bytesPerSecond === Number.POSITIVE_INFINITY) far.write(bytes);
+      else void this.#trickle(bytes, near, far);
       if (near.bytesRead > this.bytesMax) near.destroy();
-      if (this.bytesPerSecond === Number.POSITIVE_INFINITY) return;
-      near.pause();
-      setTimeout(() => near.resume(), (1000 * bytes.length) / this.bytesPerSecond);
     });
+  }
+
+  async #trickle(bytes: Buffer, near: Socket, far: Socket): Promise<void> {
+    near.pause();
+    for (let at = 0; at < bytes.length; at += sliceBytes) {
+      const slice = bytes.subarray(at, at + sliceBytes);
+      await setTimeout((1000 * slice.length) / this.bytesPerSecond);
+      far.write(slice);
+    }
+    near.resume();
   }
 }
 

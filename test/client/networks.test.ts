@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
-import { balancerNames } from '../../src/config/index.js';
+import { balancerNames, limits } from '../../src/config/index.js';
 import {
   type ConnectOptions,
   connect,
@@ -127,26 +127,57 @@ scene(
   },
 );
 
-scene('a flapping leader fails no call', async ({ links, client }) => {
+scene('flapping nodes fail no call', async ({ links, client }) => {
   const db = await client();
-  const place = await leaderPlace();
-  const link = must(links[place], 'it has a link');
   const [value, keys] = ['v'.repeat(300), Array.from({ length: 30 }, (_, i) => `flap:${i}`)];
-  link.bytesMax = 2_000;
+  for (const link of links) link.bytesMax = 2_000;
   for (const key of keys) {
     await db.put(key, value);
     assert.is(await db.get(key), value);
   }
-  link.bytesMax = Number.POSITIVE_INFINITY;
-  link.cut();
+  for (const link of links) {
+    link.bytesMax = Number.POSITIVE_INFINITY;
+    link.cut();
+  }
   assert.is((await db.keys({ gte: 'flap:', lt: 'flap;' }).all()).length, keys.length);
-  link.cut();
+  for (const link of links) link.cut();
   await useAll(db, 'flap');
-  assert.ok(link.connections > 4, 'it was cut');
   const retries = ['read', 'write'].map((kind) =>
     metric(db, `themis_rpc_retries_total{methods="${kind}"}`),
   );
   assert.ok((await Promise.all(retries)).some((count) => count > 0));
+});
+
+scene(
+  'a put that takes longer than two checks of its connection is written',
+  async ({ links, client }) => {
+    const db = await client();
+    for (const link of links) link.bytesPerSecond = 50_000;
+    await db.put('photo', 'v'.repeat(50 * (2 * limits.rpcKeepaliveMs + 100)));
+    assert.is(await metric(db, 'themis_rpc_connections_hung_total'), 0);
+  },
+);
+
+scene('past saturation puts are refused, and only those are missing', async ({ links, client }) => {
+  const db = await client();
+  for (const link of links) link.bytesPerSecond = 100_000;
+  const outcomes: Promise<string | undefined>[] = [];
+  const beganMs = performance.now();
+  await until('a put is refused', async () => {
+    // Four times what the link carries.
+    while (outcomes.length < (performance.now() - beganMs) / 2) {
+      outcomes.push(db.put(`load:${outcomes.length}`, 'v'.repeat(800)).then(() => 'ok', codeOf));
+    }
+    return (await metric(db, 'themis_rpc_overload_refusals_total')) > 0;
+  });
+  for (const link of links) link.bytesPerSecond = Number.POSITIVE_INFINITY;
+  const codes = await Promise.all(outcomes);
+  const stored = new Set(await db.keys({ gte: 'load:', lt: 'load;' }).all());
+  assert.equal(
+    codes,
+    codes.map((_, at) => (stored.has(`load:${at}`) ? 'ok' : 'THEMIS_OVERLOADED')),
+  );
+  await db.clear({ gte: 'load:', lt: 'load;' });
 });
 
 /** Bytes of a value whose readers are told apart by what their links carry. */

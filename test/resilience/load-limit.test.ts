@@ -15,6 +15,8 @@ class Peer {
   readonly limit: LoadLimit;
   refused = 0;
   perMs = capacity;
+  /** It answers once in so many milliseconds. */
+  batchMs = 1;
 
   constructor(policy: CallPolicy) {
     this.limit = policy.newLimit('Calls', () => undefined);
@@ -31,7 +33,10 @@ class Peer {
   }
 
   answer(nowMs: number): void {
-    const due = this.queue.slice(0, this.perMs).filter((sentMs) => nowMs - sentMs >= tripMs);
+    if (nowMs % this.batchMs !== 0) return;
+    const due = this.queue
+      .slice(0, this.perMs * this.batchMs)
+      .filter((sentMs) => nowMs - sentMs >= tripMs);
     for (const sentMs of this.queue.splice(0, due.length)) {
       this.limit.ended();
       this.waits.push(nowMs - sentMs);
@@ -75,6 +80,13 @@ test('at three times its capacity a peer stays busy, and accepted calls wait lit
   run(1_200, () => [capacity / 2]);
   run(1, () => [50_000]);
   assert.is(peer.refused, 0, 'the overload is over');
+});
+
+test('a peer that answers in large batches is protected, too', () => {
+  const { run, peer } = world();
+  peer.batchMs = 300;
+  run(5_000, () => [1.5 * capacity]);
+  assert.ok(peer.refused > 0);
 });
 
 test('callers that await their calls are never refused, however many they are', () => {

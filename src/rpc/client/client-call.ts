@@ -153,5 +153,7 @@ export function unreadable(error: unknown): ThemisError {
 }
 
 export function silentFor(ms: number): ThemisError {
-  return new ThemisError('THEMIS_UNAVAILABLE', `it did not answer within ${ms} ms`);
+  return new ThemisError('THEMIS_UNAVAILABLE', `it did not answer within ${ms} ms`, undefined, {
+    wasSilent: true,
+  });
 }
