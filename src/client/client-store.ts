@@ -31,9 +31,8 @@ export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
   readonly near: NearReadsDeps | null;
 }
 
-type ArgumentsOf<
-  Method extends 'get' | 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'iterate',
-> = Parameters<RoutedStore[Method]>;
+type TimedMethod = 'get' | 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'afterWrites';
+type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
   readonly #deps: ClientStoreDeps;
@@ -129,6 +128,11 @@ export class ClientStore extends RoutedStore {
 
   override write(...taken: ArgumentsOf<'write'>): Promise<void> {
     return this.#inTime(super.write(...taken));
+  }
+
+  /** A conditional write. */
+  override afterWrites(...taken: ArgumentsOf<'afterWrites'>): Promise<void> {
+    return this.#inTime(super.afterWrites(...taken));
   }
 
   override iterate(...taken: ArgumentsOf<'iterate'>): StoreCursor {

@@ -98,6 +98,7 @@ scene(
       db.getMany(['slow']),
       db.put('late', '1'),
       db.del('x'),
+      db.put('new', '1', { ifAbsent: true }),
       iterator.next(),
     ];
     const codes = await Promise.all(calls.map((call) => call.catch(codeOf)));
