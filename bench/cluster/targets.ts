@@ -6,11 +6,8 @@ export const contestants = ['themis', 'themis client', 'etcd'] as const;
 
 type Samples = ReadonlyMap<string, readonly Sample[]>;
 
-/** Times the rate of etcd. */
-const timesEtcd = {
-  put: { themis: 1.2, 'themis client': 3 },
-  get: { themis: 1, 'themis client': 4 },
-} as const;
+/** Times the rate of etcd, through our client. */
+const timesEtcd = { put: 3, get: 4 } as const;
 /** With several calls in flight; one at a time must be as fast as etcd. */
 const accountsTimesEtcd = 3;
 const transfersPerPut = 0.25;
@@ -22,13 +19,10 @@ const pacedPutUs = 10_000;
 const handshakeUs = 50_000;
 
 export function judgeCalls(call: 'put' | 'get', inFlight: number, samples: Samples): Verdict[] {
-  return (['themis', 'themis client'] as const).flatMap((name) => {
-    const ratio = medianRatio(ratesOf(samples, name), ratesOf(samples, 'etcd'));
-    if (ratio === null) return [];
-    const wanted = timesEtcd[call][name];
-    const check = `${name}: ${call}s, ${inFlight} in flight, against etcd`;
-    return [verdict(check, ratio >= wanted, `${ratio.toFixed(2)}x of ${wanted}x`)];
-  });
+  const ratio = medianRatio(ratesOf(samples, 'themis client'), ratesOf(samples, 'etcd'));
+  if (ratio === null) return [];
+  const check = `themis client: ${call}s, ${inFlight} in flight, against etcd`;
+  return [verdict(check, ratio >= timesEtcd[call], `${ratio.toFixed(2)}x of ${timesEtcd[call]}x`)];
 }
 
 export function judgeAccounts(

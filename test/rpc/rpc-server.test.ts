@@ -7,7 +7,9 @@ import { ChannelCredentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
+import { limits } from '../../src/config/index.js';
 import { type FramePort, nodeTimers } from '../../src/io/index.js';
+import { greeting } from '../../src/rpc/bare/records.js';
 import {
   HealthCheckResponse_ServingStatus,
   HealthDefinition,
@@ -183,6 +185,22 @@ test('a stopping server finishes calls, and calls no unfinished write undone', a
   assert.is(answers.length, 2);
   client.close();
   await close();
+});
+
+test('a server stops although its clients neither read nor close', async () => {
+  const clock = new ManualClock();
+  const { server, close } = await startFixture({ timers: memoryTimers(clock) });
+  const http2 = 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n';
+  const sockets = [greeting, http2].map((first) => {
+    const socket = connect({ port: server.port, host: '127.0.0.1', allowHalfOpen: true });
+    socket.on('error', () => undefined).write(first);
+    return socket;
+  });
+  await Promise.all(sockets.map((socket) => once(socket, 'readable')));
+  const stopped = close();
+  clock.advance(limits.rpcEndMs);
+  await stopped;
+  for (const socket of sockets) socket.destroy();
 });
 
 test('the handshake of TLS names the server, unless its address is a number', async () => {

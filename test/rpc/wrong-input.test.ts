@@ -51,6 +51,7 @@ const inputs: readonly (readonly [string, Input, string])[] = [
   ['a good call', { body: request }, '0'],
   ['no message', { body: Buffer.alloc(0) }, '3 THEMIS_MESSAGE_INVALID'],
   ['two messages', { body: Buffer.concat([request, request]) }, '3 THEMIS_MESSAGE_INVALID'],
+  ['thousands of messages', { body: Buffer.alloc(5 * 20_000) }, '3 THEMIS_MESSAGE_INVALID'],
   ['a truncated message', { body: request.subarray(0, 8) }, '3 THEMIS_MESSAGE_INVALID'],
   ['a truncated length', { body: request.subarray(0, 3) }, '3 THEMIS_MESSAGE_INVALID'],
   ['an oversized message', { body: tooLong }, '3 THEMIS_MESSAGE_INVALID'],

@@ -23,6 +23,7 @@ import type { CallHeaders, ServerStream } from '../server-stream.js';
 import { overloaded } from './partial-messages.js';
 import {
   clientGone,
+  cutOffSoon,
   type ServerConnection,
   type ServerConnectionDeps,
   unheard,
@@ -84,8 +85,7 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
     this.#phase = 'ended';
     // Input is read and dropped meanwhile: a reset could overtake the reason.
     this.#socket.end();
-    const timer = this.#deps.timers.after(limits.rpcEndMs, () => this.#socket.destroy());
-    this.#socket.once('close', () => timer.cancel());
+    cutOffSoon(this.#socket, this.#deps.timers);
   }
 
   look(): void {

@@ -18,7 +18,11 @@ import type { ByteSocket } from '../../io/index.js';
 import type { CallHeaders } from '../server-stream.js';
 import { GrpcStream } from './grpc-stream.js';
 import type { Method } from './method.js';
-import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
+import {
+  cutOffSoon,
+  type ServerConnection,
+  type ServerConnectionDeps,
+} from './server-connection.js';
 
 interface GrpcConnection extends ServerConnectionDeps {
   readonly streams: Set<GrpcStream>;
@@ -35,6 +39,7 @@ export class GrpcCarrier {
   readonly #server: Server;
   readonly #injector: ConnectionInjector;
   readonly #http2: Http2Server;
+  readonly #dispatch: CallableFunction;
   readonly #connections = new WeakMap<object, GrpcConnection>();
   #arriving: ArrivingRequest | null = null;
 
@@ -68,9 +73,8 @@ export class GrpcCarrier {
     const [dispatch] = this.#http2.listeners('stream');
     assert(dispatch !== undefined, 'grpc-js listens for streams');
     this.#http2.removeAllListeners('stream');
-    this.#http2.on('stream', (stream, headers) => {
-      this.#arrive(stream, headers, () => dispatch(stream, headers));
-    });
+    this.#dispatch = dispatch;
+    this.#http2.on('stream', (stream, headers) => this.#arrive(stream, headers));
     this.#http2.updateSettings({
       initialWindowSize: limits.rpcWindowBytes,
       maxHeaderListSize: limits.rpcHeaderBytesMax,
@@ -91,17 +95,12 @@ export class GrpcCarrier {
     if (!session.destroyed) session.setLocalWindowSize(limits.rpcConnectionWindowBytes);
     const streams = new Set<GrpcStream>();
     this.#connections.set(session, { ...deps, streams });
-    // A client that neither reads nor closes would keep the socket.
-    const cutOffSoon = (): void => {
-      const timer = deps.timers.after(limits.rpcEndMs, () => session.destroy());
-      session.once('close', () => timer.cancel());
-    };
     return {
       drain: () => session.close(),
       end: (reason) => {
         for (const { listener } of streams) listener.failed(reason);
         session.close();
-        cutOffSoon();
+        cutOffSoon(socket, deps.timers);
       },
       look: () => undefined,
     };
@@ -111,20 +110,18 @@ export class GrpcCarrier {
     this.#server.forceShutdown();
   }
 
-  #arrive(stream: ServerHttp2Stream, sent: IncomingHttpHeaders, dispatch: () => void): void {
+  #arrive(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     const connection = this.#connections.get(stream.session ?? stream);
-    if (connection === undefined || stream.closed) return;
-    if (sent[':method'] !== 'POST') {
+    if (connection === undefined || stream.closed || headers[':method'] !== 'POST') {
       stream.on('error', () => undefined); // The client may have reset it.
-      stream.respond({ ':status': 405, allow: 'POST' }, { endStream: true });
+      if (!stream.closed) stream.respond({ ':status': 405, allow: 'POST' }, { endStream: true });
       return;
     }
     // Node joins repeated headers, except for `set-cookie`.
-    const headers = { ...sent } as CallHeaders;
-    // The runner keeps deadlines, with the same errors on both carriers.
-    delete sent['grpc-timeout'];
-    this.#arriving = { connection, stream, headers };
-    dispatch();
+    this.#arriving = { connection, stream, headers: headers as CallHeaders };
+    // grpc-js gets no other header: the runner keeps deadlines, alike on both carriers.
+    const { ':path': path, 'content-type': type, 'grpc-encoding': encoding } = headers;
+    this.#dispatch(stream, { ':path': path, 'content-type': type, 'grpc-encoding': encoding });
     this.#arriving = null;
   }
 }

@@ -3,7 +3,6 @@ import type { ServerHttp2Stream } from 'node:http2';
 import { Metadata, type ServerInterceptingCallInterface } from '@grpc/grpc-js';
 import { bufferOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { queueMicrotask } from '../../io/index.js';
 import { headBytes, tooLong } from '../bare/records.js';
 import { detailsHeader } from '../error-status.js';
 import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.js';
@@ -27,6 +26,7 @@ export class GrpcStream implements ServerStream {
   #hasEnded = false;
   #isPaused = false;
   #isReading = false;
+  #isInLoop = false;
   #isAwaited = false;
   #waitingBytes = 0;
   /** Received since the last whole message. */
@@ -91,10 +91,14 @@ export class GrpcStream implements ServerStream {
 
   resume(): void {
     this.#isPaused = false;
-    if (this.#isReading || this.#hasEnded) return;
-    this.#isReading = true;
-    // Not at once: grpc-js would deliver the messages of one chunk by recursion.
-    queueMicrotask(() => this.#call.startRead());
+    if (this.#isInLoop) return;
+    // grpc-js delivers a waiting message within `startRead`: a chunk of many must not recurse.
+    this.#isInLoop = true;
+    while (!this.#isReading && !this.#isPaused && !this.#hasEnded) {
+      this.#isReading = true;
+      this.#call.startRead();
+    }
+    this.#isInLoop = false;
   }
 
   #reserve(length: number): void {

@@ -1,6 +1,7 @@
 /** An accepted connection, whichever carrier it has. */
 import { ThemisError } from '../../base/index.js';
-import type { Timers } from '../../io/index.js';
+import { limits } from '../../config/index.js';
+import type { ByteSocket, Timers } from '../../io/index.js';
 import type { Peer, ServerStream, ServerStreamListener } from '../server-stream.js';
 import type { PartialMessages } from './partial-messages.js';
 
@@ -30,4 +31,10 @@ export const unheard: ServerStreamListener = {
 
 export function clientGone(): ThemisError {
   return new ThemisError('THEMIS_ABORTED', 'The client has gone.');
+}
+
+/** For a connection that has ended: a client that neither reads nor closes would keep it. */
+export function cutOffSoon(socket: ByteSocket, timers: Timers): void {
+  const timer = timers.after(limits.rpcEndMs, () => socket.destroy());
+  socket.once('close', () => timer.cancel());
 }
