@@ -18,7 +18,7 @@ export interface KeyOptions extends SignalOptions {
   /** Default: that of the level. */
   readonly keyEncoding?: string | undefined;
   /** The key is one of this sublevel. */
-  readonly sublevel?: Sublevel<unknown, unknown> | undefined;
+  readonly sublevel?: { readonly prefix: string } | undefined;
 }
 
 /** Throws THEMIS_CONFIG_INVALID if it is not a sublevel. */
@@ -31,7 +31,15 @@ export function levelOf<K, V>(sublevel: Sublevel<K, V>): AbstractLevel<Uint8Arra
 /** The sublevel of the options, or else `level`. Throws THEMIS_CONFIG_INVALID. */
 export function levelIn(level: object, { sublevel }: { readonly sublevel?: unknown }): AnyLevel {
   if (sublevel === undefined || sublevel === null) return level as AnyLevel;
-  const named = levelOf(sublevel as Sublevel<unknown, unknown>);
+  return ownLevel(level, sublevel as Sublevel<unknown, unknown>);
+}
+
+/** Throws THEMIS_CONFIG_INVALID unless the sublevel is of the same database as `level`. */
+export function ownLevel<K, V>(
+  level: object,
+  sublevel: Sublevel<K, V>,
+): AbstractLevel<Uint8Array, K, V> {
+  const named = levelOf(sublevel);
   if (rootOf(named) === rootOf(level)) return named;
   throw foreignSublevel();
 }

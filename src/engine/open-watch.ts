@@ -1,15 +1,18 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { bufferOf } from '../base/index.js';
 import { type PublicStore, positionInvalid, versionsOf, type WatchSince } from '../shard/index.js';
 import { type KeyRange, ownRange } from '../state/index.js';
-import { bytesOf, type Sublevel } from './levels.js';
+import { type AnyLevel, bytesOf, type Sublevel, storedKey } from './levels.js';
+import { checkSignal, type SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 import { Watch } from './watch.js';
 
 type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
 
-interface WatchRange<K> {
+interface WatchRange<K> extends SignalOptions {
+  /** Default: those of the level. */
+  readonly keyEncoding?: string;
+  readonly valueEncoding?: string;
   readonly gt?: K;
   readonly gte?: K;
   readonly lt?: K;
@@ -40,22 +43,24 @@ export interface WatchedDatabase {
   readonly open: () => Promise<WatchedStore | null>;
 }
 
-/** Throws THEMIS_CONFIG_INVALID and THEMIS_POSITION_FOREIGN. */
+/** Throws THEMIS_CONFIG_INVALID, THEMIS_POSITION_FOREIGN and THEMIS_ABORTED. */
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
   { opened, open }: WatchedDatabase,
   options: WatchRange<K>,
 ): Watch<K, V> {
+  checkSignal(options.signal);
   const prefix = bytesOf(level.prefixKey(Buffer.alloc(0), 'buffer'));
   const range = encodedRange(level, prefix, options);
-  const keys = level.keyEncoding();
-  const values = level.valueEncoding();
+  const keys = level.keyEncoding(options.keyEncoding as 'utf8');
+  const values = level.valueEncoding(options.valueEncoding as 'utf8');
   const since = sinceOf(options.since, opened);
   const deferred = async () => (await open())?.watches.open(range, since) ?? null;
   return new Watch<K, V>({
     stream: opened?.watches.open(range, since) ?? deferred(),
-    decodeKey: (key) => keys.decode(key.subarray(prefix.length)),
-    decodeValue: (value) => values.decode(value),
+    decodeKey: (key) => keys.decode(key.subarray(prefix.length)) as K,
+    decodeValue: (value) => values.decode(value) as V,
+    signal: options.signal,
     attach: (watch) => {
       level.attachResource(watch);
       return () => level.detachResource(watch);
@@ -68,11 +73,8 @@ function encodedRange<K, V>(
   prefix: Uint8Array,
   options: WatchRange<K>,
 ): KeyRange {
-  const bound = (key: K | undefined): Uint8Array | undefined => {
-    if (key === undefined) return undefined;
-    const encoded = bufferOf(bytesOf(level.keyEncoding().encode(key)));
-    return bytesOf(level.prefixKey(encoded, 'buffer'));
-  };
+  const bound = (key: K | undefined): Uint8Array | undefined =>
+    key === undefined ? undefined : storedKey(level as AnyLevel, key, options.keyEncoding);
   const {
     gte = prefix,
     gt,

@@ -25,7 +25,7 @@ import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options
 import { optionNames } from './near-misses.js';
 import { OrderedWrites } from './ordered-writes.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
-import { RunningTransactions } from './running-transactions.js';
+import { RunningCalls } from './running-calls.js';
 import { abortable, checkSignal, type SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 
@@ -33,7 +33,7 @@ import { ThemisSnapshot } from './snapshot.js';
 export const currentStore = Symbol('currentStore');
 export const openedStore = Symbol('openedStore');
 export const orderedWrites = Symbol('orderedWrites');
-export const runningTransactions = Symbol('runningTransactions');
+export const runningCalls = Symbol('runningCalls');
 
 export interface OpenFlags {
   readonly createIfMissing: boolean;
@@ -58,7 +58,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     guardCalls(StoreLevel.prototype);
   }
 
-  protected readonly [runningTransactions] = new RunningTransactions(nodeTimers());
+  protected readonly [runningCalls] = new RunningCalls(nodeTimers());
   readonly #deps: StoreLevelDeps;
   #level: OpenedLevel | null = null;
 
@@ -84,7 +84,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   override open(options?: AbstractOpenOptions): Promise<void> {
     const open = () => super.open(options as AbstractOpenOptions);
-    const { closing } = this[runningTransactions];
+    const { closing } = this[runningCalls];
     // The transactions that a close waits for may need a passive open, of a new sublevel.
     return closing === null || options?.passive === true ? open() : closing.then(open, open);
   }
@@ -92,7 +92,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   /** Waits for the writes and transactions that were called before. */
   override close(): Promise<void> {
     // Callbacks read through abstract-level, which refuses calls once it is closing.
-    return this[runningTransactions].close(() => super.close());
+    return this[runningCalls].close(() => super.close());
   }
 
   async _open({ createIfMissing, errorIfExists }: OpenFlags): Promise<void> {

@@ -1,6 +1,11 @@
 /** A sublevel of a Themis database: abstract-level's, with a default time to live. */
 import type { Readable } from 'node:stream';
-import { type AbstractLevel, AbstractSublevel, type AbstractSublevelOptions } from 'abstract-level';
+import {
+  type AbstractDeferOptions,
+  type AbstractLevel,
+  AbstractSublevel,
+  type AbstractSublevelOptions,
+} from 'abstract-level';
 import { checkTtl, type ValueStat } from '../shard/index.js';
 import { chainedBatch } from './chained-batch.js';
 import type {
@@ -14,6 +19,7 @@ import { guardCalls } from './guarded-calls.js';
 import type { PutStreamOptions, StreamOptions } from './level-options.js';
 import { type AnyLevel, forParent, type KeyOptions, optionsOf } from './levels.js';
 import { optionNames } from './near-misses.js';
+import type { RunningCalls } from './running-calls.js';
 import type { Transaction } from './transaction.js';
 
 type HookedLevel = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {
@@ -49,6 +55,7 @@ interface ByteMethods<K> {
 
 /** The database that contains a sublevel; the option `sublevel` gives its methods these types. */
 interface RootDatabase<K, V> extends ByteMethods<K>, Pick<EntryMethods<K, V>, 'getEntry'> {
+  readonly status: string;
   transaction<T>(
     callback: (tx: Pick<Transaction, 'in'>) => Promise<T>,
     options?: TransactionOptions,
@@ -67,18 +74,21 @@ export class ThemisSublevel<Parent, K, V>
   readonly ttlMs: number | undefined;
 
   readonly #root: RootDatabase<K, V>;
+  readonly #running: RunningCalls;
 
   constructor(
     parent: Parent,
     name: string,
     options: AbstractSublevelOptions<K, V>,
     root: RootDatabase<never, unknown>,
+    running: RunningCalls,
   ) {
     const { ttlMs } = options;
     checkTtl(ttlMs);
     optionNames.sublevel.warnOf(options);
     super(parent, name, options);
     this.#root = root as RootDatabase<K, V>;
+    this.#running = running;
     this.ttlMs = ttlMs ?? (parent instanceof ThemisSublevel ? parent.ttlMs : undefined);
     if (this.ttlMs === undefined) return;
     this.hooks.prewrite.add((operation: HookedOperation) => {
@@ -130,6 +140,12 @@ export class ThemisSublevel<Parent, K, V>
     return this.#root.compactRange(start, end, this.#here(options));
   }
 
+  /** A new sublevel defers its calls for a moment, although the database is open. */
+  override deferAsync<T>(call: () => Promise<T>, options?: AbstractDeferOptions): Promise<T> {
+    const deferred = () => super.deferAsync(call, options);
+    return this.#root.status === 'open' ? this.#running.run(deferred) : deferred();
+  }
+
   _batch(operations: never[], options: object): Promise<void> {
     return (this.parent as AnyLevel).batch(operations, forParent(options));
   }
@@ -142,7 +158,7 @@ export class ThemisSublevel<Parent, K, V>
     name: string,
     options: AbstractSublevelOptions<SubK, SubV>,
   ): ThemisSublevel<this, SubK, SubV> {
-    return new ThemisSublevel<this, SubK, SubV>(this, name, options, this.#root);
+    return new ThemisSublevel<this, SubK, SubV>(this, name, options, this.#root, this.#running);
   }
 
   /** Options for a method of the database. */

@@ -44,7 +44,7 @@ import {
   type PutStreamOptions,
   type StreamOptions,
 } from './level-options.js';
-import { type KeyOptions, levelIn, levelOf, optionsOf, prefixed, storedKey } from './levels.js';
+import { type KeyOptions, levelIn, optionsOf, ownLevel, prefixed, storedKey } from './levels.js';
 import { type OptionNames, optionNames } from './near-misses.js';
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
@@ -58,7 +58,7 @@ import {
   type OpenFlags,
   openedStore,
   orderedWrites,
-  runningTransactions,
+  runningCalls,
   StoreLevel,
 } from './store-level.js';
 import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
@@ -210,7 +210,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     const transactions = () => this[openedStore]().transactions;
     const run = () =>
       runTransaction({ db: this, clock: this.#clock, transactions, callback, options });
-    return this[runningTransactions].run(() => {
+    return this[runningCalls].begin(() => {
       if (this.status !== 'opening') return run();
       return abortable(options?.signal, () => this.#deferred()).then(run);
     });
@@ -286,7 +286,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     };
     const database = { opened: this[currentStore], open };
     if (options.sublevel === undefined) return openWatch(this, database, options);
-    return openWatch(levelOf(options.sublevel), database, options);
+    return openWatch(ownLevel(this, options.sublevel), database, options);
   }
 
   /** The devices that hold large values; empty while there are none. */
@@ -402,7 +402,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     name: string,
     options: AbstractSublevelOptions<SubK, SubV>,
   ): ThemisSublevel<this, SubK, SubV> {
-    return new ThemisSublevel<this, SubK, SubV>(this, name, options, this);
+    return new ThemisSublevel<this, SubK, SubV>(this, name, options, this, this[runningCalls]);
   }
 
   #sagasHere(): Sagas<Transaction<K, V>> {

@@ -27,8 +27,8 @@ import {
   type AnyLevel,
   type KeyOptions,
   levelIn,
-  levelOf,
   optionsOf,
+  ownLevel,
   type Sublevel,
   storedKey,
 } from './levels.js';
@@ -80,9 +80,7 @@ export class Transaction<K = string, V = string> {
 
   /** The same transaction in a sublevel of the database. */
   in<SubK, SubV>(sublevel: Sublevel<SubK, SubV>): Transaction<SubK, SubV> {
-    const level = levelOf(sublevel);
-    levelIn(this.#level, { sublevel });
-    return new Transaction(level, this.#run);
+    return new Transaction(ownLevel(this.#level, sublevel), this.#run);
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {

@@ -5,6 +5,7 @@
 import type { AbstractResource } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ChangeStream, RawChange } from '../shard/index.js';
+import { abortable, onAbort } from './signals.js';
 
 export type Change<K = string, V = string> =
   /** `value` is undefined for a large value: read it with `get` or `getStream`. */
@@ -25,6 +26,8 @@ export interface WatchSource<K, V> {
   readonly stream: ChangeStream | Promise<ChangeStream | null>;
   readonly decodeKey: (key: Buffer) => K;
   readonly decodeValue: (value: Buffer) => V;
+  /** Ends the watch, and makes `next` reject. */
+  readonly signal?: AbortSignal | undefined;
   /** Makes the database close the watch with itself, until the returned function is called. */
   readonly attach: (watch: AbstractResource) => () => void;
 }
@@ -37,9 +40,13 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   #waiting = 0;
   #last: Promise<unknown> = Promise.resolve();
   #detach: () => void = () => undefined;
+  readonly #stopListening: () => void;
 
   constructor(source: WatchSource<K, V>) {
     this.#source = source;
+    this.#stopListening = source.signal
+      ? onAbort(source.signal, () => this.#end())
+      : () => undefined;
     const opened = (stream: ChangeStream | null): void => {
       this.#stream = stream;
       if (this.#isClosed) stream?.close();
@@ -62,7 +69,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
    * other clients, too. Rejects with THEMIS_CLOSED if the watch ends before.
    */
   async started(): Promise<string> {
-    await (await this.#source.stream)?.whenStarted();
+    await abortable(this.#source.signal, async () => (await this.#source.stream)?.whenStarted());
     const { position } = this;
     if (position !== undefined) return position;
     throw new ThemisError('THEMIS_CLOSED', 'The watch was closed before it began; open another.');
@@ -79,7 +86,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     const next = isFirst ? this.#read() : this.#last.then(() => this.#read());
     this.#last = next.catch(() => undefined); // The caller gets the rejection.
     try {
-      const value = await next;
+      const value = await abortable(this.#source.signal, () => next);
       return value === undefined ? { done: true, value } : { done: false, value };
     } finally {
       if (--this.#waiting === 0) this.#detach();
@@ -104,6 +111,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
 
   #end(): void {
     this.#isClosed = true;
+    this.#stopListening();
     this.#stream?.close();
   }
 

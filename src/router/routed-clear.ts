@@ -50,7 +50,7 @@ export async function clearScanned(shards: ClearedShards, limit: number): Promis
 /** The version of the mark, by shard. */
 async function markAll(shards: ClearedShards): Promise<Map<number, number>> {
   const marked = shards.all().map(async ({ leader, writer }) => {
-    await writer.whenEnded();
+    await Promise.all([writer.whenEnded(), writer.gate()]);
     return [leader.group, await repeated(leader, (service) => service.mark())] as const;
   });
   const marks = new Map(await Promise.all(marked));

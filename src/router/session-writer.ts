@@ -147,6 +147,11 @@ export class SessionWriter {
     return this.#open === 0 ? null : this.write([]);
   }
 
+  /** For writes that bypass the session: see SessionWriterDeps. */
+  gate(): Promise<void> | null {
+    return this.#gate();
+  }
+
   /** Its writes wait for `leave`. */
   get isOver(): boolean {
     return this.#isOver;

@@ -194,6 +194,12 @@ export const durability: Topic = {
     assert.equal([await written, await site.db.get(a)], ['ok', 'v']);
   },
 
+  'close waits for a put of a new sublevel': async ({ db, site, prefix }) => {
+    const written = outcome(db.sublevel(prefix).put('key', 'v'));
+    await all<unknown>([written, site.reopen()]);
+    assert.equal([await written, await site.db.sublevel(prefix).get('key')], ['ok', 'v']);
+  },
+
   'close waits for a put while a transaction is under way': async ({ site, keys: [a, b] }) => {
     const db = await site.reopen();
     const [written] = await Promise.allSettled([

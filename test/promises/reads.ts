@@ -19,6 +19,23 @@ import {
 } from './trial.js';
 
 export const reads: Topic = {
+  'the option sublevel reads what a write with it has written': async ({
+    db,
+    prefix,
+    keys: [a],
+  }) => {
+    const options = { sublevel: db.sublevel(prefix) };
+    await db.put(a, 'v', options as object);
+    const found = [
+      await db.get(a, options as object),
+      ...(await db.values(options as object).all()),
+      (await db.getEntry(a, options))?.value,
+      `${await db.getStream(a, options).toArray()}`,
+      await db.transaction((tx) => tx.get(a, options as object)),
+    ];
+    assert.equal([found, await db.has(a)], [['v', 'v', 'v', 'v', 'v'], false]);
+  },
+
   'get, getMany, has and hasMany agree, in the order of their keys': async ({
     db,
     keys: [a, b, c, d],

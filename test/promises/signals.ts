@@ -29,6 +29,7 @@ const chores: typeof calls = [
   (db, key, options) => db.getSync(key, options),
   (db, key, options) => db.compactRange(key, key, options),
   (db, key, options) => db.saga(key, null, { id: key, ...options }),
+  (db, _, options) => db.watch(options),
   (db, _, options) => db.contents(options),
   (db, _, options) => db.metrics(options),
   (db, _, options) => db.takeSnapshot(options),
@@ -72,6 +73,21 @@ export const signals: Topic = {
     assert.is(listeners(), 1);
     await work;
     await until('the listener is removed', () => listeners() === 0);
+  },
+
+  'a signal ends a watch, which has the encodings of its call': async ({ db, keys: [a], own }) => {
+    const stop = new AbortController();
+    const key = Buffer.from(a).toString('hex');
+    const encodings = { keyEncoding: 'hex', valueEncoding: 'json' };
+    const watch = own(db.watch({ gte: key, lte: key, ...encodings, signal: stop.signal }));
+    await db.put(a, '7');
+    assert.equal((await watch.next()).value?.changes, [{ type: 'put', key, value: 7 }]);
+    const waiting = outcome(watch.next());
+    stop.abort();
+    assert.equal(
+      [await waiting, await outcome(watch.next())],
+      times(2, () => 'THEMIS_ABORTED'),
+    );
   },
 
   'an aborted write says whether it was sent': async ({ db, keys: [a, b, c] }) => {

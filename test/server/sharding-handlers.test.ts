@@ -54,6 +54,14 @@ test('puts, reads, batches and scans work at every node', async () => {
       const empty = { key: Buffer.alloc(0), value, ttlMs: 0 };
       const refused = () => channel.call(service, methods.put, empty, inTime);
       assert.is(await codeOfFailure(refused), 'THEMIS_MESSAGE_INVALID');
+      const endless = { key: Buffer.from('a'), value, ttlMs: Number.MAX_SAFE_INTEGER };
+      const batch = { operations: [{ operation: { $case: 'put' as const, value: endless } }] };
+      for (const write of [
+        () => channel.call(service, methods.put, endless, inTime),
+        () => channel.call(service, methods.batch, batch, inTime),
+      ]) {
+        assert.is(await codeOfFailure(write), 'THEMIS_CONFIG_INVALID');
+      }
     }
     for (const channel of channels) channel.close();
   });

@@ -1,9 +1,12 @@
-/** The transactions of one handle, which `close` waits for. */
+/**
+ * Calls that need abstract-level open until they end, so `close` waits for them: transactions, and
+ * calls that a new sublevel has deferred.
+ */
 import { ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { holdProcess, type Timers } from '../io/index.js';
 
-export class RunningTransactions {
+export class RunningCalls {
   readonly #timers: Timers;
   readonly #onNone = new Waiters();
   #count = 0;
@@ -13,27 +16,31 @@ export class RunningTransactions {
     this.#timers = timers;
   }
 
-  /** The `close` that has waited for transactions, until it has ended. */
+  /** The `close` that has waited for calls, until it has ended. */
   get closing(): Promise<void> | null {
     return this.#closing;
   }
 
   /** Rejects with THEMIS_CLOSED after `close` was called. */
-  async run<T>(transaction: () => Promise<T>): Promise<T> {
-    if (this.#closing !== null) {
-      throw new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
-    }
+  begin<T>(transaction: () => Promise<T>): Promise<T> {
+    if (this.#closing === null) return this.run(transaction);
+    return Promise.reject(
+      new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.'),
+    );
+  }
+
+  async run<T>(call: () => Promise<T>): Promise<T> {
     this.#count++;
     try {
-      return await transaction();
+      return await call();
     } finally {
       if (--this.#count === 0) this.#onNone.wake();
     }
   }
 
   /**
-   * Calls `close` when the transactions have ended. A callback may itself wait for the close, so
-   * those that are left after `closeStalledMs` fail with THEMIS_CLOSED.
+   * Calls `close` when the calls have ended. A callback may itself wait for the close, so
+   * transactions that are left after `closeStalledMs` fail with THEMIS_CLOSED.
    */
   close(close: () => Promise<void>): Promise<void> {
     if (this.#closing === null && this.#count === 0) return close();
