@@ -227,11 +227,7 @@ export class ShardLeader {
     this.#isClosed = true;
     this.#hold.release();
     this.#load?.silence.stop();
-    for (const { reject, deadline } of this.#waiters) {
-      deadline.cancel();
-      reject(closed());
-    }
-    this.#waiters.clear();
+    this.#rejectAll(closed());
   }
 
   async #callNext<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
@@ -295,6 +291,7 @@ export class ShardLeader {
     const admission = breakers?.admit(peerName(service), true) ?? 'call';
     if (admission === 'refused') return false;
     let failure: ThemisError | null = null;
+    let refusal: ThemisError | null = null;
     asked.add(service);
     try {
       await service.getMany([], { kind: 'newest' });
@@ -302,13 +299,29 @@ export class ShardLeader {
       return true;
     } catch (error) {
       if (isThemisError(error, 'THEMIS_UNAVAILABLE')) failure = error;
+      if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) refusal = error;
       return false;
     } finally {
       asked.delete(service);
       breakers?.settle(peerName(service), admission, failure === null ? 'success' : 'failure');
-      if (failure === null) this.#probeFailures.delete(service.node);
+      if (refusal !== null) this.#refusedBy(service, refusal);
+      else if (failure === null) this.#probeFailures.delete(service.node);
       else this.#probeFailures.set(service.node, failure);
     }
+  }
+
+  /** Calls stop waiting when each node either refuses the certificate or does not answer. */
+  #refusedBy(service: ShardService, refusal: ThemisError): void {
+    this.#probeFailures.set(service.node, refusal);
+    if (this.services.every(({ node }) => this.#probeFailures.has(node))) this.#rejectAll(refusal);
+  }
+
+  #rejectAll(error: ThemisError): void {
+    for (const { reject, deadline } of this.#waiters) {
+      deadline.cancel();
+      reject(error);
+    }
+    this.#waiters.clear();
   }
 
   #leads(service: ShardService): void {

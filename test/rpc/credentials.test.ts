@@ -219,7 +219,7 @@ test('replacing certificates and the CA fails no call, and new connections use t
     const ended = echo('');
     for (const one of [server, own]) one.write({ 'ca.crt': stranger.certificate });
     await Promise.all([serverSide.refresh(), clientSide.refresh()]);
-    assert.match(await ended, /^ended THEMIS_UNA/, 'it began with certificates of the old CA');
+    assert.is(await ended, 'ended THEMIS_UNAVAILABLE', 'it began with certificates of the old CA');
     await get(channel);
     assert.equal([...serverSide.findings(), ...clientSide.findings()], []);
     const late = await failure(get(await open(trusting(web))));
@@ -287,10 +287,13 @@ test('a client is cut off on both carriers and told why, and others stay', async
       const grpc = await openGrpcSession(fixture.server.port, issued);
       lose(server, new X509Certificate(issued.certificate).serialNumber);
       await poll(server, certificates);
-      for (const told of [await bare.ended, await grpc.ended, await failure(get(channel))]) {
-        assert.match(told, /UNAUTHENTICATED:? Certificate/);
+      for (const told of [await bare.ended, await grpc.ended]) {
+        assert.match(told, /UNAVAILABLE:? Certificate/);
         assert.match(told, reason);
       }
+      const refusal = await failure(get(channel));
+      assert.match(refusal, /^THEMIS_UNAUTHENTICATED/);
+      assert.match(refusal, reason);
       assert.is(await other('still here'), 'still here');
     });
   }

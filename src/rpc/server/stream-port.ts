@@ -1,4 +1,5 @@
 /** The messages of a call, as a connection that carries frames. */
+import { isThemisError, ThemisError } from '../../base/index.js';
 import { type FramePort, noListener } from '../../io/index.js';
 import type { ServerStream, ServerStreamListener } from '../server-stream.js';
 import type { ServerCall } from './server-call.js';
@@ -42,7 +43,13 @@ export class StreamPort implements FramePort, ServerStreamListener {
     this.listener.drained();
   }
 
+  /**
+   * The caller may have renewed the certificate that this call began with, so it must connect again
+   * rather than give up. If it has not, its next call is refused.
+   */
   failed(error: unknown): void {
-    this.#call.fail(error);
+    if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) {
+      this.#call.fail(new ThemisError('THEMIS_UNAVAILABLE', error.message, error));
+    } else this.#call.fail(error);
   }
 }
