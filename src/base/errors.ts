@@ -112,6 +112,8 @@ export interface ErrorHints {
   readonly wasSent?: false | undefined;
   /** The connection was given up because nothing arrived on it. */
   readonly wasSilent?: true | undefined;
+  /** For THEMIS_SESSION_GAP: a transaction has locked a key of this write. */
+  readonly isLocked?: true | undefined;
 }
 
 /** Names of the system's errors by the negative number that Node reports. */

@@ -95,7 +95,7 @@ export class ClientStore extends RoutedStore {
       services,
       source,
       leaderMissing: () => view.refresh(),
-      connected: (service) => service,
+      form: 'client',
       readNear,
       sagaMeter: defineSagaMetrics(arena),
       conflicted: defineConflicts(arena),

@@ -1,13 +1,7 @@
 /** A running node and its phases, from listening to stopped. */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import {
-  type FramePort,
-  memoryFramePorts,
-  type Network,
-  packageVersion,
-  type TimerHandle,
-} from '../io/index.js';
+import { type FramePort, type Network, packageVersion, type TimerHandle } from '../io/index.js';
 import type {
   FoundingPlan,
   GroupMembers,
@@ -22,7 +16,7 @@ import {
   type ReplicaSummary,
 } from '../node/index.js';
 import { CallPolicy } from '../resilience/index.js';
-import { noGuard, peerPort, ServedNode } from '../session/index.js';
+import { peerPort, ServedNode } from '../session/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { Deferred } from './deferred.js';
 import { DirectoryLeader } from './directory-leader.js';
@@ -117,6 +111,7 @@ export class NodeProcess implements RunningNode {
       identity: () => identityOf(record.current),
       serviceOf: (group) => this.#engine?.serviceOf(group),
       engine: () => this.#opened(),
+      coordinator: () => this.#routed().coordinator,
       report: () => {
         const waitsFor = this.#phase === 'starting' ? this.#waitsFor : null;
         return reportOf(this.status(), this.#engine, waitsFor);
@@ -324,11 +319,6 @@ export class NodeProcess implements RunningNode {
       membership: () => this.#record.membership,
       refresh: () => this.#gossip.round(),
       openSession: (peer) => this.#openSession(peer),
-      openOwnSession: () => {
-        const [near, far] = memoryFramePorts(timers);
-        this.#calls.serve(far, noGuard);
-        return near;
-      },
     });
     return this.#store;
   }

@@ -23,8 +23,6 @@ export interface NodeStoreDeps {
   /** Resolves after a round of gossip. */
   readonly refresh: () => Promise<void>;
   readonly openSession: (peer: NodeAddress) => FramePort;
-  /** A session with this node: transactions call local and remote shards in the same way. */
-  readonly openOwnSession: () => FramePort;
 }
 
 type NodeAddress = Pick<NodeRecord, 'node' | 'address'>;
@@ -41,16 +39,13 @@ export class NodeStore extends RoutedStore {
   readonly #proofs = new Map<number, VersionProofs>();
 
   constructor(deps: NodeStoreDeps) {
-    const { kernel, clock, timers, engine, membership, refresh, openSession, openOwnSession } =
-      deps;
+    const { kernel, clock, timers, engine, membership, refresh, openSession } = deps;
     const reached = new Map<number, Reached>();
     const reach = ({ node: number, address }: NodeAddress): Reached => {
       const known = reached.get(number);
       if (known?.address === address) return known;
       known?.node.close();
-      const isOwn = number === membership().self.node;
-      const connect = (): FramePort =>
-        isOwn ? openOwnSession() : openSession({ node: number, address });
+      const connect = (): FramePort => openSession({ node: number, address });
       const node = new RemoteNode({
         number,
         timers,
@@ -92,10 +87,7 @@ export class NodeStore extends RoutedStore {
         },
         refresh,
       },
-      connected: (service) => {
-        if (service.isRemote) return service;
-        return connectedAt({ node: service.node, address: '' }, service.group);
-      },
+      form: 'node',
     });
     this.#deps = deps;
     this.#reached = reached;

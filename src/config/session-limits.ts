@@ -31,8 +31,14 @@ export const detoursMax = 4;
 export const clientLeadersMs = 2_000;
 /** Interval at which a client asks for the nodes of its cluster, whether or not a call failed. */
 export const clientDescribeEveryMs = 60_000;
-/** Longest time that a shard holds back answers while a client takes versions of several shards. */
-export const shardPauseMs = 500;
+/** Longest time that a shard holds back answers for a cut, beyond the round trip between nodes. */
+export const shardPauseMs = 50;
+/** The same with the longest round trip that a node may ask for. */
+export const shardPauseMsMax = 1_000;
+/** Longest time that a caller's writes wait for a scan or snapshot that it has begun before. */
+export const readOrderMs = 5_000;
+/** Longest time that a write of a locked key holds up the later writes of its session. */
+export const lockedSessionMs = 20;
 /** Default of `maxStalenessMs` for reads at the nearest replica. */
 export const staleReadMs = 1_000;
 /** Upper bound of `maxStalenessMs`. */

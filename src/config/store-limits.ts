@@ -38,7 +38,7 @@ export const ttlMsMax = 100 * 365.25 * 24 * 60 * 60 * 1000;
 export const transactionTimeoutMs = 10_000;
 /** Default number of attempts. */
 export const transactionAttemptsMax = 100;
-/** Optimistic attempts of a transaction. Later attempts block the other writes of its shard. */
+/** Optimistic attempts of a transaction. Later attempts hold up other writes of their keys. */
 export const optimisticAttemptsMax = 5;
 /** Longest time for which one attempt blocks others. */
 export const transactionTurnMs = 1_000;

@@ -45,5 +45,6 @@ export {
   varintOrNull,
 } from './codec.js';
 export { greetingOf } from './connection.js';
+export { readError, writeError } from './message.js';
 export { RelayedCalls } from './relayed-calls.js';
 export { type Resource, Resources } from './resources.js';

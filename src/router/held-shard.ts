@@ -1,5 +1,4 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
-import { isThemisError, ThemisError } from '../base/index.js';
 import { type ReadPoint, type ShardService, WaitingCursor } from '../shard/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
 
@@ -7,6 +6,8 @@ export interface HeldShard {
   readonly group: number;
   /** The version, or when it is known. */
   readonly held: number | Promise<number>;
+  /** See CutPlace; known when the cut is taken. */
+  readonly laterKeys: readonly Uint8Array[];
   getSync(key: Uint8Array): Buffer | undefined;
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
   iterate(range: KeyRange): StoreCursor;
@@ -14,19 +15,16 @@ export interface HeldShard {
 }
 
 export class HeldVersion implements HeldShard {
+  readonly laterKeys = [];
   readonly #service: ShardService;
   #held: number | Promise<number>;
 
-  /** Holds the newest version at a node that leads. */
-  constructor(service: ShardService) {
+  /** `held` is the result of the service's `hold`. */
+  constructor(service: ShardService, held: number | Promise<number>) {
     this.#service = service;
-    const held = service.hold();
     this.#held = held;
     if (typeof held === 'number') return;
-    this.#held = held.catch((error: unknown) => {
-      throw versionLost(service, error);
-    });
-    this.#held.then(
+    held.then(
       (version) => {
         this.#held = version;
       },
@@ -65,13 +63,6 @@ export class HeldVersion implements HeldShard {
       );
     }
   }
-}
-
-/** A later version would contain writes that were called after this snapshot. */
-export function versionLost({ group }: ShardService, error: unknown): unknown {
-  if (!isThemisError(error, 'THEMIS_NOT_LEADER')) return error;
-  const message = `Shard ${group} got another leader when its version was taken. Take a new one.`;
-  return new ThemisError('THEMIS_UNAVAILABLE', message, error);
 }
 
 export function pointAt(version: number): ReadPoint {

@@ -7,7 +7,13 @@ import {
   type StoreCursor,
   type StoreEntry,
 } from '../state/index.js';
-import { type CommandOperation, isInRange, MergedCursor, nameOf } from '../transaction/index.js';
+import {
+  type CommandOperation,
+  isInRange,
+  keyOf,
+  MergedCursor,
+  nameOf,
+} from '../transaction/index.js';
 
 export class LaterWrites {
   /** Null for a deletion. */
@@ -25,6 +31,10 @@ export class LaterWrites {
       const entry: StoreEntry = expiresMs === undefined ? [key, value] : [key, value, expiresMs];
       this.#entries.set(nameOf(key), entry);
     }
+  }
+
+  get keys(): Uint8Array[] {
+    return Array.from(this.#entries.keys(), keyOf);
   }
 
   /** Overlays these writes on the version's `values`. Throws THEMIS_VALUE_TOO_LARGE. */

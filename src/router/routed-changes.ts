@@ -3,21 +3,24 @@ import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { generationOf, groupOf, type SlotMap } from '../metadata/index.js';
+import { generationOf, groupOf } from '../metadata/index.js';
 import {
   type ChangeFeed,
   type ChangePage,
   type ChangePlace,
+  type CutPlace,
   type ShardService,
   type StartVersions,
   shardSplit,
+  type Versions,
   type WatchedLogs,
+  type WatchStart,
 } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import type { FollowedSlots } from './followed-slots.js';
-import type { RoutedSnapshots } from './routed-snapshots.js';
+import { slotOfRange } from './key-places.js';
+import type { RoutedCuts } from './routed-cuts.js';
 import type { ShardLeader } from './shard-leader.js';
-import { slotOfRange } from './slot-of-range.js';
 import { WatchStarts } from './watch-starts.js';
 
 export interface RoutedChangesDeps {
@@ -27,7 +30,7 @@ export interface RoutedChangesDeps {
   readonly leaderWaitMs?: number;
   readonly hold: () => () => void;
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
-  readonly snapshots: Pick<RoutedSnapshots, 'slotsOf' | 'versionOf'>;
+  readonly cuts: Pick<RoutedCuts, 'of'>;
   readonly leaderOf: (shard: number) => ShardLeader;
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
@@ -61,7 +64,8 @@ export class RoutedChanges implements WatchedLogs {
     return this.#deps.followed.current.version;
   }
 
-  shardsOf(range: KeyRange, map: SlotMap = this.#deps.followed.current): readonly number[] {
+  shardsOf(range: KeyRange): readonly number[] {
+    const map = this.#deps.followed.current;
     const slot = map.only === null ? slotOfRange(range, this.#deps.kernel) : null;
     return slot === null ? map.shards : [map.ownerOf(slot)];
   }
@@ -91,17 +95,14 @@ export class RoutedChanges implements WatchedLogs {
     return this.#following(() => this.#newestAt(this.#numberOf(shard)));
   }
 
-  start(range: KeyRange, snapshot: number | undefined, isWanted: () => boolean): StartVersions {
-    const { snapshots } = this.#deps;
-    const map = snapshot === undefined ? undefined : snapshots.slotsOf(snapshot);
+  start({ range, snapshot, isWanted, shown }: WatchStart): StartVersions {
+    if (snapshot !== undefined) return this.#startAt(snapshot, shown);
     const known = new Map<number, number>();
-    const asked: Promise<Iterable<readonly [number, number]>>[] = [];
-    for (const shard of this.shardsOf(range, map)) {
-      const version =
-        snapshot === undefined ? this.#localVersion(shard) : snapshots.versionOf(snapshot, shard);
-      if (typeof version === 'number') known.set(shard, version);
-      else if (version === null) asked.push(this.starts.ask(shard, isWanted));
-      else asked.push(version.then((held) => [[shard, held]]));
+    const asked: Promise<Versions>[] = [];
+    for (const shard of this.shardsOf(range)) {
+      const version = this.#localVersion(shard);
+      if (version === null) asked.push(this.starts.ask(shard, isWanted));
+      else known.set(shard, version);
     }
     if (asked.length === 0) return known;
     return Promise.all(asked).then(
@@ -138,6 +139,21 @@ export class RoutedChanges implements WatchedLogs {
       'Another process has the store open, and its changes come from several shards: begin both ' +
         'bounds with the same part in braces, such as {user7}:, or watch in that process.',
     );
+  }
+
+  #startAt(snapshot: number, shown: WatchStart['shown']): StartVersions {
+    const { cuts, followed } = this.#deps;
+    const versionsOf = (places: readonly CutPlace[]): Versions => {
+      for (const { laterKeys } of places) for (const key of laterKeys) shown(key);
+      return new Map(places.map(({ shard, version }) => [shard, version]));
+    };
+    const places = cuts.of(snapshot).places();
+    if (!(places instanceof Promise)) return versionsOf(places);
+    return places.then(async (all) => {
+      // The node that took the snapshot may know of a split that this router does not.
+      while (all.length > followed.current.shards.length) await followed.follow(followed.current);
+      return versionsOf(all);
+    });
   }
 
   /** A leader that caught up by a snapshot lacks older changes, which other replicas may have. */

@@ -13,7 +13,7 @@ export function unfinishedAt(leaders: () => readonly ShardLeader[]): UnfinishedT
   });
 }
 
-export function routedCommits(leader: Pick<ShardLeader, 'call' | 'isLost'>): ShardCommits {
+export function routedCommits(leader: Pick<ShardLeader, 'call' | 'read' | 'isLost'>): ShardCommits {
   /**
    * Makes a call without retries, and resolves to its error or null. A retry would be refused where
    * the first call succeeded, and a late one would lock keys for an aborted transaction.
@@ -33,8 +33,11 @@ export function routedCommits(leader: Pick<ShardLeader, 'call' | 'isLost'>): Sha
     });
   };
   return {
+    track: (request) => leader.read(({ commits }) => commits.track(request)),
+    takeTurn: (keys) => leader.call(({ commits }) => commits.takeTurn(keys)),
+    leaveTurn: (ticket) => leader.call(({ commits }) => commits.leaveTurn(ticket)),
     read: (keys) => leader.call(({ commits }) => commits.read(keys)),
-    checkReads: (reads) => leader.call(({ commits }) => commits.checkReads(reads)),
+    checkReads: (reads) => leader.read(({ commits }) => commits.checkReads(reads)),
     prepare: async (transaction, request) => {
       const failure = await once((commits) => commits.prepare(transaction, request));
       if (failure !== null) throw notPrepared(failure.error);

@@ -1,18 +1,19 @@
 /**
  * A store over the shards of a cluster, wherever their nodes are: keys are spread over shards by
- * their slots, and the leader of a shard answers for it. Reads are linearizable key by key; a scan
- * merges the shards, each at one version; a batch is atomic within one shard.
+ * their slots, and the leader of a shard answers for it. Writes of several shards are transactions,
+ * and scans and snapshots read cuts.
  */
-import { groupBy, isThemisError, must, ThemisError } from '../base/index.js';
+import { isThemisError, must, ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { type SlotMap, slotOf } from '../metadata/index.js';
+import type { SlotMap } from '../metadata/index.js';
 import { type SagaMeter, silentSagaMeter } from '../saga/index.js';
 import {
   type BlobSource,
   type ChangeFeed,
+  type NodeCoordinator,
   noDevices,
   notFound,
   type PublicStore,
@@ -24,21 +25,24 @@ import {
   Watches,
   type WriteOperation,
 } from '../shard/index.js';
-import { BlobReference, type KeyRange, readBy, type StoreCursor } from '../state/index.js';
-import { MergedCursor, type TransactionPeer, type Transactions } from '../transaction/index.js';
+import { BlobReference, type KeyRange, type StoreCursor } from '../state/index.js';
+import type { TransactionPeer, Transactions } from '../transaction/index.js';
+import { coordinate } from './coordinated-commit.js';
+import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
+import { KeyPlaces } from './key-places.js';
+import { ReadOrder } from './read-order.js';
 import { RoutedChanges } from './routed-changes.js';
 import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
-import { routedCommits, unfinishedAt } from './routed-commits.js';
+import { unfinishedAt } from './routed-commits.js';
+import { RoutedCuts } from './routed-cuts.js';
+import { type ReadNear, RoutedReads } from './routed-reads.js';
 import { RoutedRepair } from './routed-repair.js';
-import { RoutedSnapshots } from './routed-snapshots.js';
 import { spaceOf } from './routed-space.js';
-import { type Connected, routedTransactions, writeOver } from './routed-transactions.js';
+import { routedTransactions, writeBlind } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, routeOf } from './shard-route.js';
-import { type ScannedShards, ShardsCursor } from './shards-cursor.js';
-import { slotOfRange } from './slot-of-range.js';
 import { WaitingBatches } from './waiting-batches.js';
 
 export interface RoutedStoreDeps extends RouteDeps {
@@ -47,8 +51,7 @@ export interface RoutedStoreDeps extends RouteDeps {
   /** Hexadecimal. */
   readonly clusterId: string;
   readonly source: SlotSource;
-  /** Set when transactions must call leaders over connections; absent when all nodes are local. */
-  readonly connected?: Connected;
+  readonly form: RouterForm;
   /** Reads that need not see the newest writes. Null: the leader of a shard answers all. */
   readonly readNear?: ReadNear | null;
   /** Absent where remote nodes grant them. */
@@ -58,13 +61,6 @@ export interface RoutedStoreDeps extends RouteDeps {
   /** See TransactionRunnerDeps. */
   readonly conflicted?: () => void;
 }
-
-type ReadNear = (
-  leader: ShardLeader,
-  keys: readonly Uint8Array[],
-) => Promise<(Buffer | undefined)[]>;
-
-const newest = { kind: 'newest' } as const;
 
 /** The stores built on this one get the remaining methods from their nodes. */
 type Routed = Omit<PublicStore, 'status' | 'health' | 'metrics' | 'takeSnapshot'>;
@@ -76,12 +72,21 @@ export class RoutedStore implements Routed {
   readonly #repair: RoutedRepair;
   readonly #writer: ValueWriter;
   readonly #batches = new WaitingBatches();
-  readonly #snapshots = new RoutedSnapshots();
+  readonly #cuts: RoutedCuts;
+  readonly #reads: RoutedReads;
+  readonly #order: ReadOrder;
   readonly #followed: FollowedSlots;
   readonly #changes: RoutedChanges;
   readonly watches: Watches;
-  /** Runs transactions, each within one shard. */
+  /** Without a new slot map, and without the order of reads. */
+  readonly #runner: Transactions;
+  #knownPlaces: KeyPlaces | null = null;
   readonly transactions: Transactions;
+  /** A node's service to its clients. */
+  readonly coordinator: NodeCoordinator = {
+    cut: (range) => this.#cuts.take(range),
+    commit: (transaction) => coordinate(transaction, (shard) => this.routeTo(shard)),
+  };
   readonly unfinished = unfinishedAt(() => this.leaders);
   readonly sagaMeter: SagaMeter;
   readonly leases: SnapshotLeases;
@@ -90,24 +95,34 @@ export class RoutedStore implements Routed {
     this.#deps = deps;
     this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
-    const { timers, hold, source, connected } = deps;
-    const transactions = routedTransactions({
+    const { form, clock, timers, source } = deps;
+    this.#order = new ReadOrder({
       timers,
-      hold,
-      connected,
-      conflicted: deps.conflicted,
-      shardOf: (key) => this.#shardOf(key),
-      shardOfRange: (range) => this.#shardOfRange(range),
-      all: () => this.#slots.shards,
-      routeTo: (shard) => this.routeTo(shard),
+      // The callers of a node send single calls, which have no order.
+      holdWrites: form === 'node' ? null : (keys) => this.#writer.holdWrites(keys),
     });
+    const shards = {
+      order: this.#order,
+      places: () => this.#places,
+      leaderOf: (shard: number) => this.routeTo(shard).leader,
+    };
+    this.#cuts = new RoutedCuts({
+      ...shards,
+      form,
+      clock,
+      moved: ({ slots }) => this.#followed.follow(slots),
+      waitMs: deps.leaderWaitMs ?? limits.leaderWaitMs,
+      pick: Math.floor(clock.monotonicMs()),
+    });
+    this.#runner = this.#createRunner();
     this.transactions = {
-      // A shard that has given slots away begins no transaction, and prepares none.
       run: (work, budget) => {
-        const run = () => this.#followed.call(() => transactions.run(work, budget));
+        const ordered = this.#order.afterReads(work);
+        // A shard that has given slots away begins no transaction, and prepares none.
+        const run = () => this.#followed.call(() => this.#runner.run(ordered, budget));
         return this.#changes.starts.gate()?.then(run) ?? run();
       },
-      close: () => transactions.close(),
+      close: () => this.#runner.close(),
     };
     this.#followed = new FollowedSlots({
       source,
@@ -120,27 +135,23 @@ export class RoutedStore implements Routed {
     this.#changes = new RoutedChanges({
       ...deps,
       followed: this.#followed,
-      snapshots: this.#snapshots,
+      cuts: this.#cuts,
       leaderOf: (shard) => this.routeTo(shard).leader,
-      isRemote: connected !== undefined,
+      isRemote: form !== 'embedded',
     });
     this.watches = new Watches(this.#changes);
+    this.#reads = new RoutedReads({
+      ...shards,
+      cuts: this.#cuts,
+      followed: this.#followed,
+      transactions: this.#runner,
+      whole: (reference) => this.whole(reference),
+      readNear: deps.readNear ?? null,
+    });
     const leaderOf = (key: Uint8Array) => this.routeTo(this.#shardOf(key)).leader;
     this.#values = new RoutedValues(leaderOf);
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
-    this.#writer = new ValueWriter({
-      committer: {
-        put: (key, value) => this.#write([{ type: 'put', key, value }]),
-        delete: (key) => this.#write([{ type: 'del', key }]),
-        write: (operations) => this.#write(operations),
-        openWriters: 0,
-        allProposed: async () => undefined,
-      },
-      blobs: this.#values,
-      timers,
-      inlineBytesMax: limits.clusterInlineBytesMax,
-      rejected: () => undefined,
-    });
+    this.#writer = this.#createWriter();
   }
 
   /** Resolves when every shard has a leader. */
@@ -149,21 +160,31 @@ export class RoutedStore implements Routed {
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
+    this.#order.writes++;
     return this.#writer.put(key, value);
   }
 
   delete(key: Uint8Array): Promise<void> {
+    this.#order.writes++;
     return this.#writer.delete(key);
   }
 
   write(operations: readonly WriteOperation[]): Promise<void> {
     if (operations.length === 0) return Promise.resolve();
+    this.#order.writes++;
     const shards = this.#shardsOf(operations);
     if (shards.size < 2) return this.#writer.write(operations);
     const number = this.#batches.called();
+    const watchesBegun = this.#changes.starts.gate();
     return this.#writer.writeInTurn(operations, (own) => {
       const writers = Array.from(shards, (shard) => this.routeTo(shard).writer);
-      const write = () => writeOver(this.transactions, writers, own);
+      const write = async (): Promise<void> => {
+        // Earlier writes must reach the logs first, because a commit bypasses the sessions.
+        const keys = own.map(({ key }) => key);
+        await Promise.all(writers.map((writer) => writer.whenEnded(keys)));
+        await watchesBegun;
+        await this.#followed.call(() => writeBlind(this.#runner, own));
+      };
       return this.#batches.run({ number, shards }, write);
     });
   }
@@ -172,18 +193,20 @@ export class RoutedStore implements Routed {
     const slots = this.#slots;
     return this.#writer.afterWrites(keys, async () => {
       const shards = new Set(keys.map((key) => this.#shardOf(key)));
-      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded()));
+      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
       // A new slot map hands writes over to other shards.
       await (this.#slots === slots ? write() : this.afterWrites(keys, write));
     });
   }
 
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+    this.#order.writes++;
     return this.#writer.putStream(key, source, expiresMs);
   }
 
   /** Must not delete later writes of others, so the router does not repeat it when slots move. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
+    this.#order.writes++;
     return this.#writer.clear(range, limit, (marked) => {
       const shards: ClearedShards = {
         all: () => this.#all(),
@@ -200,15 +223,13 @@ export class RoutedStore implements Routed {
 
   /** Reads at the last known leader, without confirming its leadership. */
   getSync(key: Uint8Array, snapshot?: number): Buffer | undefined {
-    const shard = this.#shardOf(key, snapshot);
-    if (snapshot !== undefined) return this.#snapshots.shardOf(snapshot, shard).getSync(key);
-    const { leader } = this.routeTo(shard);
+    if (snapshot !== undefined) return this.#cuts.of(snapshot).getSync(key);
+    const { leader } = this.routeTo(this.#shardOf(key));
     return this.#followed.callNow(() => leader.callNow((service) => service.getSync(key, null)));
   }
 
   async get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
-    const read = () => this.#read(this.#shardOf(key, snapshot), [key], snapshot);
-    const [value] = await this.#followed.call(read, this.#slotsAt(snapshot));
+    const [value] = await this.getMany([key], snapshot);
     return value;
   }
 
@@ -217,16 +238,7 @@ export class RoutedStore implements Routed {
   }
 
   getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
-    return this.#followed.call(async () => {
-      const values: (Buffer | undefined)[] = new Array(keys.length).fill(undefined);
-      const reads = [...this.#byShard(keys, snapshot)].map(async ([shard, places]) => {
-        const wanted = places.map((at) => keys[at] as Uint8Array);
-        const found = await this.#read(shard, wanted, snapshot);
-        for (const [i, at] of places.entries()) values[at] = found[i];
-      });
-      await Promise.all(reads);
-      return values;
-    }, this.#slotsAt(snapshot));
+    return this.#reads.getMany(keys, snapshot);
   }
 
   async hasMany(keys: readonly Uint8Array[], snapshot?: number): Promise<boolean[]> {
@@ -291,26 +303,16 @@ export class RoutedStore implements Routed {
   }
 
   iterate(range: KeyRange, snapshot?: number): StoreCursor {
-    if (snapshot === undefined) return new ShardsCursor(() => this.#scanned(range), range);
-    // A snapshot that was closed is refused by the iterator itself.
-    const held = this.#snapshots.allOf(snapshot);
-    if (held.length === 0) return new MergedCursor([], false);
-    const only = this.#shardOfRange(range, snapshot);
-    const slots = this.#slotsAt(snapshot);
-    const cursors = held
-      .filter(({ group }) => only === null || group === only)
-      .map((shard) => shard.iterate(range));
-    const cursor = new MergedCursor(cursors, range.reverse === true);
-    return readBy(cursor, (count) => this.#followed.call(() => cursor.nextv(count), slots));
+    return snapshot === undefined ? this.#cuts.scan(range) : this.#cuts.iterate(range, snapshot);
   }
 
   /** A number that stands for one version of each shard. */
   acquireSnapshot(): number {
-    return this.#followed.callNow(() => this.#snapshots.acquire(this.leaders, this.#slots));
+    return this.#cuts.acquire();
   }
 
   releaseSnapshot(snapshot: number): void {
-    this.#snapshots.release(snapshot);
+    this.#cuts.release(snapshot);
   }
 
   /** Those of the large values that no shard names. */
@@ -324,7 +326,7 @@ export class RoutedStore implements Routed {
 
   /** A shard as a peer in transactions. */
   peerOf(shard: number): TransactionPeer {
-    return routedCommits(this.routeTo(shard).leader);
+    return this.routeTo(shard).calls;
   }
 
   /** Unlike `close`, waits for leaders: as long as each write does. */
@@ -349,6 +351,37 @@ export class RoutedStore implements Routed {
     }
   }
 
+  #createWriter(): ValueWriter {
+    return new ValueWriter({
+      committer: {
+        put: (key, value) => this.#write([{ type: 'put', key, value }]),
+        delete: (key) => this.#write([{ type: 'del', key }]),
+        write: (operations) => this.#write(operations),
+        openWriters: 0,
+        allProposed: async () => undefined,
+      },
+      blobs: this.#values,
+      timers: this.#deps.timers,
+      inlineBytesMax: limits.clusterInlineBytesMax,
+      rejected: () => undefined,
+    });
+  }
+
+  #createRunner(): Transactions {
+    const { form, timers, hold, conflicted } = this.#deps;
+    return routedTransactions({
+      timers,
+      hold,
+      isLocal: form === 'embedded',
+      own: form === 'node' ? this.coordinator : null,
+      conflicted,
+      shardOf: (key) => this.#shardOf(key),
+      shardOfRange: (range) => this.#places.shardOfRange(range),
+      all: () => this.#slots.shards,
+      routeTo: (shard) => this.routeTo(shard),
+    });
+  }
+
   #shardsOf(operations: readonly WriteOperation[]): ReadonlySet<number> {
     const { only } = this.#slots;
     if (only !== null) return new Set([only]);
@@ -370,43 +403,6 @@ export class RoutedStore implements Routed {
     return this.write(operations);
   }
 
-  async #read(
-    shard: number,
-    keys: readonly Uint8Array[],
-    snapshot: number | undefined,
-  ): Promise<(Buffer | undefined)[]> {
-    try {
-      return await this.#readAtOnce(shard, keys, snapshot);
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_VALUE_TOO_LARGE')) throw error;
-    }
-    const values: (Buffer | undefined)[] = [];
-    for (const key of keys) values.push(await this.#readLong(key, snapshot));
-    return values;
-  }
-
-  /** Values that are too long for one answer come in chunks. */
-  async #readLong(key: Uint8Array, snapshot: number | undefined): Promise<Buffer | undefined> {
-    try {
-      return await wholeOf(this.getStream(key, {}, snapshot));
-    } catch (error) {
-      if (isThemisError(error, 'THEMIS_KEY_NOT_FOUND')) return undefined;
-      throw error;
-    }
-  }
-
-  #readAtOnce(
-    shard: number,
-    keys: readonly Uint8Array[],
-    snapshot: number | undefined,
-  ): Promise<(Buffer | undefined)[]> {
-    if (snapshot !== undefined) return this.#snapshots.shardOf(snapshot, shard).getMany(keys);
-    const { leader } = this.routeTo(shard);
-    const { readNear = null } = this.#deps;
-    if (readNear !== null) return readNear(leader, keys);
-    return leader.read((service) => service.getMany(keys, newest));
-  }
-
   /** The route to a shard, whether or not the slot map names it. */
   routeTo(shard: number): Route {
     let route = this.#routes.get(shard);
@@ -415,6 +411,7 @@ export class RoutedStore implements Routed {
         // The caller of the write gets the error.
         moved: () => void this.#followed.moved(shard).catch(() => undefined),
         gate: () => this.#changes.starts.gate(shard),
+        writeAlone: (operations) => writeBlind(this.#runner, operations),
       });
       this.#routes.set(shard, route);
     }
@@ -430,34 +427,16 @@ export class RoutedStore implements Routed {
     return this.#followed.current;
   }
 
-  #slotsAt(snapshot?: number): SlotMap | null {
-    return snapshot === undefined ? null : this.#snapshots.slotsOf(snapshot);
-  }
-
-  #shardOf(key: Uint8Array, snapshot?: number): number {
-    const slots = this.#slotsAt(snapshot) ?? this.#slots;
-    return slots.only ?? slots.ownerOf(slotOf(key, this.#deps.kernel));
-  }
-
-  /** The one shard of all keys of a range, or null: see `slotOfRange`. */
-  #shardOfRange(range: Parameters<typeof slotOfRange>[0], snapshot?: number): number | null {
-    const slots = this.#slotsAt(snapshot) ?? this.#slots;
-    if (slots.only !== null) return slots.only;
-    const slot = slotOfRange(range, this.#deps.kernel);
-    return slot === null ? null : slots.ownerOf(slot);
-  }
-
-  #scanned(range: KeyRange): ScannedShards {
+  get #places(): KeyPlaces {
     const slots = this.#slots;
-    const only = this.#shardOfRange(range);
-    const all = this.leaders;
-    const leaders = only === null ? all : [this.routeTo(only).leader];
-    return { leaders, all, moved: () => this.#followed.follow(slots) };
+    if (this.#knownPlaces?.slots !== slots) {
+      this.#knownPlaces = new KeyPlaces(slots, this.#deps.kernel);
+    }
+    return this.#knownPlaces;
   }
 
-  /** Indexes into `keys`, by shard. */
-  #byShard(keys: readonly Uint8Array[], snapshot?: number): Map<number, number[]> {
-    return groupBy(keys.keys(), (at) => this.#shardOf(keys[at] as Uint8Array, snapshot));
+  #shardOf(key: Uint8Array): number {
+    return this.#places.shardOf(key);
   }
 }
 

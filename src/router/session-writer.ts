@@ -3,22 +3,28 @@
  * are answered. When a leader is lost, the session is attached to the next one: writes in its log
  * are answered, and the rest are sent again in order, with the same numbers.
  *
+ * A write whose key is locked leaves the session: see aside-writes.ts.
+ *
  * A shard that has given slots away refuses writes that name its former number. Its log shows in
  * the same way which writes were made; the rest stay here until `leave`.
  */
-import { assert, errorCodes, isThemisError, ThemisError, Waiters } from '../base/index.js';
+import { assert, errorCodes, isThemisError, must, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { LoadLimit } from '../resilience/index.js';
 import {
   checkedBytes,
+  copyOf,
   type SessionPlace,
   type ShardService,
   type WriteOperation,
 } from '../shard/index.js';
+import { type AsideWrite, AsideWrites, type AsideWritesDeps } from './aside-writes.js';
 import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
 import type { ShardLeader } from './shard-leader.js';
 
 interface UnansweredWrite {
+  /** Rises with the calls. */
+  readonly number: number;
   readonly command: KeptCommand;
   /** Memory that it takes. */
   readonly bytes: number;
@@ -31,6 +37,8 @@ interface UnansweredWrite {
   isAnswered: boolean;
   /** It waits for a gate, or for an earlier write that does. */
   isHeld: boolean;
+  /** The leader has refused it, because a key is locked. */
+  isLocked: boolean;
   /** It names large values. */
   readonly hasValues: boolean;
 }
@@ -47,6 +55,8 @@ export interface LeftWrite extends Pick<UnansweredWrite, 'resolve' | 'reject'> {
 }
 
 export interface SessionWriterDeps {
+  /** Without it, a write of a locked key stays in the session. */
+  readonly writeAlone?: AsideWritesDeps['writeAlone'];
   /** Called when the shard has given slots away; the owner must then call `leave`. */
   readonly moved: () => void;
   /** Counts the writes, and refuses them past saturation. */
@@ -72,6 +82,9 @@ export class SessionWriter {
   readonly #bytesMax: number;
   readonly #sequenceMax: number;
   readonly #kept = new KeptOperations();
+  readonly #aside: AsideWrites;
+  readonly #mayLeave: boolean;
+  #calls = 0;
   /** In the order of their calls, answered ones included; all before `#from` are answered. */
   readonly #writes: UnansweredWrite[] = [];
   #from = 0;
@@ -105,6 +118,15 @@ export class SessionWriter {
     this.#leader = leader;
     this.#moved = deps.moved;
     this.#gate = deps.gate ?? (() => null);
+    const rejoin = (write: AsideWrite): void => {
+      if (this.#closed !== null) write.reject(this.#closed);
+      else this.#add(write, write.bytes - limits.writerWaitingBytes);
+    };
+    this.#aside = new AsideWrites({
+      writeAlone: (all) => must(deps.writeAlone, 'writes may leave')(all),
+      rejoin,
+    });
+    this.#mayLeave = deps.writeAlone !== undefined;
     this.#bytesMax = deps.bytesMax ?? limits.writersWaitingBytesMax;
     this.#sequenceMax = deps.sequenceMax ?? limits.sessionWritesMax;
     this.#load = deps.load ?? null;
@@ -120,31 +142,45 @@ export class SessionWriter {
     if (this.#closed !== null) throw this.#closed;
     const commandBytes = checkedBytes(operations, limits.commandBytesMax);
     const bytes = commandBytes + limits.writerWaitingBytes;
-    if (this.#open > 0 && this.#bytes + bytes > this.#bytesMax) throw this.#overloaded();
-    const hasValues = operations.some(({ type }) => type === 'blob');
-    // Barriers, and manifests of values that are stored already, add no load worth refusing.
-    const refusal = hasValues || operations.length === 0 ? null : (this.#load?.refusal() ?? null);
+    const waiting = this.#bytes + this.#aside.bytes;
+    if (waiting > 0 && waiting + bytes > this.#bytesMax) throw this.#overloaded();
+    // Manifests of values that are stored already add no load worth refusing.
+    const refusal = namesValues(operations) ? null : (this.#load?.refusal() ?? null);
     if (refusal !== null) throw refusal;
-    const command = this.#kept.keep(operations, commandBytes);
+    const number = ++this.#calls;
     return new Promise((resolve, reject) => {
-      const open = { sequence: 0, sentTo: null, isAnswered: false, isHeld: false };
-      const write: UnansweredWrite = { command, bytes, hasValues, resolve, reject, ...open };
-      this.#writes.push(write);
-      this.#open++;
-      this.#bytes += bytes;
-      this.#leader.asked();
-      this.#load?.began();
-      const gate = this.#gate();
-      if (gate !== null || this.#held !== null) this.#holdBack(write, gate);
-      if (this.#isOver) return;
-      if (this.#attached === null) void this.#attach();
-      else this.#send(this.#attached, write, operations);
+      const write = { number, operations, bytes, resolve, reject };
+      if (!this.#followsAside(number, operations)) this.#add(write, commandBytes);
+      else this.#aside.add({ ...write, operations: operations.map(copyOf) }, false);
     });
   }
 
-  /** Resolves when every write that was called before is committed; null when all are already. */
-  written(): Promise<void> | null {
-    return this.#open === 0 ? null : this.write([]);
+  #add({ number, operations, bytes, resolve, reject }: AsideWrite, commandBytes: number): void {
+    const command = this.#kept.keep(operations, commandBytes);
+    const hasValues = namesValues(operations);
+    const write: UnansweredWrite = {
+      number,
+      command,
+      bytes,
+      hasValues,
+      resolve,
+      reject,
+      sequence: 0,
+      sentTo: null,
+      isAnswered: false,
+      isHeld: false,
+      isLocked: false,
+    };
+    this.#writes.push(write);
+    this.#open++;
+    this.#bytes += bytes;
+    this.#leader.asked();
+    this.#load?.began();
+    const gate = this.#gate();
+    if (gate !== null || this.#held !== null) this.#holdBack(write, gate);
+    if (this.#isOver) return;
+    if (this.#attached === null) void this.#attach();
+    else this.#send(this.#attached, write, operations);
   }
 
   /** For writes that bypass the session: see SessionWriterDeps. */
@@ -158,10 +194,11 @@ export class SessionWriter {
   }
 
   /** Stops sending to the shard; resolves when it is known which writes are in its log. */
-  settled(): Promise<void> {
+  async settled(): Promise<void> {
     const settled = this.#onSettled.wait();
     this.#endShard();
-    return settled;
+    await settled;
+    while (!this.#aside.isEmpty) await this.#aside.changed();
   }
 
   /** Hands over, in the order of their calls, the writes that the shard does not have. */
@@ -174,8 +211,26 @@ export class SessionWriter {
     });
   }
 
-  /** Resolves when the writes so far have an outcome or were handed over; null when all have. */
-  whenEnded(): Promise<void> | null {
+  /**
+   * Resolves when the writes so far have an outcome or were handed over; null when all have. With
+   * `keys`, those that wait for the locks of other keys do not count.
+   */
+  whenEnded(keys?: readonly Uint8Array[]): Promise<void> | null {
+    if (this.#open === 0 && this.#aside.isEmpty) return null;
+    return this.#ended(this.#calls + 1, keys);
+  }
+
+  async #ended(next: number, keys: readonly Uint8Array[] | undefined): Promise<void> {
+    const hasAside = () => this.#aside.hasBefore(next, keys);
+    for (;;) {
+      const { rejoined } = this.#aside;
+      await this.#whenEndedInSession();
+      if (hasAside()) await this.#aside.changed();
+      else if (rejoined === this.#aside.rejoined) return;
+    }
+  }
+
+  #whenEndedInSession(): Promise<void> | null {
     if (this.#open === 0) return null;
     const count = this.#trimmed + this.#writes.length;
     return new Promise((resolve) => this.#onEnded.push({ count, resolve }));
@@ -191,6 +246,7 @@ export class SessionWriter {
     this.#closed = new ThemisError('THEMIS_CLOSED', 'The database is closing; open it again.');
     this.#attached = null;
     this.#rejectAll(this.#unanswered(), this.#closed);
+    this.#aside.close(this.#closed);
   }
 
   #unanswered(): UnansweredWrite[] {
@@ -203,7 +259,7 @@ export class SessionWriter {
       write.isHeld = false;
       if (this.#held === held) this.#held = null;
       if (write.isAnswered || this.#attached === null || this.#isOver) return;
-      this.#send(this.#attached, write, operationsOf(write.command));
+      this.#sendAgain(this.#attached, write);
     };
     const held: Promise<void> = Promise.resolve(this.#held)
       .then(() => gate)
@@ -242,6 +298,8 @@ export class SessionWriter {
 
   #failed(attached: SessionAttachment, write: UnansweredWrite, error: unknown): void {
     if (isRefusal(error) && write.sentTo === attached) write.sentTo = null;
+    const isLocked = isThemisError(error) && error.hints.isLocked === true;
+    write.isLocked ||= isLocked && this.#mayLeave && !write.hasValues;
     // The session was attached again meanwhile, and that attachment settles the write.
     if (this.#attached !== attached) return;
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) {
@@ -374,8 +432,24 @@ export class SessionWriter {
     for (const write of this.#unanswered()) {
       if (this.#attached !== attached) return;
       if (write.sequence !== 0 && write.sequence <= newest) this.#written(write);
-      else if (!this.#isOver) this.#send(attached, write, operationsOf(write.command));
+      else if (!this.#isOver) this.#sendAgain(attached, write);
     }
+  }
+
+  #sendAgain(attached: SessionAttachment, write: UnansweredWrite): void {
+    const operations = operationsOf(write.command);
+    if (!write.isLocked && !this.#followsAside(write.number, operations)) {
+      this.#send(attached, write, operations);
+      return;
+    }
+    this.#aside.add({ ...write, operations }, write.isLocked);
+    this.#end(write);
+  }
+
+  #followsAside(number: number, operations: readonly WriteOperation[]): boolean {
+    if (this.#aside.isEmpty) return false;
+    const keys = operations.map(({ key }) => key);
+    return this.#aside.hasBefore(number, keys);
   }
 
   #rejectAll(writes: readonly UnansweredWrite[], error: unknown): void {
@@ -410,6 +484,10 @@ function mayBeRepeated(error: unknown): boolean {
 function keepsFailing(cause: unknown): ThemisError {
   const message = 'The leader of the shard was lost each time that it got the write; retry later.';
   return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
+}
+
+function namesValues(operations: readonly WriteOperation[]): boolean {
+  return operations.some(({ type }) => type === 'blob');
 }
 
 function outcomeUnknown(cause: unknown): ThemisError {

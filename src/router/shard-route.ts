@@ -3,6 +3,8 @@ import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import type { ShardService } from '../shard/index.js';
+import type { ShardCommits } from '../transaction/index.js';
+import { routedCommits } from './routed-commits.js';
 import { SessionWriter, type SessionWriterDeps } from './session-writer.js';
 import { ShardLeader } from './shard-leader.js';
 import { TransactionWrites } from './transaction-writes.js';
@@ -11,6 +13,8 @@ export interface Route {
   readonly leader: ShardLeader;
   readonly writer: SessionWriter;
   readonly commits: TransactionWrites;
+  /** Its part in transactions, at whichever node leads it. */
+  readonly calls: ShardCommits;
 }
 
 export interface RouteDeps {
@@ -37,5 +41,5 @@ export function routeOf(shard: number, deps: RouteDeps, writes: SessionWriterDep
   const ofShard = { group: shard, services: () => services(shard), policy };
   const leader = new ShardLeader({ ...ofShard, timers, hold, leaderWaitMs, leaderMissing });
   const writer = new SessionWriter(leader, { ...writes, load: leader.writes });
-  return { leader, writer, commits: new TransactionWrites(leader) };
+  return { leader, writer, commits: new TransactionWrites(leader), calls: routedCommits(leader) };
 }

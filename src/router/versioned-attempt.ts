@@ -1,65 +1,79 @@
 /**
- * One run of a callback over several shards behind connections. Values are read with their
- * versions, and ranges at versions of their shards; the commit validates that none of them has
- * changed. So the shards record nothing meanwhile.
+ * One run of a callback whose shards are behind connections. It reads at their leaders, which
+ * record later writes meanwhile, and sends its reads and writes to one node that commits them.
  *
- * Reads of different shards may be of different moments. Then the callback runs again, whether it
- * returned or threw.
+ * The reads of one shard are of one moment. Under snapshot isolation so are those of all shards:
+ * whenever another shard joins, all confirm that nothing read has changed. A serializable attempt
+ * saves that round trip, and runs again if the commit finds a change, whether it returned or threw.
  */
-import { groupBy, isThemisError, must, ThemisError } from '../base/index.js';
+import { groupBy, isThemisError, must, SerialQueue, ThemisError } from '../base/index.js';
+import type { TransactionCommit } from '../shard/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import {
-  type Attempt,
-  type CommitProtocol,
-  type CommittingShard,
+  type AttemptDeps,
   endedError,
   isRefused,
   type KeySpan,
+  keyOf,
   MergedCursor,
   nameOf,
-  type RangeRead,
+  type Reads,
+  type RunningAttempt,
   type ShardCommits,
+  spanOf,
   TransactionCursor,
   type TransactionOperation,
   type ValueRead,
-  type VersionedReads,
   WriteSet,
+  withWritten,
 } from '../transaction/index.js';
 import type { HeldShard } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
+import { ShardLedger } from './shard-ledger.js';
 
 /** The shards of a cluster, for transactions over several of them. */
 export interface RemoteShards {
   shardOf(key: Uint8Array): number;
+  /** The shards that may have keys of the range. */
+  shardsOf(range: KeyRange): readonly number[];
   commitsOf(shard: number): ShardCommits;
-  /** One moment of the shards that have keys of the range. */
-  hold(range: KeyRange): Promise<readonly HeldShard[]>;
-  /** A unique name for a transaction whose home is this shard. */
-  nameAt(home: number): Promise<string> | string;
+  /** The newest version at the shard's leader. */
+  hold(shard: number): Promise<HeldShard>;
+  /** Calls `sent` when later reads of a commit within one shard would see it. */
+  commit(transaction: Omit<TransactionCommit, 'name'>, sent: () => void): Promise<void>;
 }
 
-/** The span of a shard that a cursor has read; it grows as the cursor reads. */
-interface SpanRead {
-  readonly shard: HeldShard;
-  readonly span: KeySpan;
+/** One call to each of some shards. */
+interface Wanted {
+  readonly keys: ReadonlyMap<number, readonly Uint8Array[]>;
+  readonly span?: KeySpan;
+  readonly withVersions?: boolean;
 }
 
-export class VersionedAttempt implements Attempt {
+const nothingRead = { keys: [], ranges: [], tracked: null } as const;
+const noKeys: Reads = { keys: [], spans: [] };
+
+export class VersionedAttempt implements RunningAttempt {
+  readonly unlocked = null;
   readonly #shards: RemoteShards;
-  readonly #protocol: CommitProtocol;
+  readonly #deps: AttemptDeps;
+  readonly #isSerializable: boolean;
   readonly #writes = new WriteSet();
   readonly #known = new Map<string, ValueRead>();
-  readonly #spans: SpanRead[] = [];
+  readonly #ledgers = new Map<number, ShardLedger>();
+  /** Under snapshot isolation no read may be in flight while the shards confirm the others. */
+  readonly #fetches = new SerialQueue();
   readonly #held: HeldShard[] = [];
   readonly #cursors = new Set<StoreCursor>();
-  #ended: ThemisError | null = null;
+  #committed: readonly TransactionOperation[] = [];
+  #ended: (() => ThemisError) | null = null;
   #isCommitting = false;
-  /** Why the callback has to run again, or null. */
   conflict: ThemisError | null = null;
 
-  constructor(shards: RemoteShards, protocol: CommitProtocol) {
+  constructor(shards: RemoteShards, deps: AttemptDeps) {
     this.#shards = shards;
-    this.#protocol = protocol;
+    this.#deps = deps;
+    this.#isSerializable = deps.protocol.isolation === 'serializable';
   }
 
   get isOpen(): boolean {
@@ -70,14 +84,10 @@ export class VersionedAttempt implements Attempt {
     return this.#writes.operations();
   }
 
-  /** Keys of more than one shard were read or written. */
-  get isOverShards(): boolean {
-    const shards = new Set(this.#spans.map(({ shard }) => shard.group));
-    for (const { key } of [...this.#known.values(), ...this.#writes.operations()]) {
-      if (shards.size > 1) return true;
-      shards.add(this.#shards.shardOf(key));
-    }
-    return shards.size > 1;
+  touched(): Map<number, Reads> {
+    const names = [...this.#writes.names(), ...this.#committed.map(({ key }) => nameOf(key))];
+    const written = groupBy(names, (name) => this.#shards.shardOf(keyOf(name)));
+    return withWritten(this.#ledgers.values(), written);
   }
 
   async get(key: Uint8Array): Promise<Buffer | undefined> {
@@ -86,53 +96,65 @@ export class VersionedAttempt implements Attempt {
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
-    this.#checkOpen();
-    await this.#fetch(keys.filter((key) => this.#writes.get(nameOf(key)) === undefined));
-    return keys.map((key) => {
-      const own = this.#writes.get(nameOf(key));
-      if (own !== undefined) return own ?? undefined;
-      const { value } = must(this.#known.get(nameOf(key)), 'it was read');
+    this.#checkCallback();
+    const names = keys.map(nameOf);
+    const own = names.map((name) => this.#writes.get(name));
+    const unknown = names.filter((name, at) => own[at] === undefined && !this.#known.has(name));
+    if (unknown.length > 0) await this.#fetch({ keys: this.#byShard(unknown.map(keyOf)) });
+    // Another read may have fetched the values, and still wait for their confirmation.
+    else if (!this.#isSerializable) await this.#fetches.take(async () => this.#checkOpen());
+    return names.map((name, at) => {
+      if (own[at] !== undefined) return own[at] ?? undefined;
+      const { value } = must(this.#known.get(name), 'it was read');
       return value === undefined ? undefined : Buffer.from(value);
     });
   }
 
   async versionOf(key: Uint8Array): Promise<number> {
-    this.#checkOpen();
-    await this.#fetch([key]);
-    return must(this.#known.get(nameOf(key)), 'it was read').version;
+    this.#checkCallback();
+    const name = nameOf(key);
+    const known = this.#known.get(name);
+    if (known === undefined || (known.value !== undefined && known.version === 0)) {
+      await this.#fetch({ keys: this.#byShard([keyOf(name)]), withVersions: true });
+    }
+    return must(this.#known.get(name), 'it was read').version;
   }
 
   expiryOf(key: Uint8Array): number | undefined {
     const name = nameOf(key);
     if (this.#writes.get(name) !== undefined) return this.#writes.expiryOf(name);
-    return this.#known.get(name)?.expiresMs;
+    return this.#known.get(name)?.expiresMs || undefined;
   }
 
   iterate(range: KeyRange): StoreCursor {
-    this.#checkOpen();
-    let held: readonly HeldShard[] = [];
+    this.#checkCallback();
+    const shards = this.#shards.shardsOf(range);
+    const ledgers = () => shards.map((shard) => must(this.#ledgers.get(shard), 'it was opened'));
+    let unchecked: KeySpan[] = [];
     const cursor = new TransactionCursor({
-      checkOpen: () => this.#checkOpen(),
-      open: async () => {
-        held = await this.#hold(range);
-        const cursors = held.map((shard) => shard.iterate(range));
-        return this.#watched(new MergedCursor(cursors, range.reverse === true));
-      },
+      checkOpen: () => this.#checkCallback(),
+      open: () => this.#orConflict(this.#openCursor(shards, range)),
       range,
       own: this.#writes.entriesIn(range),
       track: (span) => {
-        for (const shard of held) this.#spans.push({ shard, span });
+        for (const { spans } of ledgers()) spans.push(span);
       },
-      // The commit validates the spans.
-      check: () => undefined,
+      check: (span) => unchecked.push({ ...span }),
       closed: () => this.#cursors.delete(cursor),
     });
     this.#cursors.add(cursor);
-    return cursor;
+    // The cursor reads a later version than the keys before it, so each page is validated.
+    return readBy(cursor, async (count) => {
+      const entries = await this.#orConflict(cursor.nextv(count));
+      const spans = unchecked;
+      unchecked = [];
+      if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans });
+      return entries;
+    });
   }
 
   write(operations: readonly TransactionOperation[]): void {
-    this.#checkOpen();
+    this.#checkCallback();
     for (const operation of operations) this.#writes.add(operation);
   }
 
@@ -141,118 +163,103 @@ export class VersionedAttempt implements Attempt {
   }
 
   end(error = endedError): void {
-    this.#ended ??= error();
+    this.#ended ??= error;
     for (const cursor of this.#cursors) cursor.close().catch(() => undefined); // It reads no more.
     this.#cursors.clear();
     for (const shard of this.#held.splice(0)) shard.release();
   }
 
   async commit(operations: readonly TransactionOperation[]): Promise<void> {
-    if (this.#ended !== null) throw this.#ended;
-    const written = this.#byShard(operations);
-    const keys = this.#byShard([...this.#known.values()]);
+    this.#checkOpen();
+    this.#committed = operations;
+    if (operations.length === 0) return this.#commitReads();
+    const written = groupBy(operations, ({ key }) => this.#shards.shardOf(key));
+    const shards = [...written.keys()].sort((a, b) => a - b);
+    if (!this.#isSerializable) await this.#joinMoment(shards);
+    const { tickets, protocol, proposed } = this.#deps;
+    for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
+      if (!isEmpty && !written.has(number)) shards.push(number);
+    }
+    const parts = shards.map((shard) => {
+      const own = written.get(shard) ?? [];
+      const guarded = this.#isSerializable ? undefined : writtenKeys(own);
+      const reads = this.#ledgers.get(shard)?.unchanged(guarded) ?? nothingRead;
+      return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
+    });
     try {
-      const ranges = await this.#rangesRead();
-      const readsOf = (shard: number): VersionedReads => {
-        return { keys: keys.get(shard) ?? [], ranges: ranges.get(shard) ?? [] };
-      };
-      const parts = [...written]
-        .sort(([a], [b]) => a - b)
-        .map(([shard, own]) => this.#partOf(shard, readsOf(shard), own));
-      const readOnly = [...new Set([...keys.keys(), ...ranges.keys()])].filter((shard) => {
-        return !written.has(shard);
-      });
-      const confirmReads = async (): Promise<void> => {
-        await Promise.all(
-          readOnly.map((shard) => this.#shards.commitsOf(shard).checkReads(readsOf(shard))),
-        );
-      };
-      const [home, ...others] = parts;
-      if (home === undefined) return await confirmReads();
-      const name = await this.#shards.nameAt(home.number);
-      await this.#protocol.commit({ name, home, others, confirmReads });
+      await this.#shards.commit({ protocol: protocol.name, parts }, proposed);
     } catch (error) {
       if (isRefused(error)) this.conflict = error;
       throw error;
     }
   }
 
-  #partOf(
-    number: number,
-    reads: VersionedReads,
-    operations: readonly TransactionOperation[],
-  ): CommittingShard {
-    const commits = this.#shards.commitsOf(number);
-    return {
-      number,
-      lock: (name) => commits.prepare(name, { home: null, reads, operations }),
-      prepare: (name, home) => commits.prepare(name, { home, reads, operations }),
-      decide: (name, others) => {
-        return confirmed(commits.decide(name, others), () => commits.areCommitted([name]));
-      },
-      stage: (name, home, others) => {
-        return confirmed(commits.stage(name, home, others), () => commits.areStaged([name]));
-      },
-      finish: (name, isCommitted) => commits.finishAll([{ transaction: name, isCommitted }]),
-      forget: (name) => commits.forget(name),
-      ask: (name, message) => commits.ask(name, message),
-    };
+  /** Reads that are of one moment already need only their leaders' word that they still lead. */
+  async #commitReads(): Promise<void> {
+    const ledgers = [...this.#ledgers.values()];
+    if (ledgers.length === 1) await this.#confirm(ledgers, noKeys);
+    else if (this.#isSerializable) await this.#confirm(ledgers);
   }
 
-  async #hold(range: KeyRange): Promise<readonly HeldShard[]> {
-    const held = await this.#shards.hold(range);
-    this.#held.push(...held);
-    if (this.#ended !== null) this.end();
+  /** Written keys must be unchanged since the moment of the reads, so their shards need a point. */
+  async #joinMoment(shards: readonly number[]): Promise<void> {
+    if (this.#ledgers.size === 0) return;
+    const missing = shards.filter((shard) => !this.#ledgers.has(shard));
+    if (missing.length > 0) await this.#fetch({ keys: withoutKeys(missing) });
+  }
+
+  async #openCursor(shards: readonly number[], range: KeyRange): Promise<StoreCursor> {
+    await this.#fetch({ keys: withoutKeys(shards), span: spanOf(range) });
+    const opened = shards.map(async (number) => {
+      const shard = await this.#shards.hold(number);
+      this.#held.push(shard);
+      if (this.#ended !== null) this.end();
+      this.#checkOpen();
+      this.#ledgers.get(number)?.held(await shard.held);
+      return shard;
+    });
+    const held = await Promise.all(opened);
     this.#checkOpen();
-    return held;
+    const cursors = held.map((shard) => shard.iterate(range));
+    return new MergedCursor(cursors, range.reverse === true);
   }
 
-  /** Turns the loss of a node into a conflict, so that the callback runs again at other nodes. */
-  #watched(cursor: StoreCursor): StoreCursor {
-    return readBy(cursor, async (count) => {
-      try {
-        return await cursor.nextv(count);
-      } catch (error) {
-        this.#checkOpen();
-        throw this.#conflicted(error);
-      }
+  #fetch(wanted: Wanted): Promise<void> {
+    if (this.#isSerializable) return this.#track(wanted);
+    return this.#fetches.take(async () => {
+      const count = this.#ledgers.size;
+      // Otherwise a shard that is named late finds the earlier reads changed in every attempt.
+      const early = withoutKeys(count === 0 ? this.#deps.shardsBefore : []);
+      await this.#track({ ...wanted, keys: new Map([...early, ...wanted.keys]) });
+      const ledgers = [...this.#ledgers.values()];
+      const isNew = ledgers.length > count || ledgers.some(({ isTracked }) => !isTracked);
+      if (isNew && ledgers.length > 1) await this.#confirm(ledgers);
     });
   }
 
-  /** By shard, with the versions that were read. */
-  async #rangesRead(): Promise<Map<number, RangeRead[]>> {
-    const ranges = new Map<number, RangeRead[]>();
-    for (const { shard, span } of this.#spans) {
-      try {
-        const known = ranges.get(shard.group) ?? [];
-        ranges.set(shard.group, [...known, { span, version: await shard.held }]);
-      } catch (error) {
-        throw this.#conflicted(error);
-      }
-    }
-    return ranges;
-  }
-
-  #conflicted(cause: unknown): unknown {
-    if (!isLeaderLost(cause)) return cause;
-    const message = 'A node was lost that the transaction reads; it has to run again.';
-    this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
-    return this.conflict;
-  }
-
-  async #fetch(keys: readonly Uint8Array[]): Promise<void> {
-    const unknown = keys.filter((key) => !this.#known.has(nameOf(key)));
-    const wanted = this.#byShard(unknown.map((key) => ({ key })));
-    const reads = Array.from(wanted, ([shard, keysThere]) => {
-      return this.#shards.commitsOf(shard).read(keysThere.map(({ key }) => key));
-    });
-    try {
-      for (const entries of await Promise.all(reads)) {
-        for (const entry of entries) {
-          const name = nameOf(entry.key);
-          if (!this.#known.has(name)) this.#known.set(name, entry);
+  async #track({ keys: byShard, span, withVersions = false }: Wanted): Promise<void> {
+    // The commit comes after the callback, and may wait for a turn.
+    const keepMs = 2 * this.#deps.timeoutMs;
+    const reads = Array.from(byShard, async ([shard, keys]) => {
+      const request = { keys, span: span ?? null, withVersions, keepMs };
+      const read = await this.#shards.commitsOf(shard).track(request);
+      const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
+      this.#ledgers.set(shard, ledger);
+      const names = keys.map(nameOf);
+      if (!ledger.add(keys, names, read)) throw changed();
+      for (const [at, name] of names.entries()) {
+        const value = must(read.values[at], 'each key has an answer');
+        const known = this.#known.get(name);
+        if (known === undefined) this.#known.set(name, value);
+        else if (known.value !== undefined && known.version === 0 && withVersions) {
+          // It has expired meanwhile.
+          if (value.version === 0) throw changed();
+          this.#known.set(name, value);
         }
       }
+    });
+    try {
+      await Promise.all(reads);
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflict ??= error;
       throw error;
@@ -260,35 +267,56 @@ export class VersionedAttempt implements Attempt {
     this.#checkOpen();
   }
 
-  #byShard<T extends { readonly key: Uint8Array }>(all: readonly T[]): Map<number, T[]> {
-    return groupBy(all, ({ key }) => this.#shards.shardOf(key));
+  /** Rejects with a conflict unless the leaders confirm that `reads`, or all, are unchanged. */
+  async #confirm(ledgers: readonly ShardLedger[], reads?: Reads): Promise<void> {
+    const checks = ledgers.map((ledger) => {
+      return this.#shards.commitsOf(ledger.number).checkReads(ledger.unchanged(reads));
+    });
+    try {
+      await Promise.all(checks);
+    } catch (error) {
+      if (isRefused(error)) this.conflict ??= error;
+      throw error;
+    }
+  }
+
+  /** A node that is lost takes its cursors with it, so the callback runs again at other nodes. */
+  async #orConflict<T>(work: Promise<T>): Promise<T> {
+    try {
+      return await work;
+    } catch (error) {
+      this.#checkOpen();
+      if (!isLeaderLost(error) || this.#held.length === 0) throw error;
+      const message = 'A node was lost that the transaction reads; it has to run again.';
+      this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error);
+      throw this.conflict;
+    }
+  }
+
+  #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
+    return groupBy(keys, (key) => this.#shards.shardOf(key));
+  }
+
+  #checkCallback(): void {
+    this.#checkOpen();
+    if (this.#isCommitting) throw endedError();
   }
 
   #checkOpen(): void {
-    if (this.#ended !== null) throw this.#ended;
+    if (this.#ended !== null) throw this.#ended();
     if (this.conflict !== null) throw this.conflict;
-    if (this.#isCommitting) throw endedError();
   }
 }
 
-/** When a call has no answer, asks the shard whether it was done. */
-async function confirmed(
-  call: Promise<void>,
-  areDone: () => Promise<readonly boolean[]>,
-): Promise<void> {
-  try {
-    await call;
-  } catch (error) {
-    if (isRefused(error)) throw error;
-    // The shard may have deleted the record of an ended transaction, so only a yes is certain.
-    const [isDone = false] = await areDone().catch(() => []);
-    if (!isDone) throw outcomeUnknown(error);
-  }
+function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array[]> {
+  return new Map(shards.map((shard) => [shard, []]));
 }
 
-function outcomeUnknown(cause: unknown): ThemisError {
-  const message =
-    'The connection was lost before the commit was answered; all of the transaction is written, ' +
-    'or nothing. Read before you write again.';
-  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, cause);
+function writtenKeys(operations: readonly TransactionOperation[]): Reads {
+  return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
+}
+
+function changed(): ThemisError {
+  const message = 'A concurrent write conflicted; the transaction has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }

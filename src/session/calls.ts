@@ -118,12 +118,27 @@ export const methods = {
   slotChanges: 98,
   clearSlots: 99,
 
+  /** Transactions whose reads the leaders track, and steps that a node coordinates. */
+  trackReads: 120,
+  checkTracked: 121,
+  prepareTracked: 122,
+  takeTurn: 123,
+  leaveTurn: 124,
+  commit: 125,
+  openCut: 126,
+  readCut: 127,
+  cursorInCut: 128,
+  cutPlaces: 129,
+
   /** Watches. */
   nextChanges: 140,
   wakeChanges: 141,
   history: 142,
   origin: 143,
 } as const;
+
+/** The shards of a `commit` come first, so that a relay can check them. */
+export const committedShards = listOf(varint);
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
 const reverseFlag = 1 << bounds.length;

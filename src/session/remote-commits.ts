@@ -1,5 +1,5 @@
 /** Commits over several shards, of which one is behind a connection: both ends. */
-import { isThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
 import {
   type Answered,
   allOf,
@@ -14,6 +14,7 @@ import {
   json,
   listOf,
   nothing,
+  orNull,
   remoteCalls,
   servedCalls,
   text,
@@ -23,9 +24,12 @@ import {
 import {
   type CommandOperation,
   type CommitRequest,
+  keyName,
   keySpan,
   type PartEnd,
+  type Reads,
   type ShardCommits,
+  type TrackRequest,
   type ValueRead,
   type VersionedReads,
   votingAnswer,
@@ -33,10 +37,34 @@ import {
 } from '../transaction/index.js';
 import { methods, readOperations, readValues, writeOperations, writeValues } from './calls.js';
 
-const reads: Codec<VersionedReads> = fields({
+const untrackedFields = {
   keys: listOf(fields({ key: bytes, version: varint })),
   ranges: listOf(fields({ span: keySpan, version: varint })),
+};
+const point = { ballot: varint, version: varint };
+const names = { keys: listOf(keyName), spans: listOf(keySpan) };
+const reads: Codec<VersionedReads> = fields({
+  ...untrackedFields,
+  tracked: orNull(fields({ ...point, ...names })),
 });
+const turnKeys: Codec<Reads> = fields({
+  ...names,
+  keys: { write: (body, keys) => names.keys.write(body, [...keys]), read: names.keys.read },
+});
+
+/** A field that version 0.1 does not have. */
+const absent: Codec<null> = { write: () => undefined, read: () => null };
+const untracked = fields<VersionedReads>({ ...untrackedFields, tracked: absent });
+
+/** It becomes part of a key. */
+export const transactionName: Codec<string> = {
+  write: text.write,
+  read: (body) => {
+    const name = body.text();
+    if (/^[\w-]{0,64}$/.test(name)) return name;
+    throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The name of the transaction is malformed.');
+  },
+};
 
 const operations: Codec<readonly CommandOperation[]> = {
   write: writeOperations,
@@ -50,36 +78,62 @@ const operations: Codec<readonly CommandOperation[]> = {
   },
 };
 
-const request: Codec<CommitRequest> = fields({ home: varintOrNull, reads, operations });
+export const partFields = { reads, operations, ticket: varintOrNull };
+const request: Codec<CommitRequest> = fields({ home: varintOrNull, ...partFields });
+const untrackedRequest = fields<CommitRequest>({
+  home: varintOrNull,
+  reads: untracked,
+  operations,
+  ticket: absent,
+});
 
-/** The answer omits the keys, which the caller has. */
-const valuesRead = {
-  write: (body: BodyWriter, read: readonly ValueRead[]): void => {
-    for (const { version, expiresMs = 0 } of read) {
-      body.varint(version);
-      body.varint(expiresMs);
-    }
-    const values = read.map(({ value }) => value);
-    writeValues(body, values);
-  },
-  read: (body: BodyReader, [keys]: readonly [readonly Uint8Array[]]): ValueRead[] => {
-    const entries = keys.map((key) => {
-      const version = body.varint();
-      const expiresMs = body.varint();
-      return { key, version, expiresMs: expiresMs === 0 ? undefined : expiresMs };
-    });
-    const values = readValues(body, keys.length);
-    return entries.map((entry, at) => ({ ...entry, value: values[at] }));
-  },
-};
+function writeRead(body: BodyWriter, read: readonly ValueRead[]): void {
+  for (const { version, expiresMs } of read) {
+    body.varint(version);
+    body.varint(expiresMs);
+  }
+  const values = read.map(({ value }) => value);
+  writeValues(body, values);
+}
+
+function readRead(body: BodyReader, keys: readonly Uint8Array[]): ValueRead[] {
+  const entries = keys.map(() => ({ version: body.varint(), expiresMs: body.varint() }));
+  const values = readValues(body, keys.length);
+  return entries.map((entry, at) => ({ ...entry, value: values[at] }));
+}
+
+const trackRequest: Codec<TrackRequest> = fields({
+  keys: listOf(bytes),
+  span: orNull(keySpan),
+  withVersions: flag,
+  keepMs: varint,
+});
+const trackedHead = fields({ point: orNull(fields(point)), since: varint });
 
 const end: Codec<PartEnd> = fields({ transaction: text, isCommitted: flag });
 const shards = listOf(varint);
 
 const calls: CallTable<ShardCommits> = {
-  read: { method: methods.readForCommit, takes: [listOf(bytes)], gives: valuesRead },
-  checkReads: { method: methods.checkReads, takes: [reads], gives: nothing },
-  prepare: { method: methods.prepareCommit, takes: [text, request], gives: nothing },
+  track: {
+    method: methods.trackReads,
+    takes: [trackRequest],
+    gives: {
+      write: (body, read) => {
+        trackedHead.write(body, read);
+        writeRead(body, read.values);
+      },
+      read: (body, [{ keys }]) => ({ ...trackedHead.read(body), values: readRead(body, keys) }),
+    },
+  },
+  read: {
+    method: methods.readForCommit,
+    takes: [listOf(bytes)],
+    gives: { write: writeRead, read: (body, [keys]) => readRead(body, keys) },
+  },
+  takeTurn: { method: methods.takeTurn, takes: [turnKeys], gives: varintOrNull },
+  leaveTurn: { method: methods.leaveTurn, takes: [varint], gives: nothing },
+  checkReads: { method: methods.checkTracked, takes: [reads], gives: nothing },
+  prepare: { method: methods.prepareTracked, takes: [transactionName, request], gives: nothing },
   decide: { method: methods.decideCommit, takes: [text, shards], gives: nothing, isWrite: true },
   stage: {
     method: methods.stageCommit,
@@ -96,8 +150,16 @@ const calls: CallTable<ShardCommits> = {
   resolve: { method: methods.resolveCommit, takes: [text], gives: json() },
 };
 
-/** The same for one transaction: nodes of version 0.1 have no other calls. */
-const singleCalls: CallTable<Pick<ShardCommits, 'areCommitted' | 'areStaged' | 'finishAll'>> = {
+type FirstCall = 'areCommitted' | 'areStaged' | 'finishAll' | 'checkReads' | 'prepare';
+
+/** Calls that every node has: for one transaction at a time, and for reads that are not tracked. */
+const firstCalls: CallTable<Pick<ShardCommits, FirstCall>> = {
+  checkReads: { method: methods.checkReads, takes: [untracked], gives: nothing },
+  prepare: {
+    method: methods.prepareCommit,
+    takes: [transactionName, untrackedRequest],
+    gives: nothing,
+  },
   areCommitted: { method: methods.isCommitted, takes: [allOf(text)], gives: allOf(flag) },
   areStaged: { method: methods.isStaged, takes: [allOf(text)], gives: allOf(flag) },
   finishAll: { method: methods.finishCommit, takes: [allOf(end)], gives: nothing },
@@ -106,9 +168,23 @@ const singleCalls: CallTable<Pick<ShardCommits, 'areCommitted' | 'areStaged' | '
 export function remoteCommits(answered: Answered, group: number): ShardCommits {
   const begin = (body: BodyWriter): void => body.varint(group);
   const shard = remoteCalls(calls, answered, begin);
-  const single = remoteCalls(singleCalls, answered, begin);
+  const single = remoteCalls(firstCalls, answered, begin);
   return {
     ...shard,
+    track: (wanted) => {
+      return orIfUnknown(shard.track(wanted), async () => {
+        return { point: null, since: 0, values: await shard.read(wanted.keys) };
+      });
+    },
+    takeTurn: (keys) => orIfUnknown(shard.takeTurn(keys), async () => null),
+    checkReads: (read) => {
+      if (read.tracked === null) return single.checkReads(read);
+      return orIfUnknown(shard.checkReads(read), otherLeader);
+    },
+    prepare: (name, part) => {
+      if (part.reads.tracked === null && part.ticket === null) return single.prepare(name, part);
+      return orIfUnknown(shard.prepare(name, part), otherLeader);
+    },
     areCommitted: async (transactions) => {
       return (await inOneCall(transactions, shard.areCommitted, single.areCommitted)).flat();
     },
@@ -123,7 +199,21 @@ export function remoteCommits(answered: Answered, group: number): ShardCommits {
 
 export function commitHandlers(commitsAt: (group: number) => ShardCommits): Handlers {
   const commitsOf = (body: BodyReader): ShardCommits => commitsAt(body.varint());
-  return { ...servedCalls(calls, commitsOf), ...servedCalls(singleCalls, commitsOf) };
+  return { ...servedCalls(calls, commitsOf), ...servedCalls(firstCalls, commitsOf) };
+}
+
+function orIfUnknown<T>(call: Promise<T>, instead: () => Promise<T>): Promise<T> {
+  return call.catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    return instead();
+  });
+}
+
+/** A node that does not track reads is not the leader that has tracked these. */
+function otherLeader(): never {
+  const message =
+    'The shard has another leader than at the reads; the transaction has to run again.';
+  throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }
 
 async function inOneCall<One, T>(

@@ -5,7 +5,6 @@ import {
   type PausedShard,
   type ReadPoint,
   RemoteTransactions,
-  type ShardTransactions,
   type StoreSpace,
   type ValueStat,
 } from '../shard/index.js';
@@ -30,14 +29,8 @@ export class RemoteReads implements ServedShard {
     this.#caller = caller;
     this.#group = group;
     this.space = remoteSpace(caller, group);
-    const transactions: ShardTransactions = {
-      begin: (budget, protocol) => new SessionTransaction(caller, group, budget, protocol),
-      failureOf: (error) => error,
-    };
     this.transactions = new RemoteTransactions({
-      shardOf: () => group,
-      shardOfRange: () => group,
-      open: async () => ({ transactions, isLost: () => false }),
+      begin: (budget, protocol) => new SessionTransaction(caller, group, budget, protocol),
     });
   }
 
@@ -96,10 +89,12 @@ export class RemoteReads implements ServedShard {
   }
 
   /** See ShardService; only shards of clusters pause. */
-  async pause(): Promise<PausedShard> {
+  async pause(limitMs: number): Promise<PausedShard> {
     const caller = this.#caller;
     const number = caller.newResource();
-    this.#begin(methods.pause).varint(number);
+    const body = this.#begin(methods.pause);
+    body.varint(number);
+    body.varint(limitMs);
     const answered = await caller.read((answer) => {
       return { version: answer?.varint() ?? 0, hasTransactions: answer?.u8() === 1 };
     });

@@ -3,12 +3,12 @@ import { assert, isThemisError, ThemisError } from '../base/index.js';
 import type { Answered, Caller } from '../frames/index.js';
 import type {
   ChangeFeed,
+  NodeCoordinator,
   PausedShard,
   ReadPoint,
   ScanPoint,
   SessionWrite,
   ShardService,
-  ShardTransactions,
   SlotMoves,
   StoreSpace,
   ValueService,
@@ -17,11 +17,11 @@ import type {
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import type { ShardCommits, TransactionShard } from '../transaction/index.js';
 import { methods, writeNames, writeOperations } from './calls.js';
+import { remoteCoordinator } from './coordinator-calls.js';
 import { remoteCommits } from './remote-commits.js';
 import type { RemoteNode } from './remote-node.js';
 import { RemoteReads } from './remote-reads.js';
 import { RemoteValues } from './remote-values.js';
-import { SessionTransaction } from './session-transaction.js';
 import { remoteMoves, remoteShardCalls, type ShardCalls } from './shard-calls.js';
 import { noSyncReads } from './sync-reads.js';
 
@@ -39,7 +39,7 @@ export class RemoteShard implements ShardService {
   readonly values: ValueService;
   readonly commits: ShardCommits;
   readonly moves: SlotMoves;
-  readonly transactions: ShardTransactions;
+  readonly coordinator: NodeCoordinator;
   readonly attachSession: ShardCalls['attachSession'];
   readonly mark: ShardCalls['mark'];
   readonly confirm: ShardCalls['confirm'];
@@ -56,10 +56,7 @@ export class RemoteShard implements ShardService {
     this.values = new RemoteValues(answered);
     this.commits = remoteCommits(answered, group);
     this.moves = remoteMoves(answered, group);
-    this.transactions = {
-      begin: (budget, protocol) => new SessionTransaction(node.caller(), group, budget, protocol),
-      failureOf: (error) => this.#failureOf(error),
-    };
+    this.coordinator = remoteCoordinator(() => node.caller(), answered);
     const calls = remoteShardCalls(answered, group);
     this.attachSession = calls.attachSession;
     this.mark = calls.mark;
@@ -130,10 +127,10 @@ export class RemoteShard implements ShardService {
     this.#removeHolder(version, reads);
   }
 
-  pause(): Promise<PausedShard> {
+  pause(limitMs: number): Promise<PausedShard> {
     return this.#answered(async () => {
       const reads = this.#reads();
-      const paused = await reads.pause();
+      const paused = await reads.pause(limitMs);
       const { version } = paused;
       this.#addHolder(version, reads);
       const resume = () => this.#answered(() => paused.resume());

@@ -86,7 +86,7 @@ export class ServedCalls {
       const number = body.varint();
       return this.readAt(body, async (at, held) => {
         const cursor = shard.iterate(readRange(body), at);
-        this.#addCursor(number, cursor, this.holder('iterator', held));
+        this.addCursor(number, cursor, this.holder('iterator', held));
       });
     },
     [methods.nextEntries]: (body) => {
@@ -129,7 +129,7 @@ export class ServedCalls {
       const attempt = this.#attempt(body);
       const number = body.varint();
       const range = readRange(body);
-      this.#addCursor(number, (await attempt).iterate(range), this.holder('transaction'));
+      this.addCursor(number, (await attempt).iterate(range), this.holder('transaction'));
     },
     [methods.endAttempt]: async (body) => {
       const transaction = this.resources.get(body.varint(), ServedTransaction);
@@ -196,7 +196,7 @@ export class ServedCalls {
     };
   }
 
-  #addCursor(number: number, cursor: StoreCursor, holder: LeaseHolder): void {
+  addCursor(number: number, cursor: StoreCursor, holder: LeaseHolder): void {
     this.resources.add(number, new ServedCursor(new LeasedCursor(cursor, this.leases, holder)));
   }
 

@@ -4,14 +4,16 @@ import { limits } from '../config/index.js';
 import { Answerer, type Handlers, jsonBody } from '../frames/index.js';
 import { type FramePort, memoryFramePorts, packageVersion, type Timers } from '../io/index.js';
 import type {
+  NodeCoordinator,
   NodeReport,
   ServedFragments,
   ShardService,
   SnapshotLeases,
   ValueService,
 } from '../shard/index.js';
-import { TransactionRunner, type TransactionShards } from '../transaction/index.js';
+import { localAttempts, TransactionRunner, type TransactionShards } from '../transaction/index.js';
 import { methods, readNames, readOperations } from './calls.js';
+import { coordinatorHandlers } from './coordinator-calls.js';
 import { fragmentHandlers } from './fragment-calls.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { commitHandlers } from './remote-commits.js';
@@ -35,6 +37,8 @@ export interface ServedNodeDeps {
   readonly serviceOf: (group: number) => ShardService | undefined;
   /** Throws THEMIS_UNAVAILABLE while the node does not take part. */
   readonly engine: () => ServedEngine;
+  /** Throws like `engine`. */
+  readonly coordinator: () => NodeCoordinator;
   readonly report: () => NodeReport;
   /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for a non-member. */
   readonly openPeer: (node: number) => FramePort;
@@ -86,6 +90,7 @@ export class ServedNode {
       ...calls.handlers,
       ...this.#handlersOf(servedAt, guard),
       ...pauseHandlers((group) => servedAt(group).service, calls),
+      ...coordinatorHandlers(this.#deps.coordinator, calls, (shard) => check.useShard(shard)),
       ...chunkHandlers(calls),
       ...clusterValueHandlers(() => engine().largeValues.values, calls),
       ...fragmentHandlers(() => engine().largeValues.fragments),
@@ -182,7 +187,8 @@ export class ServedNode {
     const known = this.#shards.get(group);
     if (known?.service === service) return known;
     const { timers, hold } = this.#deps;
-    const transactions = new TransactionRunner({ timers, hold, shards: onlyShard(service) });
+    const attempts = localAttempts(onlyShard(service));
+    const transactions = new TransactionRunner({ timers, hold, attempts });
     const served = { service, shard: servedShard(service, transactions), transactions };
     this.#shards.set(group, served);
     return served;

@@ -1,4 +1,5 @@
-/** Pauses of shards for a caller that takes a version of several: see router/moment.ts. */
+/** Pauses of shards for a caller that takes a version of several: see router/paused-shards.ts. */
+import { limits } from '../config/index.js';
 import { bodyOf, type Handlers, type Resource } from '../frames/index.js';
 import type { PausedShard, ShardService } from '../shard/index.js';
 import { methods } from './calls.js';
@@ -22,7 +23,8 @@ export function pauseHandlers(
     [methods.pause]: async (body) => {
       const service = serviceOf(body.varint());
       const number = body.varint();
-      const paused = await service.pause();
+      // Callers of version 0.1 name no limit.
+      const paused = await service.pause(body.left > 0 ? body.varint() : limits.shardPauseMs);
       const close = calls.lend(paused.version, () => paused.close());
       calls.keep(number, new ServedPause(paused, close));
       return bodyOf((answer) => {

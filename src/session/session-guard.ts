@@ -2,7 +2,7 @@
 import { ThemisError } from '../base/index.js';
 import type { BodyReader } from '../frames/index.js';
 import { groupOf } from '../metadata/index.js';
-import { methods } from './calls.js';
+import { committedShards, methods } from './calls.js';
 
 export interface SessionGuard {
   /** The caller's name, for messages. */
@@ -31,6 +31,10 @@ const changes: ReadonlySet<number> = new Set([
   methods.isCommitted,
   methods.finishCommit,
   methods.prepareCommit,
+  methods.prepareTracked,
+  methods.takeTurn,
+  methods.leaveTurn,
+  methods.commit,
   methods.decideCommit,
   methods.forgetCommit,
   methods.resolveCommit,
@@ -80,7 +84,9 @@ export class CallCheck {
       throw new ThemisError('THEMIS_PERMISSION_DENIED', message);
     }
     this.begin(method);
-    if (changes.has(method)) this.useShard(body.varint());
+    if (method === methods.commit)
+      for (const shard of committedShards.read(body)) this.useShard(shard);
+    else if (changes.has(method)) this.useShard(body.varint());
   }
 
   /** The call that was begun last goes to this shard. */

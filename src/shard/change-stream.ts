@@ -8,6 +8,7 @@
 import { ThemisError, Waiters } from '../base/index.js';
 import { generationOf, groupOf } from '../metadata/index.js';
 import type { KeyRange } from '../state/index.js';
+import { nameOf } from '../transaction/index.js';
 import type { ChangeHub } from './change-hub.js';
 import { type RawChange, Subscription } from './subscription.js';
 import { positionInvalid, positionOf, type Versions } from './watch-position.js';
@@ -61,6 +62,8 @@ export class ChangeStream {
   #given: Versions | null = null;
   #legs: StreamLeg[] = [];
   #turn = 0;
+  /** Keys whose next change is left out, because the snapshot of the start has it. */
+  readonly #shown = new Set<string>();
   #state: StreamState = { kind: 'reading', mapVersion: null };
   #isClosed = false;
   #resume: (() => void) | null = null;
@@ -74,7 +77,11 @@ export class ChangeStream {
     if (start.kind === 'position') {
       this.#given = start.versions;
       this.#state = { kind: 'unchecked', versions: start.versions };
-    } else this.#begin(deps.logs.start(deps.range, start.snapshot, this.#isWanted));
+      return;
+    }
+    const { logs, range } = deps;
+    const shown = (key: Uint8Array): void => void this.#shown.add(nameOf(key));
+    this.#begin(logs.start({ range, snapshot: start.snapshot, isWanted: this.#isWanted, shown }));
   }
 
   /** Follows the last commit that `next` returned; undefined until the start is known. */
@@ -232,13 +239,23 @@ export class ChangeStream {
     const legs = this.#legs;
     for (let left = legs.length; left > 0; left--) {
       this.#turn = (this.#turn + 1) % legs.length;
-      const commit = legs[this.#turn]?.subscription.take();
+      const commit = this.#takeFrom(legs[this.#turn]?.subscription);
       if (commit !== undefined) return { ...commit, position: this.#position() };
     }
     for (const { subscription } of legs) {
       if (subscription.failure !== null) throw subscription.failure.error;
     }
     return null;
+  }
+
+  #takeFrom(subscription: Subscription | undefined): Omit<RawCommit, 'position'> | undefined {
+    for (;;) {
+      const commit = subscription?.take();
+      if (commit === undefined || this.#shown.size === 0) return commit;
+      const changes = commit.changes.filter(({ key }) => !this.#shown.has(nameOf(key)));
+      for (const { key } of commit.changes) this.#shown.delete(nameOf(key));
+      if (changes.length > 0) return { ...commit, changes };
+    }
   }
 
   async #wait(state: StreamState): Promise<void> {

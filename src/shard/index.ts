@@ -22,6 +22,7 @@ export {
   type LoggedChange,
 } from './change-page.js';
 export type { ChangeStream, RawCommit } from './change-stream.js';
+export type { Cut, CutPlace, NodeCoordinator, TransactionCommit } from './coordinator.js';
 export { foreignCause } from './foreign-cause.js';
 export type {
   FragmentNode,
@@ -34,7 +35,6 @@ export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
 export type { NodeReport } from './node-report.js';
 export { notLeader } from './not-leader.js';
-export type { TransactionPlace } from './open-transaction.js';
 export { orInline } from './or-inline.js';
 export type { OpenStore, PublicStore, StoreUse } from './public-store.js';
 export { RemoteTransactions } from './remote-transactions.js';
@@ -93,7 +93,13 @@ export type { ValueChunks, ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
 export { WaitingWrites } from './waiting-writes.js';
 export { positionInvalid, shardSplit, type Versions, versionsOf } from './watch-position.js';
-export { logsOfOne, type StartVersions, throughOutages, type WatchedLogs } from './watched-logs.js';
+export {
+  logsOfOne,
+  type StartVersions,
+  throughOutages,
+  type WatchedLogs,
+  type WatchStart,
+} from './watched-logs.js';
 export { type StoreWatches, Watches, type WatchSince } from './watches.js';
 export {
   checkedBytes,

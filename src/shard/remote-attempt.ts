@@ -52,7 +52,6 @@ export class RemoteAttempt implements Attempt {
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     this.#checkCallback();
-    this.#transaction.bind(keys);
     const values = keys.map((key) => this.#writes.get(nameOf(key)));
     const missing = keys.filter((_, at) => values[at] === undefined);
     if (missing.length === 0) return values.map((value) => value ?? undefined);
@@ -69,7 +68,6 @@ export class RemoteAttempt implements Attempt {
 
   async versionOf(key: Uint8Array): Promise<number> {
     this.#checkCallback();
-    this.#transaction.bind([key]);
     return this.#call((leader) => leader.versionOf(this.#number, key));
   }
 
@@ -81,7 +79,6 @@ export class RemoteAttempt implements Attempt {
 
   iterate(range: KeyRange): StoreCursor {
     this.#checkCallback();
-    this.#transaction.bindRange(range);
     return new TransactionCursor({
       checkOpen: () => this.#checkCallback(),
       open: () => this.#read(() => this.#openCursor(range)),
@@ -96,13 +93,11 @@ export class RemoteAttempt implements Attempt {
 
   write(operations: readonly TransactionOperation[]): void {
     this.#checkCallback();
-    this.#transaction.bind(operations.map(({ key }) => key));
     for (const operation of operations) this.#writes.add(operation);
   }
 
   async commit(operations: readonly TransactionOperation[]): Promise<void> {
     this.#checkOpen();
-    this.#transaction.bind(operations.map(({ key }) => key));
     this.isSettled = true;
     if (await this.#transaction.commit(this.#number, operations)) return;
     const message = 'A concurrent write conflicted; the transaction has to run again.';

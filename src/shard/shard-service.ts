@@ -11,8 +11,8 @@ import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
 import type { ShardCommits, TransactionShard } from '../transaction/index.js';
 import type { ChangeFeed } from './change-feed.js';
 import type { ChangePage } from './change-page.js';
+import type { NodeCoordinator } from './coordinator.js';
 import type { RepairPlace, RepairStep, RepairStepReport } from './repair-step.js';
-import type { ShardTransactions } from './shard-transactions.js';
 import type { ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { ValueService } from './value-service.js';
@@ -67,8 +67,8 @@ export interface PausedShard {
   /** Whether transactions over several shards were committing there. */
   readonly hasTransactions: boolean;
   /**
-   * Ends the pause. Rejects with THEMIS_NOT_LEADER or THEMIS_UNAVAILABLE unless it has lasted, at
-   * the leader, until this call.
+   * Ends the pause, and resolves when the version is committed. Rejects with THEMIS_NOT_LEADER or
+   * THEMIS_UNAVAILABLE unless the pause has lasted, at the leader, until this call.
    */
   resume(): Promise<void>;
   /** Ends the pause, and releases the version. */
@@ -134,10 +134,10 @@ export interface ShardService {
   hold(): number | Promise<number>;
   release(version: number): void;
   /**
-   * Holds the newest version, and pauses: `limits.shardPauseMs` at most. Versions of shards that
-   * paused at the same time are those of one moment.
+   * Holds the newest version, and pauses for `limitMs` at most. Versions of shards that paused at
+   * the same time are those of one moment. With `range`, transactions elsewhere need not count.
    */
-  pause(): Promise<PausedShard>;
+  pause(limitMs: number, range?: KeyRange): Promise<PausedShard>;
   /** A version that includes all earlier calls and no later ones. */
   mark(): Promise<number>;
   /**
@@ -162,8 +162,8 @@ export interface ShardService {
   readonly commits: ShardCommits;
   /** For calls of any generation. */
   readonly moves: SlotMoves;
-  /** Null within a process, where callers use `transactionShard`. */
-  readonly transactions: ShardTransactions | null;
+  /** The node as a coordinator; null within a process. */
+  readonly coordinator: NodeCoordinator | null;
   /** The shard as transactions read and write it; only within a process. */
   transactionShard(): TransactionShard;
 }

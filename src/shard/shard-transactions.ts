@@ -25,6 +25,4 @@ export interface LeaderTransaction {
 
 export interface ShardTransactions {
   begin(budget: TransactionBudget, protocol: ProtocolName): LeaderTransaction;
-  /** Turns the error of a lost connection into THEMIS_UNAVAILABLE. */
-  failureOf(error: unknown): unknown;
 }

@@ -157,6 +157,17 @@ export class ValueWriter {
     return written;
   }
 
+  /** Holds back later writes of these keys until the returned function is called. */
+  holdWrites(keys: KeyRange | readonly Uint8Array[]): () => void {
+    const leave = this.#waiting.enter(0);
+    const order = this.#order;
+    const end = 'length' in keys ? order.enter(keys, order.before(keys)) : order.enterRange(keys);
+    return () => {
+      end();
+      leave();
+    };
+  }
+
   /**
    * Clears a range. `clearLogged` is called when the earlier writes in the range are proposed, and
    * later ones wait until it calls `marked`. Earlier streams are replaced by deletes.

@@ -23,11 +23,17 @@ export interface WatchedLogs {
   feedOf(shard: number): Promise<ChangeFeed>;
   /** A version with all writes that were acknowledged before the call. */
   newestOf(shard: number): Promise<number>;
-  /**
-   * The versions of a snapshot, or else versions before all writes that are called later. Retries
-   * while `isWanted`.
-   */
-  start(range: KeyRange, snapshot: number | undefined, isWanted: () => boolean): StartVersions;
+  /** The versions of a snapshot, or else versions before all writes that are called later. */
+  start(start: WatchStart): StartVersions;
+}
+
+export interface WatchStart {
+  readonly range: KeyRange;
+  readonly snapshot: number | undefined;
+  /** It retries while this holds. */
+  readonly isWanted: () => boolean;
+  /** Called first for each key whose next change the snapshot shows already: see CutPlace. */
+  readonly shown: (key: Uint8Array) => void;
 }
 
 export type StartVersions = Versions | Promise<Versions>;
@@ -48,7 +54,7 @@ export function logsOfOne({ feed, versionAt, ...others }: OneLog): WatchedLogs {
     originOf: async () => null,
     feedOf: feed,
     newestOf: async () => versionAt(),
-    start: (_, snapshot) => {
+    start: ({ snapshot }) => {
       const version = versionAt(snapshot);
       return typeof version === 'number' ? versionsOf(version) : version.then(versionsOf);
     },

@@ -69,7 +69,7 @@ async function tryToDelete(
     };
     const operations = old.map((key) => ({ type: 'del', key }) as const);
     // Bypasses the ValueWriter, which would queue it after writes called later than the clear.
-    if (old.length > 0) await committer.writeChecked(operations, { check, place: null });
+    if (old.length > 0) await committer.writeChecked(operations, { check });
     return old.length;
   } catch (error) {
     if (isUnchanged) throw error;

@@ -1,13 +1,16 @@
 /**
  * The write path: encodes an atomic batch into the shared ring, proposes it, and acknowledges it
- * when it is committed. Writers that find no room wait in a WriterQueue.
+ * when it is committed. Writers that find no room wait in a WriterQueue, and those of locked keys
+ * in ParkedWrites.
  *
- * Invariants: each write settles exactly once; only committed writes are acknowledged; writes take
- * effect in call order; a failed log rejects every unsettled write.
+ * Invariants: each write settles exactly once; only committed writes are acknowledged; writes of a
+ * key take effect in call order, and so do those of a session; a failed log rejects every
+ * unsettled write.
  */
 import { assert, isThemisError, messageOf, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ReplicatedLog, WriteNumber } from '../consensus/index.js';
+import type { Timers } from '../io/index.js';
 import {
   checkedBytes,
   checkKey,
@@ -33,11 +36,16 @@ import {
   type Reader,
   RecentWrites,
   type WriteCheck,
-  type WritePlace,
   writeCommandOperation,
 } from '../transaction/index.js';
 import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
-import { type OperationsAt, type Waiting, type WaitingWrite, WriterQueue } from './writer-queue.js';
+import { ParkedWrites, sessionHeldUp } from './parked-writes.js';
+import {
+  type NewWrite,
+  type OperationsAt,
+  type WaitingWrite,
+  WriterQueue,
+} from './writer-queue.js';
 
 interface CommitWaiter {
   readonly index: number;
@@ -48,10 +56,13 @@ interface CommitWaiter {
 export interface CommitterOptions {
   readonly log: ReplicatedLog;
   readonly pending: PendingIndex;
+  readonly timers: Timers;
   /** Longest command that fits this log, in bytes. */
   readonly commandBytesMax: number;
   /** Called with errors that reject a write asynchronously, not with those that a call throws. */
   readonly rejected: (error: unknown) => void;
+  /** Called when the waiting writes of a session are refused, because one has a locked key. */
+  readonly sessionRefused?: (session: number) => void;
   /** Called with the expiry time of each proposed value that has one. */
   readonly expiring: (expiresMs: number) => void;
   /** Memory of writers that may wait for room. Default limits.writersWaitingBytesMax. */
@@ -65,13 +76,21 @@ export class Committer {
   readonly #rejected: (error: unknown) => void;
   readonly #expiring: (expiresMs: number) => void;
   readonly #open: OpenProposals;
-  readonly #waiting: WriterQueue;
+  /** Writes that take or release locks: others may wait for them, so they get room first. */
+  readonly #ahead = new WriterQueue();
+  readonly #waiting = new WriterQueue();
+  readonly #parked: ParkedWrites;
+  /** Memory of all writers that wait. */
+  #waitingBytes = 0;
+  readonly #waitingBytesMax: number;
+  readonly #onProposed = new Waiters();
+  /** Waiting writes are being moved; that releases claims, which calls `roomFreed`. */
+  #isMoving = false;
   #onCommitted: CommitWaiter[] = [];
   readonly #onAnswered = new Waiters();
   #ended: ThemisError | null = null;
   /** Keys of the commands that were proposed here, while a transaction is open. */
   readonly recentWrites = new RecentWrites();
-  /** A write of a locked key waits, and so do all later writes. */
   readonly locks = new KeyLocks();
 
   constructor(options: CommitterOptions) {
@@ -80,8 +99,15 @@ export class Committer {
     this.#commandBytesMax = options.commandBytesMax;
     this.#rejected = options.rejected;
     this.#expiring = options.expiring;
-    const { waitingBytesMax = limits.writersWaitingBytesMax } = options;
-    this.#waiting = new WriterQueue(waitingBytesMax, () => this.roomFreed());
+    this.#waitingBytesMax = options.waitingBytesMax ?? limits.writersWaitingBytesMax;
+    const overdue = (session: number): void => {
+      options.sessionRefused?.(session);
+      for (const [at, { reject }] of this.#takeWaiting(session).entries()) {
+        reject(sessionHeldUp(at === 0));
+      }
+      this.roomFreed();
+    };
+    this.#parked = new ParkedWrites({ locks: this.locks, timers: options.timers, overdue });
     this.#open = new OpenProposals(options.log.proposedIndex + 1);
     this.locks.released = () => this.roomFreed();
   }
@@ -93,12 +119,12 @@ export class Committer {
 
   /** Writers proposed or waiting for room. */
   get openWriters(): number {
-    return this.#open.size + this.#waiting.size;
+    return this.#open.size + this.#ahead.size + this.#waiting.size + this.#parked.size;
   }
 
   /** Whether a write is not proposed yet. */
   get hasWaiting(): boolean {
-    return !this.#waiting.isEmpty;
+    return this.#waitingBytes > 0;
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
@@ -125,21 +151,22 @@ export class Committer {
   /** Writes an atomic batch, with its number if it belongs to a session. */
   write(operations: readonly WriteOperation[], number?: WriteNumber): Promise<void> {
     const bytes = checkedBytes(operations, this.#commandBytesMax);
-    const offset = this.#room(sizeOf(operations, bytes), this.#areLocked(operations));
+    const isLocked = this.#parked.mustWait(operations, number?.client);
+    const offset = this.#room(sizeOf(operations, bytes), isLocked);
     if (offset < 0) return this.#waitWith(operations, bytes, number);
     const index = this.#propose(operations, bytes, offset, number);
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
   }
 
-  /** Writes an atomic batch that is built for its log index. */
+  /** Writes an atomic batch that is built for its log index, after all earlier `write`s. */
   writeAt(operationsAt: OperationsAt): Promise<void> {
     if (this.#ended !== null) throw this.#ended;
     const operations = operationsAt(this.#log.proposedIndex + 1);
     const bytes = checkedBytes(operations, this.#commandBytesMax);
     const size = sizeOf(operations, bytes);
-    const offset = this.#room(size);
+    const offset = this.#room(size, this.#parked.hasOrdered);
     if (offset < 0) {
-      return this.#waiting.add({ ...size, operations: null, operationsAt, numberOf: noNumber });
+      return this.#wait({ ...size, operations: null, operationsAt, numberOf: noNumber });
     }
     const index = this.#propose(operations, bytes, offset);
     return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
@@ -147,28 +174,25 @@ export class Committer {
 
   /** Writes an atomic batch if the check passes. The caller must not reuse the buffers. */
   writeChecked(operations: readonly WriteOperation[], options: WriteCheck): Promise<void> {
-    const { check, place, isAhead = false, number: numberOf = noNumber } = options;
+    const { check, ticket, isAhead = false, number: numberOf = noNumber } = options;
     if (this.#ended !== null) throw this.#ended;
     const bytes = checkedBytes(operations, this.#commandBytesMax);
     const size = sizeOf(operations, bytes);
-    const isReached = place !== null && this.#waiting.isReached(place);
-    if (!isReached) {
-      const offset = isAhead
-        ? this.#roomAhead(size)
-        : this.#room(size, this.#areLocked(operations));
-      if (offset >= 0) {
-        check();
-        const index = this.#propose(operations, bytes, offset, numberOf());
-        return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
-      }
+    const isLocked = !isAhead && this.#parked.mustWait(operations, undefined, ticket);
+    const isFirst = isAhead || (ticket !== undefined && !isLocked);
+    const offset = isFirst ? this.#roomAhead(size) : this.#room(size, isLocked);
+    if (offset >= 0) {
+      check();
+      const index = this.#propose(operations, bytes, offset, numberOf());
+      return new Promise((resolve, reject) => this.#open.add(index, resolve, reject));
     }
     const operationsAt = () => {
       check();
       return operations;
     };
-    const write = { ...size, operations: isAhead ? null : operations, operationsAt, numberOf };
-    if (isReached) return this.#waiting.fillPlace(write);
-    return isAhead ? this.#waiting.addAhead(write) : this.#waiting.add(write);
+    const write = { ...size, operations, operationsAt, numberOf, ticket };
+    // Never refused: committing transactions have their own bound, and others wait for their locks.
+    return isAhead ? this.#enter(this.#ahead, write) : this.#wait(write);
   }
 
   /** Whether `writeChecked` with `isAhead` would propose these operations at once. */
@@ -181,12 +205,6 @@ export class Committer {
   /** Begins a transaction at the proposed index; later writes are recorded for its validation. */
   beginTransaction(): Reader {
     return this.recentWrites.begin(this.#log.proposedIndex);
-  }
-
-  /** Reserves a place after the waiting writers; it is reached when all of them are proposed. */
-  takePlace(): WritePlace {
-    if (this.#ended !== null) throw this.#ended;
-    return this.#waiting.addPlace();
   }
 
   /** Resolves when everything up to `index` is committed. */
@@ -216,25 +234,18 @@ export class Committer {
 
   /** Resolves when no writer waits for room. */
   allProposed(): Promise<void> {
-    return this.#waiting.drained();
+    return this.#waitingBytes === 0 ? Promise.resolve() : this.#onProposed.wait();
   }
 
   /** Proposes waiting writes in order, as long as there is room. */
   roomFreed(): void {
-    const waiting = this.#waiting;
-    for (let next = waiting.first; next !== undefined; next = waiting.first) {
-      if (next.kind === 'place') {
-        next.reach();
-        return;
-      }
-      const ready = this.#reserveFor(next);
-      if (ready === -1) return;
-      waiting.shift(next);
-      if (ready === null) continue;
-      const index = this.#propose(ready.operations, next.bytes, ready.offset, next.numberOf());
-      this.#open.add(index, next.resolve, next.reject);
+    if (this.#waitingBytes === 0 || this.#isMoving) return;
+    this.#isMoving = true;
+    try {
+      this.#proposeWaiting();
+    } finally {
+      this.#isMoving = false;
     }
-    if (!waiting.isEmpty) waiting.clear();
   }
 
   /**
@@ -247,7 +258,7 @@ export class Committer {
     const open = outcomeOpen();
     for (const { reject } of this.#onCommitted.splice(0)) reject(refused);
     this.#open.rejectAll((index) => (index < firstUnproposed ? open : refused));
-    for (const { reject } of this.#waiting.clear()) reject(refused);
+    for (const { reject } of this.#takeWaiting()) reject(refused);
     this.#onAnswered.wake();
   }
 
@@ -279,34 +290,55 @@ export class Committer {
   }
 
   #refuseWaiting(error: ThemisError): void {
-    for (const writer of this.#waiting.clear()) this.#refuse(writer, error);
+    for (const writer of this.#takeWaiting()) this.#refuse(writer, error);
   }
 
-  #refuse(writer: Waiting, error: unknown): void {
+  #refuse(writer: WaitingWrite, error: unknown): void {
     writer.reject(error);
     this.#rejected(error);
   }
 
   #room(size: WriteSize, isLocked = false): number {
     if (this.#ended !== null) throw this.#ended;
-    if (!this.#waiting.isEmpty || isLocked) return -1;
+    if (!this.#waiting.isEmpty || !this.#ahead.isEmpty || isLocked) return -1;
     return this.#reserve(size);
   }
 
   /** Reserves room for a write that bypasses locks and the writers waiting for them. */
   #roomAhead(size: WriteSize): number {
-    return this.#waiting.hasAhead ? -1 : this.#reserve(size);
+    return this.#ahead.isEmpty ? this.#reserve(size) : -1;
   }
 
-  #areLocked(operations: readonly WriteOperation[]): boolean {
-    const { locks } = this;
-    return locks.areHeld && operations.some(({ key }) => !locks.isWritable(nameOf(key)));
+  #proposeWaiting(): void {
+    const [ahead, parked, waiting] = [this.#ahead, this.#parked, this.#waiting];
+    for (let next = ahead.first; next !== undefined; next = ahead.first) {
+      if (!this.#take(next)) return;
+      ahead.shift();
+    }
+    if (parked.size > 0 && !parked.offer((write) => this.#take(write))) return;
+    for (let next = waiting.first; next !== undefined; next = waiting.first) {
+      const { operations, session } = next;
+      if (operations === null && parked.hasOrdered) return;
+      if (operations !== null && parked.mustWait(operations, session)) parked.add(next);
+      else if (!this.#take(next)) return;
+      waiting.shift();
+    }
   }
 
-  /** Returns -1 without room, and null after rejecting the writer (on a full disk, for example). */
+  /** Proposes a waiting write, or rejects it (on a full disk, for example). False without room. */
+  #take(writer: WaitingWrite): boolean {
+    const ready = this.#reserveFor(writer);
+    if (ready === -1) return false;
+    this.#left(writer);
+    if (ready === null) return true;
+    const index = this.#propose(ready.operations, writer.bytes, ready.offset, writer.numberOf());
+    this.#open.add(index, writer.resolve, writer.reject);
+    return true;
+  }
+
+  /** Returns -1 without room, and null after rejecting the writer. */
   #reserveFor(writer: WaitingWrite): Ready | -1 | null {
     try {
-      if (writer.operations !== null && this.#areLocked(writer.operations)) return -1;
       const offset = this.#reserve(writer);
       if (offset < 0) return -1;
       const operations = writer.operationsAt(this.#log.proposedIndex + 1);
@@ -357,11 +389,58 @@ export class Committer {
     const own = operations.map(copyOf);
     const numberOf = number === undefined ? noNumber : () => number;
     const operationsAt = () => own;
-    return this.#waiting.add({ ...sizeOf(own, bytes), operations: own, operationsAt, numberOf });
+    const session = number?.client;
+    return this.#wait({
+      ...sizeOf(own, bytes),
+      operations: own,
+      operationsAt,
+      numberOf,
+      session,
+      isOrdered: true,
+    });
+  }
+
+  /** Throws THEMIS_OVERLOADED beyond the bound. */
+  #wait(write: NewWrite): Promise<void> {
+    if (this.#waitingBytes + memoryOf(write) > this.#waitingBytesMax) {
+      const message =
+        `${this.openWriters - this.#open.size} writes of ${this.#waitingBytes} bytes wait for ` +
+        'the disk already; await some of them before you write more.';
+      throw new ThemisError('THEMIS_OVERLOADED', message);
+    }
+    const { operations, session, ticket } = write;
+    const isLocked = operations !== null && this.#parked.mustWait(operations, session, ticket);
+    // Earlier writes in the queue may have the same keys, unless a turn holds those up.
+    const isParked = ticket !== undefined || (isLocked && this.#waiting.isEmpty);
+    return this.#enter(isParked ? this.#parked : this.#waiting, write);
+  }
+
+  #enter(place: WriterQueue | ParkedWrites, write: NewWrite): Promise<void> {
+    this.#waitingBytes += memoryOf(write);
+    return new Promise((resolve, reject) => place.add({ ...write, resolve, reject }));
+  }
+
+  #left(write: WaitingWrite): void {
+    this.#waitingBytes -= memoryOf(write);
+    if (this.#waitingBytes === 0) this.#onProposed.wake();
+  }
+
+  /** Removes the waiting writers of a session, or all of them. */
+  #takeWaiting(session?: number): WaitingWrite[] {
+    const wasMoving = this.#isMoving;
+    this.#isMoving = true;
+    const taken = [this.#ahead, this.#parked, this.#waiting].flatMap((one) => one.clear(session));
+    this.#isMoving = wasMoving;
+    for (const write of taken) this.#left(write);
+    return taken;
   }
 }
 
 const noNumber = (): undefined => undefined;
+
+function memoryOf({ bytes }: WriteSize): number {
+  return bytes + limits.writerWaitingBytes;
+}
 
 /** The operations of a waiting writer, and the room reserved for them. */
 interface Ready {

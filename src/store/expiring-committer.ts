@@ -13,7 +13,7 @@ import type { StateClient } from './backend/state-client.js';
 import { Committer, type CommitterOptions } from './committer.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
 
-export interface ExpiringCommitterDeps extends Omit<CommitterOptions, 'expiring'> {
+export interface ExpiringCommitterDeps extends Omit<CommitterOptions, 'expiring' | 'timers'> {
   readonly backend: Pick<Backend, 'expiryClock' | 'timers' | 'kernel'>;
   readonly state: Pick<StateClient, 'whenApplied'>;
   /** The applied state. */
@@ -29,6 +29,7 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
   const { backend, state, store, log } = deps;
   const committer = new Committer({
     ...deps,
+    timers: backend.timers,
     expiring: (expiresMs) => expiries.schedule(expiresMs),
   });
   const expiries: ExpirySweeper = new ExpirySweeper({
@@ -74,7 +75,7 @@ async function expire(
       if (log.ballot !== ballot || !lapsed.every(isSettled)) throw overtaken;
     };
     const operations = expiries.map((expiry) => ({ type: 'del', ...expiry }) as const);
-    await committer.writeChecked(operations, { check, place: null });
+    await committer.writeChecked(operations, { check });
     return lapsed.length + replaced.length === due.length;
   } catch (error) {
     if (error === overtaken) return false;

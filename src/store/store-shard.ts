@@ -14,14 +14,15 @@ import {
 import {
   type KeyLocks,
   keyOf,
+  LeaderTurns,
   nameOf,
   Participant,
   type Reader,
   type RecentWrites,
+  RecordedFor,
   type TransactionOperation,
   type TransactionShard,
   type WriteCheck,
-  type WritePlace,
 } from '../transaction/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
@@ -57,6 +58,8 @@ export class StoreShard implements TransactionShard {
   /** Last index of the log at the open. */
   readonly #openedIndex: number;
   readonly participant: Participant;
+  readonly turns: LeaderTurns;
+  readonly recorded: RecordedFor;
   #isOver = false;
 
   constructor(store: ReadableStore, parts: StoreShardDeps, former?: StoreShard) {
@@ -64,6 +67,15 @@ export class StoreShard implements TransactionShard {
     this.#store = store;
     this.#deps = parts;
     this.#openedIndex = former?.openedIndex ?? log.committedIndex;
+    this.turns = former?.turns ?? new LeaderTurns(committer.locks, backend.timers);
+    this.recorded =
+      former?.recorded ??
+      new RecordedFor({
+        recentWrites: committer.recentWrites,
+        begin: () => committer.beginTransaction(),
+        timers: backend.timers,
+        nowMs: () => backend.clock.monotonicMs(),
+      });
     this.participant =
       former?.participant ??
       new Participant({
@@ -89,6 +101,10 @@ export class StoreShard implements TransactionShard {
   /** Negative once the shard's slots may have changed since this object was created. */
   get ballot(): number {
     return this.#isOver ? -this.#deps.log.ballot : this.#deps.log.ballot;
+  }
+
+  get proposedVersion(): number {
+    return this.#deps.log.proposedIndex;
   }
 
   get openedIndex(): number {
@@ -178,9 +194,5 @@ export class StoreShard implements TransactionShard {
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
     return this.#deps.writer.write(operations, check);
-  }
-
-  takePlace(): WritePlace {
-    return this.#deps.committer.takePlace();
   }
 }

@@ -27,7 +27,12 @@ import {
   type StoreCursor,
   type StoredValue,
 } from '../state/index.js';
-import { TransactionRunner, type TransactionShards } from '../transaction/index.js';
+import {
+  localAttempts,
+  type TransactionAttempt,
+  TransactionRunner,
+  type TransactionShards,
+} from '../transaction/index.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
 import type { Committer } from './committer.js';
@@ -48,7 +53,7 @@ export class Store {
   /** The store as transactions read and write it. */
   transactionShard: StoreShard;
   /** Runs transactions on this store alone. */
-  readonly transactions: TransactionRunner;
+  readonly transactions: TransactionRunner<TransactionAttempt>;
   readonly sagaMeter: EngineMetrics['sagas'];
   readonly leases: SnapshotLeases;
   #failure: ThemisError | null = null;
@@ -78,7 +83,8 @@ export class Store {
       write: (_, shard, operations, check) => shard.writeChecked(operations, check),
     };
     const { conflicted } = deps.metrics.transactions.percolator;
-    this.transactions = new TransactionRunner({ ...deps.backend, shards, conflicted });
+    const attempts = localAttempts(shards);
+    this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted });
     deps.log.listener = {
       committed: (index, position) => {
         this.feed.committed(index, position);

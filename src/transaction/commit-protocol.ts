@@ -14,14 +14,15 @@ import { commitOverShards } from './coordinator/two-phase.js';
 export type Isolation = 'serializable' | 'snapshot';
 
 export interface CommitProtocol {
+  readonly name: ProtocolName;
   readonly isolation: Isolation;
   readonly commit: (commit: CrossShardCommit) => Promise<void>;
 }
 
 export const commitProtocols: Readonly<Record<ProtocolName, CommitProtocol>> = {
-  'two-phase': { isolation: 'serializable', commit: commitOverShards },
-  'three-phase': { isolation: 'serializable', commit: commitByMajority },
-  percolator: { isolation: 'snapshot', commit: commitInOneRound },
+  'two-phase': { name: 'two-phase', isolation: 'serializable', commit: commitOverShards },
+  'three-phase': { name: 'three-phase', isolation: 'serializable', commit: commitByMajority },
+  percolator: { name: 'percolator', isolation: 'snapshot', commit: commitInOneRound },
 };
 
 export const defaultProtocol = 'two-phase' satisfies ProtocolName;

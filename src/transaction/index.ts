@@ -15,6 +15,7 @@
  * import: base, config, io, telemetry, frames, state.
  */
 
+export { type AttemptDeps, type Attempts, type RunningAttempt, withWritten } from './attempts.js';
 export {
   type CommitProtocol,
   commitProtocols,
@@ -30,11 +31,13 @@ export {
 } from './common/command-operations.js';
 export type { ProtocolName } from './common/cross-shard-commit.js';
 export { type CommittingShard, isRefused } from './common/cross-shard-commit.js';
+export type { Claim } from './common/key-claims.js';
 export { KeyLocks } from './common/key-locks.js';
 export {
   isInRange,
   joined,
   type KeySpan,
+  keyName,
   keyOf,
   keySpan,
   nameOf,
@@ -53,26 +56,35 @@ export {
 } from './common/unfinished-transactions.js';
 export type { VotingAnswer, VotingMessage } from './common/voting-messages.js';
 export { votingAnswer, votingMessage } from './common/voting-wire.js';
-export type { WriteCheck, WritePlace } from './common/write-check.js';
+export type { WriteCheck } from './common/write-check.js';
+export { localAttempts } from './local-attempts.js';
+export { unwritten } from './local-part.js';
 export { MergedCursor } from './merged-cursor.js';
 export { defineConflicts } from './metrics/percolator-metrics.js';
 export { defineTransactionMetrics, type TransactionMeter } from './metrics/transaction-metrics.js';
 export { committedWrites } from './participant/committed-writes.js';
+export { LeaderTurns } from './participant/leader-turns.js';
 export type { PartEnd } from './participant/part-state.js';
 export { Participant } from './participant/participant.js';
 export type { TransactionPeer } from './participant/peer.js';
+export { RecordedFor } from './participant/recorded-for.js';
 export type {
   CommitRequest,
   RangeRead,
+  ReadsAtPoint,
   ShardCommits,
+  ShardPart,
+  TrackedPoint,
+  TrackedRead,
+  TrackRequest,
   ValueRead,
   VersionedReads,
   VersionRead,
 } from './participant/shard-commits.js';
-export { RunningCallbacks } from './running-callbacks.js';
+export { namesOf, trackedRead, whileUnchanged } from './remote-reads.js';
 export { endedError, TransactionAttempt } from './transaction-attempt.js';
 export { TransactionCursor } from './transaction-cursor.js';
-export { attemptsExhausted, TransactionRunner } from './transaction-runner.js';
+export { TransactionRunner } from './transaction-runner.js';
 export type { TransactionShard, TransactionShards } from './transaction-shard.js';
 export {
   type Attempt,

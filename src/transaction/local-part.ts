@@ -17,6 +17,8 @@ export interface LocalPartDeps {
   readonly check: (begun: ShardReads, guarded: Reads) => void;
   /** How the shard logs the commit, or a part of one. */
   readonly options: WriteCheck;
+  /** See AttemptDeps. */
+  readonly tickets: ReadonlyMap<number, number>;
 }
 
 const done = Promise.resolve();
@@ -44,7 +46,8 @@ export class LocalPart implements CommittingShard {
     this.#deps = deps;
     const writes = operations.map(({ key }) => nameOf(key));
     this.#guarded = guarded ?? { keys: writes, spans: noSpans };
-    this.keys = { writes, reads: guarded === null ? noReads : unwritten(guarded, writes) };
+    const reads = guarded === null ? noReads : unwritten(guarded, writes);
+    this.keys = { writes, reads, ticket: deps.tickets.get(begun.number) };
   }
 
   get number(): number {
@@ -53,11 +56,6 @@ export class LocalPart implements CommittingShard {
 
   get shard(): TransactionShard {
     return this.#begun.shard;
-  }
-
-  /** False while other transactions have locked one of the keys. */
-  get isFree(): boolean {
-    return this.shard.locks.mayTake(this.keys);
   }
 
   /** Resolves when the conflicting transactions have ended; null without any. */
@@ -118,7 +116,7 @@ export class LocalPart implements CommittingShard {
 }
 
 /** The reads without the written keys. */
-function unwritten({ keys, spans }: Reads, written: readonly string[]): Reads {
+export function unwritten({ keys, spans }: Reads, written: readonly string[]): Reads {
   const others = written.length > searchedMax ? new Set(written) : null;
   const read: string[] = [];
   for (const name of keys) if (!(others?.has(name) ?? written.includes(name))) read.push(name);

@@ -1,17 +1,7 @@
 /** Runs the callbacks of transactions, each with a timeout. */
 import { assert, ThemisError } from '../base/index.js';
 import type { Timers } from '../io/index.js';
-import type { Attempt } from './transactions.js';
-
-/** The runner's view of an attempt. */
-interface RunningAttempt extends Attempt {
-  /** Why the callback has to run again, or null. */
-  readonly conflict: ThemisError | null;
-  /** Rejects all further reads and writes. */
-  end(error: () => ThemisError): void;
-  /** Refuses calls made after the callback has returned, because the commit would miss them. */
-  endCallback(): void;
-}
+import type { RunningAttempt } from './attempts.js';
 
 export class RunningCallbacks {
   readonly #timers: Timers;

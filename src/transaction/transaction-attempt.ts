@@ -10,17 +10,15 @@ import { assert, groupBy, isThemisError, must, ThemisError } from '../base/index
 import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../state/index.js';
-import type { CommitProtocol } from './commit-protocol.js';
+import { type AttemptDeps, type RunningAttempt, withWritten } from './attempts.js';
 import { isRefused } from './common/cross-shard-commit.js';
-import { nameOf } from './common/key-span.js';
+import { keyOf, nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
-import type { WritePlace } from './common/write-check.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
 import { ShardReads } from './shard-reads.js';
 import { TransactionCursor } from './transaction-cursor.js';
 import type { TransactionShard, TransactionShards } from './transaction-shard.js';
-import type { Attempt } from './transactions.js';
 import { type TransactionOperation, WriteSet } from './write-set.js';
 
 /** Memory of a key or a range that was read, beside its bytes. */
@@ -35,17 +33,7 @@ type AttemptState =
   | { readonly kind: 'committing' }
   | { readonly kind: 'ended'; readonly error: () => ThemisError };
 
-export interface AttemptDeps {
-  readonly protocol: CommitProtocol;
-  /** Reserved places in the shards' write queues; without one the commit queues last. */
-  readonly places: ReadonlyMap<number, WritePlace>;
-  /** Others wait for this attempt. */
-  readonly hasTurn: boolean;
-  /** Called when the commit is proposed: others may read its writes. */
-  readonly proposed: () => void;
-}
-
-export class TransactionAttempt implements Attempt {
+export class TransactionAttempt implements RunningAttempt {
   readonly #shards: TransactionShards;
   readonly #deps: AttemptDeps;
   #readBytes = 0;
@@ -62,10 +50,14 @@ export class TransactionAttempt implements Attempt {
   #beginning: Map<number, Promise<ShardReads>> | null = null;
   /** Shards that were touched, each as it was then. */
   readonly #begun: ShardReads[] = [];
+  /** Those of `commit`. */
+  #committed: readonly TransactionOperation[] = [];
 
   constructor(shards: TransactionShards, options: AttemptDeps) {
     this.#shards = shards;
     this.#deps = options;
+    // Otherwise a shard that is named late finds the earlier reads changed in every attempt.
+    if (!this.#isSerializable) for (const shard of options.shardsBefore) this.#beginEarly(shard);
   }
 
   get isOpen(): boolean {
@@ -82,11 +74,12 @@ export class TransactionAttempt implements Attempt {
     return this.#unlocked;
   }
 
-  /** Keys that were read or written; one that was both may be there twice. */
-  get keys(): string[] {
-    const keys = [...this.#writes.names()];
-    for (const reads of this.#begun) for (const name of reads.keys) keys.push(name);
-    return keys;
+  touched(): Map<number, Reads> {
+    const names = [...this.#writes.names(), ...this.#committed.map(({ key }) => nameOf(key))];
+    return withWritten(
+      this.#begun,
+      groupBy(names, (name) => this.#shards.shardOf(keyOf(name))),
+    );
   }
 
   get operations(): TransactionOperation[] {
@@ -191,6 +184,7 @@ export class TransactionAttempt implements Attempt {
    */
   commit(operations: readonly TransactionOperation[]): Promise<void> {
     this.#checkOpen();
+    this.#committed = operations;
     return this.#shards.several === undefined && operations.length > 0
       ? this.#commitWithin(onlyShard, operations)
       : this.#commitOverAll(operations);
@@ -206,32 +200,12 @@ export class TransactionAttempt implements Attempt {
     const readElsewhere = readOnly.filter(({ isEmpty }) => !isEmpty);
     const [first] = written;
     if (first === undefined) await this.#confirm(readOnly);
-    else if (written.size > 1 || (this.#isSerializable && readElsewhere.length > 0)) {
-      await this.#commitOver(written, readOnly);
+    else if (this.#isSerializable && readElsewhere.length > 0) {
+      await this.#commitOver(written, readElsewhere);
     } else {
       if (readElsewhere.length > 0) await this.#confirm(readElsewhere);
-      await this.#commitWithin(...first);
+      await (written.size > 1 ? this.#commitOver(written, []) : this.#commitWithin(...first));
     }
-  }
-
-  /** Waits for a place in the write queue of each shard that was touched. */
-  async takePlaces(): Promise<ReadonlyMap<number, WritePlace>> {
-    const places = new Map<number, WritePlace>();
-    // Ascending order prevents deadlock.
-    const touched = new Set(this.#begun.map(({ number }) => number));
-    for (const number of this.#beginning?.keys() ?? []) touched.add(number);
-    for (const number of [...touched].sort((a, b) => a - b)) {
-      try {
-        const place = (await this.#shards.open(number)).takePlace();
-        await place.reached;
-        places.set(number, place);
-      } catch (error) {
-        if (isThemisError(error, 'THEMIS_NOT_LEADER')) continue;
-        for (const place of places.values()) place.leave();
-        throw error;
-      }
-    }
-    return places;
   }
 
   end(error = endedError): void {
@@ -251,11 +225,12 @@ export class TransactionAttempt implements Attempt {
     try {
       const check = () => {
         this.#checkUnchanged(reads, guarded);
-        this.#deps.proposed();
+        this.#checkUnlocked(reads, guarded);
+        this.#released();
         isProposed = true;
       };
-      const place = this.#deps.places.get(number) ?? null;
-      await this.#shards.write(number, reads.shard, operations, { check, place });
+      const ticket = this.#deps.tickets.get(number);
+      await this.#shards.write(number, reads.shard, operations, { check, ticket });
     } catch (error) {
       const isRefused =
         isThemisError(error, 'THEMIS_NOT_LEADER') || (!isProposed && this.#isLeaderLost(error));
@@ -270,24 +245,25 @@ export class TransactionAttempt implements Attempt {
     let isDecided = false;
     const check = (): void => {
       isDecided = true;
-      // Waiters propose at once, so release them only after this commit is proposed.
-      if (this.#deps.hasTurn) queueMicrotask(this.#deps.proposed);
+      this.#released();
     };
     const several = this.#several;
-    const deps = { several, options: { check, place: null }, check: this.#checkGuarded };
+    const { tickets } = this.#deps;
+    const deps = { several, options: { check }, check: this.#checkGuarded, tickets };
     const parts = Array.from(written, ([number, operations]) => {
       const begun = must(this.#begunAt(number), 'the attempt began there');
       return new LocalPart(begun, operations, this.#isSerializable ? begun : null, deps);
     });
     parts.sort((a, b) => a.number - b.number);
+    for (const begun of readOnly) parts.push(new LocalPart(begun, [], begun, deps));
     const home = must(parts[0], 'something is written');
     const others = parts.slice(1);
     try {
-      for (let locked = waits(parts); locked !== null; locked = waits(parts)) await locked;
+      const locked = parts.flatMap((part) => part.whenFree() ?? []);
+      if (locked.length > 0) await Promise.all(locked);
       const named = several.nameAt(home.number, home.shard);
       const name = typeof named === 'string' ? named : await named;
-      const confirmReads = readOnly.length === 0 ? null : () => this.#confirmReadOnly(readOnly);
-      await this.#deps.protocol.commit({ name, home, others, confirmReads });
+      await this.#deps.protocol.commit({ name, home, others });
     } catch (error) {
       const mayRepeat = isRefused(error) || (!isDecided && this.#isLeaderLost(error));
       this.#unlocked ??= Promise.all(parts.map((part) => part.whenFree()));
@@ -295,9 +271,9 @@ export class TransactionAttempt implements Attempt {
     }
   }
 
-  async #confirmReadOnly(begun: readonly ShardReads[]): Promise<void> {
-    if (this.#isSerializable) this.#checkTogether(begun);
-    await this.#confirm(begun);
+  /** Waiters propose at once, so they are released only after this commit is proposed. */
+  #released(): void {
+    if (this.#deps.hasTurn) queueMicrotask(this.#deps.proposed);
   }
 
   readonly #checkGuarded = (begun: ShardReads, guarded: Reads): void => {
@@ -354,11 +330,15 @@ export class TransactionAttempt implements Attempt {
   #checkTogether(begun: Iterable<ShardReads>): void {
     for (const reads of begun) {
       this.#checkUnchanged(reads, reads);
-      const { locks } = reads.shard;
-      if (locks.isReadable(reads)) continue;
-      this.#unlocked = locks.whenFree({ writes: [], reads });
-      throw this.#conflicted();
+      this.#checkUnlocked(reads, reads);
     }
+  }
+
+  /** A key that another transaction has locked may count as written at other shards already. */
+  #checkUnlocked({ shard: { locks } }: ShardReads, reads: Reads): void {
+    if (locks.isReadable(reads)) return;
+    this.#unlocked = locks.whenFree({ writes: [], reads });
+    throw this.#conflicted();
   }
 
   #track({ keys }: ShardReads, name: string): void {
@@ -391,6 +371,11 @@ export class TransactionAttempt implements Attempt {
     this.#beginning ??= new Map();
     this.#beginning.set(number, beginning);
     return beginning;
+  }
+
+  #beginEarly(number: number): void {
+    const begun = this.#begin(number);
+    if (begun instanceof Promise) begun.catch(() => undefined); // A use of the shard gets it.
   }
 
   #beginAt(number: number, shard: TransactionShard): ShardReads {
@@ -449,10 +434,4 @@ export class TransactionAttempt implements Attempt {
 export function endedError(): ThemisError {
   const message = 'The transaction has ended; use it inside of its callback, and await every call.';
   return new ThemisError('THEMIS_TRANSACTION_ENDED', message);
-}
-
-/** Resolves when the locks that block these parts are released; null without any. */
-function waits(parts: readonly LocalPart[]): Promise<unknown> | null {
-  if (parts.every(({ isFree }) => isFree)) return null;
-  return Promise.all(parts.map((part) => part.whenFree()));
 }

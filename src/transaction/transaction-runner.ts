@@ -4,49 +4,46 @@
  *
  *   attempt 1        does not wait
  *   from attempt 2   takes a turn on the keys that it has touched (transaction-turns.ts)
- *   from attempt 6   takes a place in the queue of each shard's writers and commits there. Later
- *                    writers wait, for a bounded time: plain writes take no turns, and ranges
- *                    have no keys to take them on.
+ *   from attempt 6   also takes turns on them at their leaders (participant/leader-turns.ts), so
+ *                    that plain writes and other processes wait, too
  */
 import { assert, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Timers } from '../io/index.js';
+import type { TimerHandle, Timers } from '../io/index.js';
+import type { Attempts, LeaderTurn, RunningAttempt } from './attempts.js';
 import { commitProtocols, defaultProtocol } from './commit-protocol.js';
-import type { WritePlace } from './common/write-check.js';
+import type { Reads } from './common/recent-writes.js';
 import { RunningCallbacks } from './running-callbacks.js';
-import { TransactionAttempt } from './transaction-attempt.js';
-import type { TransactionShards } from './transaction-shard.js';
 import { TransactionTurns } from './transaction-turns.js';
 import type { TransactionBudget, Transactions, TransactionWork } from './transactions.js';
 
-export interface TransactionRunnerDeps {
-  readonly shards: TransactionShards;
+export interface TransactionRunnerDeps<A extends RunningAttempt> {
+  readonly attempts: Attempts<A>;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
   /** Called when an attempt under snapshot isolation conflicts. */
-  readonly conflicted?: () => void;
+  readonly conflicted?: (() => void) | undefined;
 }
-
-type Work<T> = TransactionWork<T, TransactionAttempt>;
 
 /** Turns that an attempt takes after a conflict. */
 interface Turn {
-  readonly places: ReadonlyMap<number, WritePlace>;
+  readonly shardsBefore: readonly number[];
+  readonly tickets: ReadonlyMap<number, number>;
   readonly leave: () => void;
 }
 
 /** State of one transaction across its attempts. */
 interface RetryState {
-  /** False once it held a place for too long: it may be waiting for a writer that it blocks. */
+  /** False once it held up writers for too long: it may be waiting for a writer that it blocks. */
   mayHoldOthers: boolean;
 }
 
-const noPlaces: Turn['places'] = new Map();
-const noTurn: Turn = { places: noPlaces, leave: () => undefined };
+const noTickets: Turn['tickets'] = new Map();
+const noTurn: Turn = { shardsBefore: [], tickets: noTickets, leave: () => undefined };
 
-export class TransactionRunner implements Transactions {
-  readonly #deps: TransactionRunnerDeps;
+export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implements Transactions {
+  readonly #deps: TransactionRunnerDeps<A>;
   readonly #turns: TransactionTurns;
   /** Transactions that wait for a free slot, in order. */
   readonly #waiting = new Set<() => void>();
@@ -55,28 +52,30 @@ export class TransactionRunner implements Transactions {
   #release: () => void = () => undefined;
   #closed: ThemisError | null = null;
 
-  constructor(options: TransactionRunnerDeps) {
+  constructor(options: TransactionRunnerDeps<A>) {
     this.#deps = options;
     this.#turns = new TransactionTurns(options.timers);
     this.#callbacks = new RunningCallbacks(options.timers);
   }
 
-  async run<T>(work: Work<T>, budget: TransactionBudget): Promise<T> {
+  async run<T>(work: TransactionWork<T, A>, budget: TransactionBudget): Promise<T> {
     if (!this.#enter()) await this.#wait();
-    const { shards } = this.#deps;
+    const { attempts } = this.#deps;
+    const { timeoutMs } = budget;
     const pace = { mayHoldOthers: true };
     const protocol = commitProtocols[work.protocol ?? defaultProtocol];
-    let before: TransactionAttempt | null = null;
+    let before: A | null = null;
     try {
       for (let number = 1; ; number++) {
         const turn = before === null ? noTurn : await this.#takeTurn(before, number, pace);
-        const { places, leave: proposed } = turn;
-        const options = { protocol, places, hasTurn: turn !== noTurn, proposed };
-        const attempt: TransactionAttempt = new TransactionAttempt(shards, options);
+        const { shardsBefore, tickets, leave: proposed } = turn;
+        const hasTurn = turn !== noTurn;
+        const options = { protocol, timeoutMs, shardsBefore, tickets, hasTurn, proposed };
+        const attempt: A = attempts.begin(options);
         try {
           if (this.#closed !== null) throw this.#closed;
-          const result = await this.#callbacks.run(attempt, work.run, budget.timeoutMs);
-          if (before === null && !this.#turns.isEmpty) await this.#turns.before(attempt.keys);
+          const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
+          if (!hasTurn && !this.#turns.isEmpty) await this.#turns.before(keysOf(attempt.touched()));
           await work.commit(attempt);
           return result;
         } catch (error) {
@@ -134,34 +133,47 @@ export class TransactionRunner implements Transactions {
   }
 
   /** Waits for the turn of a transaction that met a conflict. */
-  async #takeTurn(before: TransactionAttempt, number: number, pace: RetryState): Promise<Turn> {
+  async #takeTurn(before: A, number: number, pace: RetryState): Promise<Turn> {
     await before.unlocked;
-    const end = await this.#turns.take(before.keys);
+    const touched = before.touched();
+    // Ascending order prevents deadlock.
+    const ascending = [...touched].sort(([a], [b]) => a - b);
+    const shardsBefore = ascending.map(([shard]) => shard);
+    const end = await this.#turns.take(keysOf(touched));
     const isBeside = number <= limits.optimisticAttemptsMax || !pace.mayHoldOthers;
-    if (isBeside) return { places: noPlaces, leave: end };
-    try {
-      const places = await before.takePlaces();
-      const leavePlaces = (): void => {
-        for (const place of places.values()) place.leave();
-      };
-      const timer = this.#deps.timers.after(limits.transactionTurnMs, () => {
-        pace.mayHoldOthers = false;
-        leavePlaces();
-      });
-      const leave = (): void => {
-        timer.cancel();
-        leavePlaces();
-        end();
-      };
-      return { places, leave };
-    } catch (error) {
+    if (isBeside) return { shardsBefore, tickets: noTickets, leave: end };
+    const tickets = new Map<number, number>();
+    const taken: LeaderTurn[] = [];
+    let timer: TimerHandle | null = null;
+    const leave = (): void => {
+      timer?.cancel();
+      for (const turn of taken.splice(0)) turn.leave();
       end();
+    };
+    try {
+      for (const [shard, keys] of ascending) {
+        const turn = await this.#deps.attempts.takeTurn(shard, keys);
+        if (turn === null) continue;
+        tickets.set(shard, turn.ticket);
+        taken.push(turn);
+      }
+    } catch (error) {
+      leave();
       throw error;
     }
+    timer = this.#deps.timers.after(limits.transactionTurnMs, () => {
+      pace.mayHoldOthers = false;
+      leave();
+    });
+    return { shardsBefore, tickets, leave };
   }
 }
 
-export function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
+function keysOf(touched: ReadonlyMap<number, Reads>): string[] {
+  return [...touched.values()].flatMap(({ keys }) => [...keys]);
+}
+
+function attemptsExhausted(attempts: number, cause: ThemisError): ThemisError {
   const message =
     `Other writes conflicted in each of ${attempts} attempts; nothing was written. Retry, or ` +
     'let the transaction read less and end sooner. Inside of it, write through it only.';

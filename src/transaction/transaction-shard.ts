@@ -2,9 +2,11 @@
 import type { far, HasExpired, KeyRange, StoreCursor } from '../state/index.js';
 import type { KeyLocks } from './common/key-locks.js';
 import type { Reader, RecentWrites } from './common/recent-writes.js';
-import type { WriteCheck, WritePlace } from './common/write-check.js';
+import type { WriteCheck } from './common/write-check.js';
+import type { LeaderTurns } from './participant/leader-turns.js';
 import type { Participant } from './participant/participant.js';
 import type { TransactionPeer } from './participant/peer.js';
+import type { RecordedFor } from './participant/recorded-for.js';
 import type { TransactionOperation } from './write-set.js';
 
 /** The store of one shard, at the replica that leads it. */
@@ -14,6 +16,10 @@ export interface TransactionShard {
   readonly recentWrites: RecentWrites;
   readonly locks: KeyLocks;
   readonly participant: Participant;
+  readonly turns: LeaderTurns;
+  readonly recorded: RecordedFor;
+  /** The newest version, which may not be committed yet. */
+  readonly proposedVersion: number;
   /** Records writes from now on, until `recentWrites.end`. */
   beginTransaction(): Reader;
   /**
@@ -40,7 +46,6 @@ export interface TransactionShard {
   iterate(range: KeyRange, hasExpired: HasExpired): StoreCursor;
   /** Writes an atomic batch, unless the check refuses it. */
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void>;
-  takePlace(): WritePlace;
 }
 
 export interface TransactionShards {

@@ -8,6 +8,7 @@ import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import { limits } from '../../src/config/index.js';
 import { holdProcess, seededRandom } from '../../src/io/index.js';
 import { routedCommits } from '../../src/router/routed-commits.js';
+import { pagesOf, type StoreEntry } from '../../src/state/index.js';
 import type { ShardCommits } from '../../src/transaction/index.js';
 import { bytes, clusterOptions, newDisk } from '../engine/cluster-world.js';
 import { Bank, whenNothingIsLeft } from '../transaction/bank.js';
@@ -66,8 +67,8 @@ async function inCluster(
 /** What a scan of all shards finds under the keys. */
 async function scanned(client: ClientStore, keys: readonly Placed[]): Promise<string[]> {
   const cursor = client.iterate({ gte: bytes('{'), lt: bytes('|') });
-  const entries = await cursor.nextv(100);
-  await cursor.close();
+  const entries: StoreEntry[] = [];
+  for await (const page of pagesOf(cursor, 100)) entries.push(...page);
   const values = new Map(entries.map(([key, value]) => [String(key), String(value)]));
   return keys.map(({ key }) => values.get(String(key)) ?? '');
 }
@@ -92,40 +93,35 @@ class Gate {
 }
 
 test('a scan shows no write without one that was acknowledged before its call', () =>
-  inCluster(2, async ({ store, connect }) => {
-    const [first, second] = await apart(store);
-    const gate = new Gate();
-    const direct = () => setImmediate;
-    const far = leaderOf(store, second.shard);
-    const reader = await connect((node) => (node === far ? gate.defer : direct()));
-    const writer = await connect();
-    for (const transact of [false, true]) {
-      await writer.write([put(first.key, '1'), put(second.key, '1')]);
-      gate.close();
-      // It reaches the first shard, and not the second one.
-      const scan = scanned(reader, [first, second]);
-      for (let turns = 0; turns < 20; turns++) await turn();
-      let isWritten = false;
-      const writing = async (): Promise<void> => {
-        if (transact) await writer.write([put(first.key, '2'), put(second.key, '2')]);
-        else for (const { key } of [first, second]) await writer.put(key, bytes('2'));
-        isWritten = true;
-      };
-      const written = writing();
-      for (let turns = 0; turns < 2_000 && !isWritten; turns++) await turn();
-      gate.open();
-      const [before, behind] = await scan;
-      const isWhole = before === behind || (!transact && before === '2');
-      assert.ok(isWhole, `${transact ? 'a batch' : 'two puts'}: ${before} and ${behind}`);
-      await written;
+  inCluster(2, async ({ store, links, connect }) => {
+    const placed = await apart(store);
+    const [reader, writer] = [await connect(), await connect()];
+    // Whichever node coordinates, it reaches one of the shards late in one of the rounds.
+    for (const [first, second] of [placed, placed.toReversed()] as [Placed, Placed][]) {
+      for (const transact of [false, true]) {
+        await writer.write([put(first.key, '1'), put(second.key, '1')]);
+        await writer.getMany([first.key, second.key]);
+        const gate = new Gate();
+        links.clear();
+        links.set(must(leaderOf(store, second.shard), 'it is led'), gate.defer);
+        gate.close();
+        const scan = scanned(reader, [first, second]);
+        for (let turns = 0; turns < 20; turns++) await turn();
+        let isWritten = false;
+        const writing = async (): Promise<void> => {
+          if (transact) await writer.write([put(first.key, '2'), put(second.key, '2')]);
+          else for (const { key } of [first, second]) await writer.put(key, bytes('2'));
+          isWritten = true;
+        };
+        const written = writing();
+        for (let turns = 0; turns < 2_000 && !isWritten; turns++) await turn();
+        gate.open();
+        const [before, behind] = await scan;
+        const isWhole = before === behind || (!transact && before === '2');
+        assert.ok(isWhole, `${transact ? 'a batch' : 'two puts'}: ${before} and ${behind}`);
+        await written;
+      }
     }
-    // A client that stands still holds up others for a limited time, and begins again then.
-    gate.close();
-    const late = scanned(reader, [first]);
-    for (let turns = 0; turns < 20; turns++) await turn();
-    await writer.put(first.key, bytes('3'));
-    gate.open();
-    assert.equal(await late, ['3']);
     await Promise.all([reader.close(), writer.close()]);
   }));
 
@@ -140,7 +136,8 @@ test('what is committed is in a scan although a shard has not written it', () =>
     // Long enough for fragments; but those of a transaction over several shards go to the logs.
     const large = 'b'.repeat(limits.clusterInlineBytesMax + 1);
     const part = ({ key }: Placed) => {
-      return { reads: { keys: [], ranges: [] }, operations: [put(key, large)] };
+      const reads = { keys: [], ranges: [], tracked: null };
+      return { reads, operations: [put(key, large)], ticket: null };
     };
     const short = (value: unknown) => String(value).replace(large, 'b');
     const scannedShort = async () => (await scanned(client, [home, other])).map(short);

@@ -5,8 +5,17 @@ import type { ClientStore } from '../../src/client/client-store.js';
 import type { ClusterDescription } from '../../src/client/cluster-tracker.js';
 import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import type { ValidatedOptions } from '../../src/config/index.js';
-import { type FramePort, holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
-import { noGuard, ServedNode } from '../../src/session/index.js';
+import {
+  type FramePort,
+  holdProcess,
+  memoryFramePorts,
+  nodeClock,
+  nodeTimers,
+} from '../../src/io/index.js';
+import { loadKernel } from '../../src/kernel/index.js';
+import { readSlots } from '../../src/metadata/index.js';
+import { RoutedStore } from '../../src/router/index.js';
+import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../src/session/index.js';
 import type { NodeReport } from '../../src/shard/index.js';
 import { type ClusterDisk, openOnDisk } from '../engine/cluster-world.js';
 import { lastingLeases } from '../engine/lasting-leases.js';
@@ -18,6 +27,8 @@ export interface ServedCluster {
   readonly store: ClusterStore;
   /** By number, from 1. */
   readonly nodes: readonly ServedNode[];
+  /** How frames from other nodes to a node and back are deferred, if not to the next turn. */
+  readonly links: Map<number, (task: () => void) => void>;
   /**
    * `linkTo`: how frames to a node and back are deferred; by default they come in the next turn.
    * `isCutOff`: the client cannot reach this node now, and other nodes can.
@@ -40,7 +51,40 @@ export async function serveCluster(
     nodes[node - 1]?.serve(far, noGuard);
     return near;
   };
+  const { kernel } = loadKernel();
+  const process = { kernel, clock: nodeClock(), timers, hold: holdProcess };
+  const directory = must(cluster.leaders[0], 'there is a metadata shard');
+  const slots = await readSlots(async (key) => {
+    return (await directory.call((service) => service.getMany([key], { kind: 'newest' })))[0];
+  });
+  /** As a node has it: its own replicas directly, the others over connections. */
+  const routerAt = (number: number): RoutedStore => {
+    const shared = { timers, hold: () => () => undefined };
+    const remote = [1, 2, 3]
+      .filter((node) => node !== number)
+      .map((node) => {
+        const connect = () => openTo(node, between(node));
+        const link = new RemoteNode({ ...shared, number: node, connect, lost: () => undefined });
+        return cluster.numbers.map((group) => new RemoteShard(link, group));
+      });
+    const services = (group: number) => [
+      ...cluster.servicesOf(group).filter(({ node }) => node === number),
+      ...remote.flatMap((shards) => shards[group] ?? []),
+    ];
+    const source = { slots: must(slots, 'it has a map'), refresh: async () => undefined };
+    return new RoutedStore({
+      ...process,
+      ...shared,
+      form: 'node',
+      clusterId: 'a',
+      services,
+      source,
+    });
+  };
+  const links: ServedCluster['links'] = new Map();
+  const between = (node: number) => (task: () => void) => (links.get(node) ?? setImmediate)(task);
   const nodes: ServedNode[] = [1, 2, 3].map((number) => {
+    const { coordinator } = routerAt(number);
     return new ServedNode({
       timers,
       hold: holdProcess,
@@ -51,6 +95,7 @@ export async function serveCluster(
         leases,
         takeSnapshot: async () => undefined,
       }),
+      coordinator: () => coordinator,
       report: () => ({ ...reportOf(store, number), oldestSnapshot: leases.oldest }),
       openPeer: (node) => openTo(node, setImmediate),
     });
@@ -75,7 +120,7 @@ export async function serveCluster(
     };
     return clientOver(() => description, { openSession });
   };
-  return { store, nodes, connect };
+  return { store, nodes, links, connect };
 }
 
 function reportOf(store: ClusterStore, number: number): NodeReport {

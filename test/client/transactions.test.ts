@@ -47,25 +47,6 @@ test('a client reads and writes several shards as one', async () => {
   await store.close();
 });
 
-test('callbacks run once where several shards are usual', async () => {
-  const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 4 }));
-  const client = await connect();
-  const runsOf = async (keys: readonly string[]): Promise<number> => {
-    let runs = 0;
-    await transact(client, async (attempt) => {
-      runs++;
-      attempt.write(keys.map((name) => put(name, 'x')));
-    });
-    return runs;
-  };
-  const counts: number[] = [];
-  for (const keys of [20, 20, 20, 1, 1, 1, 20]) counts.push(await runsOf(names('k', keys)));
-  assert.equal(counts, [2, 2, 1, 1, 1, 1, 2]);
-  await client.close();
-  await whenNothingIsLeft(store);
-  await store.close();
-});
-
 test('three-phase commit writes all shards or none', async () => {
   const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 4 }));
   const client = await connect();

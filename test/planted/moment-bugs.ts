@@ -6,8 +6,8 @@ const test = 'test/client/moments.test.js';
 export const momentBugs: readonly PlantedBug[] = [
   {
     name: 'shards do not pause for a snapshot',
-    file: 'src/router/moment.js',
-    find: `leaders.length === 1 || !leaders.some(({ current }) => current?.isRemote)`,
+    file: 'src/router/cut-taker.js',
+    find: `this.#form === 'embedded'`,
     replace: `true`,
     test,
     expects: 'a scan shows no write without one that was acknowledged before its call',
@@ -22,7 +22,7 @@ export const momentBugs: readonly PlantedBug[] = [
   },
   {
     name: 'a snapshot lacks what a transaction has not written in each shard',
-    file: 'src/router/moment.js',
+    file: 'src/router/paused-shards.js',
     find: `all.some(({ hasTransactions }) => hasTransactions)`,
     replace: `all.length === 0`,
     test,

@@ -33,8 +33,8 @@ export function meantIn(kind: Kind): (row: string) => string {
 
 /** Rows that the runner and the promises of sagas read. */
 export const readRows = [
-  'Snapshot or iterator whose leader changes',
-  'Commit whose leader changes',
+  'Snapshot or iterator whose node is lost',
+  'Commit whose node dies',
   'Saga of a process that died goes on',
 ];
 
@@ -77,14 +77,20 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const { length } = await take(watch, keys.length);
     return { 1: 'one', [keys.length]: 'one a shard' }[length] ?? `${length}`;
   },
-  'Runs of a callback over several shards without a conflict': async (trial) => {
-    const db = await trial.another();
-    let runs = 0;
+  'A serializable callback sees two shards at different moments, and runs again': async (trial) => {
+    const { db, keys } = trial;
+    await fill(db, keys, 'old');
+    const seen: Set<string | undefined>[] = [];
     await db.transaction(async (tx) => {
-      runs++;
-      for (const key of trial.keys) await tx.put(key, `${await tx.get(key)}`);
+      const first = await tx.get(keys[0]);
+      if (seen.push(new Set()) === 1) await fill(db, keys, 'new');
+      seen
+        .at(-1)
+        ?.add(first)
+        .add(await tx.get(keys[1]));
     });
-    return { 1: 'one', 2: 'one or two' }[runs] ?? `${runs}`;
+    assert.equal(seen.at(-1), new Set(['new']));
+    return seen.some(({ size }) => size > 1) ? 'may happen' : 'never';
   },
   'metrics()': async ({ db }) => {
     return /^themis_log_/m.test(await db.metrics()) ? 'of the store' : 'of this client';

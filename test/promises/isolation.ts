@@ -350,6 +350,27 @@ export const isolation: Topic = {
     },
   ),
 
+  'the turn of a transaction holds up no write of other keys': async (trial) => {
+    const [key] = trial.keys;
+    const other = await trial.another();
+    const writes: Promise<void>[] = [];
+    let hadTurn = false;
+    const work = async (tx: Transaction) => {
+      await tx.put(key, `${await tx.get(key)}!`);
+      let isWritten = false;
+      writes.push(
+        other.put(key, 'between').then(() => {
+          isWritten = true;
+        }),
+      );
+      // It is sent later, and goes to the same shard.
+      await other.put(keyIn(shardOf(key), `${trial.prefix}free-`), 'free');
+      hadTurn = !isWritten;
+    };
+    await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
+    assert.ok(hadTurn);
+  },
+
   'transactions on the same keys take turns': async ({ db, keys }) => {
     await fill(db, keys, '100');
     let runs = 0;

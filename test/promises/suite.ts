@@ -89,8 +89,8 @@ async function failureOf(
 ): Promise<Error | null> {
   const meant = meantIn(site.access.kind);
   const excused = [
-    meant('Snapshot or iterator whose leader changes'),
-    meant('Commit whose leader changes'),
+    meant('Snapshot or iterator whose node is lost'),
+    meant('Commit whose node dies'),
   ];
   for (let run = 1; ; run++) {
     try {
@@ -115,7 +115,7 @@ async function usableSnapshot(db: Themis, { keys, own, meant }: Trial): Promise<
       await db.hasMany([...keys], { snapshot });
       return snapshot;
     } catch (error) {
-      if (tries === runsMax || codeOf(error) !== meant('Snapshot or iterator whose leader changes'))
+      if (tries === runsMax || codeOf(error) !== meant('Snapshot or iterator whose node is lost'))
         throw error;
       // This waits for the leaders.
       await db.hasMany([...keys]);

@@ -17,6 +17,8 @@ class LosingLeader {
     return work(service).catch(() => work(service));
   }
 
+  readonly read = this.call;
+
   isLost(): boolean {
     return true;
   }
@@ -25,7 +27,12 @@ class LosingLeader {
 for (const home of [null, 1]) {
   test(`keys are locked once, where home is ${home ?? 'this shard'}`, async () => {
     const leader = new LosingLeader();
-    const request = { home, reads: { keys: [], ranges: [] }, operations: [] };
+    const request = {
+      home,
+      reads: { keys: [], ranges: [], tracked: null },
+      operations: [],
+      ticket: null,
+    };
     const lost = routedCommits(leader).prepare('t', request);
     assert.is(await lost.catch(codeOf), 'THEMIS_NOT_LEADER');
     assert.is(leader.calls, 1);

@@ -4,7 +4,6 @@ import * as assert from 'uvu/assert';
 import { type FramePort, holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
 import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../src/session/index.js';
 import type { ShardService } from '../../src/shard/index.js';
-import { RemoteTransactions } from '../../src/shard/remote-transactions.js';
 import { codeOfFailure } from '../fixtures/failures.js';
 
 /** A shard at a node that does not have it. */
@@ -19,6 +18,7 @@ function shardNowhere(): { readonly shard: RemoteShard; readonly close: () => vo
     identity: () => null,
     serviceOf: (): ShardService | undefined => undefined,
     engine: unused,
+    coordinator: unused,
     report: unused,
     openPeer: unused,
   });
@@ -37,26 +37,6 @@ test('a scan at a node without the shard says so, and another one can be asked',
   const cursor = shard.iterate({}, { kind: 'newest' });
   assert.is(await codeOfFailure(cursor.nextv(10)), expected);
   await cursor.close();
-  close();
-});
-
-test('a transaction there does, too', async () => {
-  const { shard, close } = shardNowhere();
-  const expected = await codeOfFailure(shard.getMany([], { kind: 'newest' }));
-  const transactions = new RemoteTransactions({
-    shardOf: () => 1,
-    shardOfRange: () => 1,
-    open: async () => ({ transactions: shard.transactions, isLost: () => false }),
-  });
-  const key = Buffer.from('a');
-  const work = {
-    run: async () => undefined,
-    commit: (attempt: { commit(operations: readonly object[]): Promise<void> }) => {
-      return attempt.commit([{ type: 'put', key, value: key }]);
-    },
-  };
-  const budget = { timeoutMs: 10_000, attemptsMax: 1 };
-  assert.is(await codeOfFailure(transactions.run(work, budget)), expected);
   close();
 });
 

@@ -1,4 +1,5 @@
 /** The write path: order, backpressure and its bounds, and that every writer hears exactly once. */
+
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -6,6 +7,7 @@ import { ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { PendingIndex } from '../../src/state/index.js';
 import { Committer } from '../../src/store/committer.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { codeOfFailure, codeThrown } from '../fixtures/failures.js';
 import { LogInMemory, memoryBytes } from './backend/log-in-memory.js';
 
@@ -29,6 +31,7 @@ function world(
   const committer = new Committer({
     log,
     pending,
+    timers: memoryTimers(new ManualClock()),
     commandBytesMax,
     waitingBytesMax,
     rejected: (error) => rejected.push(error),

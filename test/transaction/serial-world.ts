@@ -8,6 +8,7 @@ import { assert } from '../../src/base/index.js';
 import { type RandomStream, seededRandom } from '../../src/io/index.js';
 import type { Store } from '../../src/store/store.js';
 import {
+  localAttempts,
   type TransactionAttempt,
   TransactionRunner,
   type TransactionShard,
@@ -50,6 +51,8 @@ interface Command {
   to: number;
   isAcknowledged: boolean;
 }
+
+type Runner = TransactionRunner<TransactionAttempt>;
 
 export interface SerialResult {
   readonly committed: number;
@@ -99,7 +102,7 @@ export class SerialWorld {
     return { committed: this.#written.length, attempts: this.#attempts };
   }
 
-  #runnerOn({ store, backend }: OpenedStore): TransactionRunner {
+  #runnerOn({ store, backend }: OpenedStore): Runner {
     const shard = this.#plant(store.transactionShard);
     const shards: TransactionShards = {
       shardOf: () => 0,
@@ -107,7 +110,7 @@ export class SerialWorld {
       open: async () => shard,
       write: (_, leader, operations, check) => leader.writeChecked(operations, check),
     };
-    return new TransactionRunner({ ...backend, shards });
+    return new TransactionRunner({ ...backend, attempts: localAttempts(shards) });
   }
 
   /** Writes acknowledged before the cut must exist afterwards; others may. */
@@ -120,12 +123,7 @@ export class SerialWorld {
     return next;
   }
 
-  async #client(
-    store: Store,
-    runner: TransactionRunner,
-    called: Command[],
-    commands: number,
-  ): Promise<void> {
+  async #client(store: Store, runner: Runner, called: Command[], commands: number): Promise<void> {
     for (let i = 0; i < commands; i++) {
       const id = this.#nextId++;
       const to = Number.POSITIVE_INFINITY;
@@ -145,7 +143,7 @@ export class SerialWorld {
     await store.write([...writes, markerOf(command)].map(operationOf));
   }
 
-  async #transact(runner: TransactionRunner, command: Command): Promise<void> {
+  async #transact(runner: Runner, command: Command): Promise<void> {
     const run = async (attempt: TransactionAttempt): Promise<void> => {
       this.#attempts++;
       const steps: Step[] = [];

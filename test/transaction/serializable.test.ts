@@ -57,7 +57,7 @@ const bugs: Readonly<Record<string, Plant>> = {
     changed(shard, () => ({
       writeChecked: async (operations, check) => {
         await shard.writeChecked(operations.slice(0, 1), check);
-        await shard.writeChecked(operations.slice(1), { check: () => undefined, place: null });
+        await shard.writeChecked(operations.slice(1), { check: () => undefined });
       },
     })),
 };

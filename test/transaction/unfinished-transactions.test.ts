@@ -22,7 +22,7 @@ import { ManualClock, memoryTimers } from '../doubles/index.js';
 const key = Buffer.from('k');
 const keys = { writes: [nameOf(key)], reads: { keys: [], spans: [] } };
 const operations = [{ type: 'put', key, value: Buffer.from('v') }] as const;
-const unchecked = { check: () => undefined, place: null };
+const unchecked = { check: () => undefined };
 
 /** Shards whose logs are written at once, under a clock that stands unless it is moved. */
 class Shards {
@@ -121,7 +121,10 @@ function commitsOf(participant: Participant): ShardCommits {
     throw new ThemisError('THEMIS_ASSERTION', 'Nobody calls it here.');
   };
   return {
+    track: refuse,
     read: refuse,
+    takeTurn: refuse,
+    leaveTurn: refuse,
     checkReads: refuse,
     prepare: refuse,
     decide: refuse,

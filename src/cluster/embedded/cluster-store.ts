@@ -41,6 +41,7 @@ export class ClusterStore extends RoutedStore {
   constructor(deps: ClusterStoreDeps) {
     const { cluster, backend, slots, leases, sagaMeter, conflicted } = deps;
     super({
+      form: 'embedded',
       kernel: backend.kernel.kernel,
       clock: backend.clock,
       timers: backend.timers,

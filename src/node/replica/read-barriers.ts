@@ -3,6 +3,7 @@
  * cross-shard transactions; a scan of several shards pauses acknowledgements.
  */
 
+import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { RunDeadline, type Timers } from '../../io/index.js';
 import { notLeader } from '../../shard/index.js';
@@ -43,11 +44,9 @@ export class ReadBarriers {
    * Withholds acknowledgements and reads of later versions until `end`, which returns false if the
    * pause had already ended.
    */
-  pause(): { readonly version: number; readonly end: () => boolean } {
+  pause(limitMs: number): { readonly version: number; readonly end: () => boolean } {
     const pause = this.#log.pause();
-    const deadline = new RunDeadline(this.#timers, limits.shardPauseMs, () =>
-      this.#log.resume(pause),
-    );
+    const deadline = new RunDeadline(this.#timers, limitMs, () => this.#log.resume(pause));
     const end = (): boolean => {
       deadline.cancel();
       return this.#log.resume(pause);
@@ -65,6 +64,10 @@ export class ReadBarriers {
     return !this.#committer.locks.isEmpty;
   }
 
+  whenCommitted(version: number): Promise<void> {
+    return this.#committer.whenCommitted(version);
+  }
+
   isCommittingIn(range: KeyRange): boolean {
     return this.#committer.locks.writesIn(range).length > 0;
   }
@@ -77,7 +80,23 @@ export class ReadBarriers {
     await this.#committer.whenCommitted(locks.endOf(names));
   }
 
-  /** The same for all keys. */
+  /**
+   * Calls `read` in a tick in which none of the keys is locked. Otherwise it could show a
+   * transaction without an earlier one that is still to be written here.
+   */
+  async whileUnlocked<T>(keys: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
+    const { locks } = this.#committer;
+    const names = keys.map(nameOf);
+    for (let tries = 0; tries < limits.transactionAttemptsMax; tries++) {
+      const isWritten = locks.endOf(names) <= this.#log.committedIndex;
+      if (isWritten && locks.isReadable({ keys: names, spans: [] })) return read();
+      await this.unlocked(keys);
+    }
+    const message = 'Transactions keep locking these keys; read them at a snapshot.';
+    throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+  }
+
+  /** The same as `unlocked`, for all keys. */
   async allUnlocked(): Promise<void> {
     const { locks } = this.#committer;
     await locks.whenReleased(locks.writesIn({}));

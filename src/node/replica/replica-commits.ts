@@ -1,20 +1,24 @@
 /** The participant's side of cross-shard commits, for coordinators in other processes. */
-import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import {
   type CommitRequest,
   nameOf,
+  namesOf,
   type PartEnd,
   type PartsWanted,
   type Reads,
-  rangeOf,
   type ShardCommits,
+  type TrackedRead,
+  type TrackRequest,
   type TransactionPart,
   type TransactionShard,
+  trackedRead,
+  unwritten,
   type ValueRead,
   type VersionedReads,
   type VotingAnswer,
   type VotingMessage,
+  whileUnchanged,
 } from '../../transaction/index.js';
 
 export interface ReplicaCommitsDeps {
@@ -33,32 +37,46 @@ export class ReplicaCommits implements ShardCommits {
     this.#deps = deps;
   }
 
+  track(request: TrackRequest): Promise<TrackedRead> {
+    return this.#deps.atLeader(() => trackedRead(this.#deps.ownShard, request));
+  }
+
   read(keys: readonly Uint8Array[]): Promise<readonly ValueRead[]> {
-    return this.#deps.atLeader(async () => {
-      for (let tries = 0; tries < limits.transactionAttemptsMax; tries++) {
-        const read = await readOnce(this.#deps.ownShard(), keys);
-        if (read !== null) return read;
-      }
-      throw changed();
+    return this.#deps.atLeader(async (shard) => {
+      const request = { keys, span: null, withVersions: true, keepMs: limits.transactionTurnMs };
+      const { values, since } = await trackedRead(this.#deps.ownShard, request);
+      // The next leader may reuse the version of a write that was only proposed.
+      await shard.whenCommitted(since);
+      return values;
     });
+  }
+
+  takeTurn(keys: Reads): Promise<number> {
+    return this.#deps.atLeader(({ turns }) => turns.take(keys));
+  }
+
+  async leaveTurn(ticket: number): Promise<void> {
+    this.#deps.shard().turns.leave(ticket);
   }
 
   checkReads(reads: VersionedReads): Promise<void> {
     return this.#deps.atLeader(async () => {
       const shard = this.#deps.ownShard();
       await whileUnchanged(shard, reads, async (check) => check());
-      await shard.confirm();
+      await Promise.all([shard.whenCommitted(reads.tracked?.version ?? 0), shard.confirm()]);
     });
   }
 
-  prepare(transaction: string, { home, reads, operations }: CommitRequest): Promise<void> {
+  prepare(transaction: string, request: CommitRequest): Promise<void> {
     return this.#deps.atLeader(async () => {
       const shard = this.#deps.ownShard();
+      const { home, reads, operations, ticket } = request;
       const writes = operations.map(({ key }) => nameOf(key));
-      const { keys: read, spans } = namesOf(reads);
-      const others = new Set(read);
-      for (const name of writes) others.delete(name);
-      const keys = { writes, reads: { keys: others, spans } };
+      const keys = {
+        writes,
+        reads: unwritten(namesOf(reads), writes),
+        ticket: ticket ?? undefined,
+      };
       const { participant, locks } = shard;
       if (home !== null) {
         return whileUnchanged(shard, reads, (check) => {
@@ -66,8 +84,9 @@ export class ReplicaCommits implements ShardCommits {
         });
       }
       // Waits, because a retry would meet the same locks. Shards are locked in a fixed order.
-      await locks.whenFree(keys);
-      await whileUnchanged(shard, reads, async (check) => {
+      const free = locks.whenFree(keys);
+      if (free !== null) await free;
+      await whileUnchanged(this.#deps.ownShard(), reads, async (check) => {
         check();
         participant.lock(transaction, { keys, operations });
       });
@@ -77,13 +96,13 @@ export class ReplicaCommits implements ShardCommits {
   /** Errors pass unchanged: they may leave the outcome unknown, whichever replica leads next. */
   async decide(transaction: string, others: readonly number[]): Promise<void> {
     const { participant } = this.#deps.shard();
-    await participant.decide(transaction, others, { check: () => undefined, place: null });
+    await participant.decide(transaction, others, { check: () => undefined });
   }
 
   /** Errors pass unchanged, as in `decide`. */
   async stage(transaction: string, home: number, others: readonly number[]): Promise<void> {
     const { participant } = this.#deps.shard();
-    await participant.stage(transaction, home, others, { check: () => undefined, place: null });
+    await participant.stage(transaction, home, others, { check: () => undefined });
   }
 
   async forget(transaction: string): Promise<void> {
@@ -113,77 +132,4 @@ export class ReplicaCommits implements ShardCommits {
   resolve(transaction: string): Promise<boolean | null> {
     return this.#deps.atLeader(({ participant }) => participant.resolve(transaction));
   }
-}
-
-/** Null when one of the keys was written meanwhile. */
-async function readOnce(
-  shard: TransactionShard,
-  keys: readonly Uint8Array[],
-): Promise<readonly ValueRead[] | null> {
-  const { ballot, recentWrites, wallMs } = shard;
-  const names = { keys: keys.map(nameOf), spans: [] };
-  // Otherwise the commit of the lock holder would count as a concurrent write.
-  await shard.locks.whenReleased(names.keys);
-  const reader = shard.beginTransaction();
-  const expiries = new Map<string, number>();
-  const hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
-    if (expiresMs === 0) return false;
-    if (expiresMs <= wallMs) return true;
-    expiries.set(nameOf(key), expiresMs);
-    return false;
-  };
-  try {
-    const [values, versions] = await Promise.all([
-      shard.getMany(keys, hasExpired),
-      Promise.all(keys.map((key) => shard.versionOf(key, hasExpired))),
-    ]);
-    // The next leader may reuse the version of a write that was only proposed.
-    await shard.whenCommitted(Math.max(...versions, 0));
-    if (shard.ballot !== ballot || !recentWrites.isUnchanged(reader.version, names)) return null;
-    return keys.map((key, at) => {
-      const expiresMs = expiries.get(nameOf(key));
-      return { key, value: values[at], version: versions[at] ?? 0, expiresMs };
-    });
-  } finally {
-    recentWrites.end(reader);
-  }
-}
-
-function namesOf({ keys, ranges }: VersionedReads): Reads {
-  return { keys: keys.map(({ key }) => nameOf(key)), spans: ranges.map(({ span }) => span) };
-}
-
-/** `check` throws if any of the reads was overwritten before its call. */
-async function whileUnchanged(
-  shard: TransactionShard,
-  reads: VersionedReads,
-  work: (check: () => void) => Promise<void>,
-): Promise<void> {
-  const { ballot, recentWrites, wallMs } = shard;
-  const reader = shard.beginTransaction();
-  const hasExpired = (expiresMs: number) => expiresMs !== 0 && expiresMs <= wallMs;
-  const names = namesOf(reads);
-  const isUnchanged = () =>
-    shard.ballot === ballot && recentWrites.isUnchanged(reader.version, names);
-  try {
-    // The caller may hold locks, too, so waiting for another transaction's could deadlock.
-    if (!shard.locks.isReadable(names)) throw changed();
-    const versions = await Promise.all(
-      reads.keys.map(({ key }) => shard.versionOf(key, hasExpired)),
-    );
-    if (reads.keys.some(({ version }, at) => version !== versions[at])) throw changed();
-    for (const { span, version } of reads.ranges) {
-      if (await shard.hasChanged(rangeOf(span), version)) throw changed();
-    }
-    await work(() => {
-      if (!isUnchanged()) throw changed();
-    });
-  } finally {
-    recentWrites.end(reader);
-  }
-}
-
-function changed(): ThemisError {
-  const message = 'Something that the transaction has read was written; it has to run again.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }

@@ -38,7 +38,7 @@ import type { ShardReplica } from './shard-replica.js';
 export class ReplicaService implements ShardService {
   readonly node: number;
   readonly isRemote = false;
-  readonly transactions = null;
+  readonly coordinator = null;
   readonly #host: ReplicaHost;
   readonly #generation: number;
   readonly commits: ShardCommits;
@@ -82,7 +82,8 @@ export class ReplicaService implements ShardService {
       const read = (store: Store) => valuesOf(store, keys);
       if (at.kind !== 'newest') return this.#readApplied(at.from, read);
       // A read without keys probes for the leader.
-      return keys.length === 0 ? this.#read(read) : this.#readOwned(read, keys);
+      if (keys.length === 0) return this.#read(read);
+      return keys.length === 1 ? this.#readOwned(read, keys) : this.#readTogether(read, keys);
     }
     const holder = this.#holderOf(at.version);
     return this.#ofHolder(holder, () => valuesOf(holder.store, keys, at.version));
@@ -133,10 +134,12 @@ export class ReplicaService implements ShardService {
     if (holders.length === 0) this.#held.delete(version);
   }
 
-  async pause(): Promise<PausedShard> {
+  async pause(limitMs: number, range?: KeyRange): Promise<PausedShard> {
     const replica = this.#owning();
-    const { hasTransactions } = replica.barriers;
-    const { version, end } = replica.barriers.pause();
+    const { barriers } = replica;
+    const hasTransactions =
+      range === undefined ? barriers.hasTransactions : barriers.isCommittingIn(range);
+    const { version, end } = barriers.pause(Math.min(limitMs, limits.shardPauseMsMax));
     try {
       this.#hold(replica, version);
     } catch (error) {
@@ -145,9 +148,9 @@ export class ReplicaService implements ShardService {
     }
     const resume = async (): Promise<void> => {
       try {
-        if (!end()) throw pauseOver();
-        // Proves that no other leader has acknowledged a write meanwhile.
-        await replica.confirm();
+        if (!end()) throw pauseOver(limitMs);
+        // The confirmation proves that no other leader has acknowledged a write meanwhile.
+        await Promise.all([barriers.whenCommitted(version), replica.confirm()]);
       } catch (error) {
         throw this.#leaderError(replica, error);
       }
@@ -292,6 +295,18 @@ export class ReplicaService implements ShardService {
     });
   }
 
+  /** Reads several keys at one moment, while the replica confirms its leadership. */
+  #readTogether<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[]): Promise<T> {
+    return this.#atLeader(async (replica) => {
+      this.#check(replica.territory.generation);
+      const read = () => Promise.all([work(replica.store), replica.confirm()]);
+      const { barriers } = replica;
+      const [result] = await (barriers.hasLocks ? barriers.whileUnlocked(keys, read) : read());
+      this.#check(replica.territory.generation);
+      return result;
+    });
+  }
+
   /** Reads committed data after the replica has confirmed its leadership. */
   #read<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
     return this.#atLeader(async (replica) => {
@@ -375,9 +390,9 @@ function committing(): ThemisError {
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }
 
-function pauseOver(): ThemisError {
+function pauseOver(limitMs: number): ThemisError {
   const message =
-    `It took more than ${limits.shardPauseMs} ms to take a version of every shard, and others do ` +
+    `It took more than ${limitMs} ms to take a version of every shard, and others do ` +
     'not wait for longer. Take a new snapshot.';
   return new ThemisError('THEMIS_UNAVAILABLE', message);
 }

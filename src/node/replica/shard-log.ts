@@ -177,11 +177,11 @@ export class ShardLog implements ReplicatedLog {
   }
 
   /**
-   * Reports no further commit until `resume`. The group keeps committing, and a later pause does
-   * not hold back entries up to its own index.
+   * Reports no commit of later proposals until `resume`. They need a round of the log anyway, so a
+   * pause of that length delays no writer.
    */
   pause(): CommitPause {
-    const pause = { index: Math.min(this.#groupCommitted, this.#ringIndex) };
+    const pause = { index: this.#ringIndex };
     this.#pauses.add(pause);
     return pause;
   }

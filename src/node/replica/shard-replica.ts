@@ -117,6 +117,7 @@ export class ShardReplica {
         metrics.countFailure(error);
         this.#sessions.refused();
       },
+      sessionRefused: (session) => this.#sessions.refused(session),
     });
     this.#committer = committer;
     this.#expiries = expiries;
@@ -269,11 +270,13 @@ export class ShardReplica {
     this.#values.upkeep.stop();
     this.#cache.pause();
     this.#sessions.refused();
-    this.store.transactionShard.participant.stop();
     const firstUnproposed = this.log.leadershipLost();
     this.#pending.dropAbove(this.log.committedIndex);
     this.#committer.leadershipLost(firstUnproposed);
     this.store.feed.wakeAll();
+    // Last, because it drops locks and claims: no waiting write may be proposed then.
+    this.store.transactionShard.participant.stop();
+    this.store.transactionShard.recorded.stop();
   }
 
   /** Resolves when all local proposals have settled. */

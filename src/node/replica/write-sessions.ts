@@ -64,8 +64,9 @@ export class WriteSessions {
   }
 
   /** Called when an accepted write is rejected after all, or leadership is lost. */
-  refused(): void {
-    for (const attached of this.#attached.values()) attached.isOpen = false;
+  refused(session?: number): void {
+    const all = session === undefined ? this.#attached.values() : [this.#attached.get(session)];
+    for (const attached of all) if (attached !== undefined) attached.isOpen = false;
   }
 
   /** Removes evicted sessions. */

@@ -4,7 +4,10 @@ import type { VotingAnswer, VotingMessage } from './voting-messages.js';
 
 export type ProtocolName = 'two-phase' | 'three-phase' | 'percolator';
 
-/** A local or remote shard that a transaction writes. */
+/**
+ * A local or remote shard that a transaction writes. A serializable one also counts the shards that
+ * it has only read: their locks keep what was read from changing until the commit is decided.
+ */
 export interface CommittingShard {
   readonly number: number;
   /**
@@ -33,8 +36,6 @@ export interface CrossShardCommit {
   readonly name: string;
   readonly home: CommittingShard;
   readonly others: readonly CommittingShard[];
-  /** Validates the shards that were only read; null without any. */
-  readonly confirmReads: (() => Promise<void>) | null;
 }
 
 /** All shards write in one tick; `written` is called when that is committed. */

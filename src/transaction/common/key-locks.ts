@@ -5,9 +5,12 @@
  * A lock ends in two steps. Once the transaction's end is proposed, others may write the keys.
  * Readers of the committed state wait until that end is committed, because other shards may already
  * show the transaction.
+ *
+ * Writes and new locks also wait for earlier claims on their keys: see key-claims.ts.
  */
 import { assert, must, ThemisError } from '../../base/index.js';
 import type { KeyRange } from '../../state/index.js';
+import { type Claim, KeyClaims, noTicket } from './key-claims.js';
 import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
 
@@ -15,6 +18,8 @@ export interface LockedKeys {
   readonly writes: readonly string[];
   /** Keys and ranges that were read; keys that are also written may be omitted. */
   readonly reads: Reads;
+  /** Of the transaction's turn. Default: `noTicket`. */
+  readonly ticket?: number | undefined;
 }
 
 interface Lock {
@@ -41,10 +46,11 @@ export class KeyLocks {
   readonly #ranges = new Set<Lock>();
   /** Index of the proposed write, by key, until it is committed. */
   readonly #ending = new Map<string, number>();
+  readonly #claims = new KeyClaims();
 
   /** While false, writers can skip the lock check. */
   get areHeld(): boolean {
-    return this.#locks.size > 0;
+    return this.#locks.size > 0 || !this.#claims.isEmpty;
   }
 
   /** While true, readers of the committed state can skip the lock check. */
@@ -60,10 +66,21 @@ export class KeyLocks {
   }
 
   /** False while another transaction has locked one of the keys. */
-  mayTake({ writes, reads }: LockedKeys): boolean {
-    if (this.#locks.size === 0) return true;
-    for (const name of writes) if (!this.isWritable(name)) return false;
-    return this.isReadable(reads);
+  mayTake({ writes, reads, ticket = noTicket }: LockedKeys): boolean {
+    if (!this.areHeld) return true;
+    for (const name of writes) if (!this.isWritable(name, ticket)) return false;
+    if (!this.isReadable(reads)) return false;
+    // Shared locks that overlap in time would starve a waiting writer.
+    return this.#claims.isEmpty || this.#claims.before(reads, ticket).size === 0;
+  }
+
+  /** Takes the next place in the queues of these keys, until `leave`. */
+  claim(keys: Reads): Claim {
+    return this.#claims.add(keys);
+  }
+
+  leave(claim: Claim): void {
+    if (this.#claims.remove(claim)) this.released();
   }
 
   /** Takes locks without a conflict check, as an earlier leader held them. */
@@ -112,14 +129,15 @@ export class KeyLocks {
     this.#readers.clear();
     this.#ranges.clear();
     this.#ending.clear();
+    this.#claims.clear();
     for (const { waiting } of locks) for (const resolve of waiting) resolve();
   }
 
   /** False while a write of the key has to wait. */
-  isWritable(name: string): boolean {
+  isWritable(name: string, ticket = noTicket): boolean {
     if (this.#writers.has(name) || this.#readers.has(name)) return false;
     for (const { spans } of this.#ranges) if (isInSpans(name, spans)) return false;
-    return true;
+    return !this.#claims.isClaimed(name, ticket);
   }
 
   /** True while a transaction writes the key. */
@@ -144,16 +162,22 @@ export class KeyLocks {
     if (locks.size > 0) await this.#released(locks);
   }
 
-  /** Resolves when the locks that now conflict with these keys are released; null without any. */
-  whenFree({ writes, reads }: LockedKeys): Promise<void> | null {
-    if (this.#locks.size === 0) return null;
+  /** Resolves when the locks and claims that now conflict with the keys end; null without any. */
+  whenFree({ writes, reads, ticket = noTicket }: LockedKeys): Promise<void> | null {
+    if (!this.areHeld) return null;
+    const all = { keys: [...writes, ...reads.keys], spans: reads.spans };
+    const inTheWay = [...this.#conflicting(writes, reads), ...this.#claims.before(all, ticket)];
+    return inTheWay.length === 0 ? null : this.#released(inTheWay);
+  }
+
+  #conflicting(writes: readonly string[], reads: Reads): Set<Lock> {
     const { keys, spans } = reads;
     const locks = new Set<Lock>();
     const isRead = this.#ranges.size > 0 || writes.some((name) => this.#readers.has(name));
     if (spans.length === 0 && !isRead) {
       for (const name of writes) this.#addWriter(locks, name);
       for (const name of keys) this.#addWriter(locks, name);
-      return locks.size === 0 ? null : this.#released(locks);
+      return locks;
     }
     const disjoint = joined(spans);
     for (const lock of this.#locks.values()) {
@@ -164,7 +188,7 @@ export class KeyLocks {
         lock.writes.some((name) => isInSpans(name, disjoint));
       if (isInTheWay) locks.add(lock);
     }
-    return locks.size === 0 ? null : this.#released(locks);
+    return locks;
   }
 
   /** The write-locked keys in a range. */
@@ -190,7 +214,7 @@ export class KeyLocks {
     if (lock !== undefined) locks.add(lock);
   }
 
-  async #released(locks: ReadonlySet<Lock>): Promise<void> {
+  async #released(locks: Iterable<Lock | Claim>): Promise<void> {
     const all = Array.from(locks, ({ waiting }) => {
       return new Promise<void>((resolve) => waiting.push(resolve));
     });

@@ -49,6 +49,11 @@ export class RecentWrites {
     return this.#readers.length > 0;
   }
 
+  /** Every write after this version is recorded. */
+  get floor(): number {
+    return Math.max(this.#droppedVersion, this.#readers[0]?.version ?? Number.POSITIVE_INFINITY);
+  }
+
   get size(): number {
     return this.#keys.length - this.#first;
   }
@@ -104,6 +109,13 @@ export class RecentWrites {
     this.#first = 0;
     this.#bytes = 0;
     this.#droppedVersion = 0;
+  }
+
+  /** The oldest version from which on these keys are known to be unchanged. */
+  unchangedSince(names: readonly string[]): number {
+    let version = this.floor;
+    for (const name of names) version = Math.max(version, this.#newest.get(name) ?? 0);
+    return version;
   }
 
   isKeyUnchanged(version: number, name: string): boolean {

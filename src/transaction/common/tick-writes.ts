@@ -96,7 +96,7 @@ export class TickWrites {
       hasEnded ||= one.write.proposed !== undefined;
     }
     if (proposed.length === 0) return;
-    const options: WriteCheck = { check: () => undefined, place: null, isAhead: true };
+    const options: WriteCheck = { check: () => undefined, isAhead: true };
     const last = number;
     const written = this.#deps.write(
       operations,
@@ -122,7 +122,7 @@ export class TickWrites {
       if (write.proposed !== undefined) queueMicrotask(write.proposed);
     };
     const { operations, number } = write;
-    const options: WriteCheck = { check, place: null, isAhead: true };
+    const options: WriteCheck = { check, isAhead: true };
     try {
       this.#deps
         .write(operations, number === undefined ? options : { ...options, number })

@@ -1,18 +1,9 @@
-/** Ordering of a transaction's write among other writes. */
-
-/** A place in a shard's write queue: later writers wait until it is used or left. */
-export interface WritePlace {
-  /** Resolves when all writes before it are proposed. */
-  readonly reached: Promise<void>;
-  readonly leave: () => void;
-}
-
 /** How the write of a transaction is proposed. */
 export interface WriteCheck {
   /** Called right before the write is proposed; throwing refuses the write. */
   readonly check: () => void;
-  /** The write's reserved place; null to queue last. */
-  readonly place: WritePlace | null;
+  /** Of the transaction's turn: the write precedes those that wait for that turn. */
+  readonly ticket?: number | undefined;
   /** The write takes or releases locks, so it precedes all writes that may wait for them. */
   readonly isAhead?: boolean;
   /** Gives the write its number in a session, right after the check. */

@@ -2,10 +2,9 @@
  * Commits a transaction that writes several shards after one round of their logs:
  *
  *   1  all shards lock the keys that it writes, in memory
- *   2  shards that were only read confirm that the reads are committed
- *   3  all shards log their parts                     it is committed when all of them have
- *   4  all shards write, in one tick                  the caller has its answer
- *   5  their records are deleted when all of that is committed
+ *   2  all shards log their parts                     it is committed when all of them have
+ *   3  all shards write, in one tick                  the caller has its answer
+ *   4  their records are deleted when all of that is committed
  *
  * No shard logs its part before all have locked their keys. So a shard that has neither lock nor
  * record of a transaction never will log a part, and needs no abort record.
@@ -20,7 +19,7 @@ import {
 } from '../common/cross-shard-commit.js';
 
 export async function commitInOneRound(commit: CrossShardCommit): Promise<void> {
-  const { name, home, others, confirmReads } = commit;
+  const { name, home, others } = commit;
   const shards = [home, ...others];
   try {
     // The same order for all, so that one of two conflicting transactions proceeds.
@@ -28,7 +27,6 @@ export async function commitInOneRound(commit: CrossShardCommit): Promise<void> 
       const locked = shard.lock(name);
       if (locked !== null) await locked;
     }
-    if (confirmReads !== null) await confirmReads();
   } catch (error) {
     abortAll(commit);
     throw nothingWritten(error);

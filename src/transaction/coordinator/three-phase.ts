@@ -2,10 +2,9 @@
  * Commits a transaction that writes three shards or more, so that none of them is needed to end it:
  *
  *   1  all shards lock their keys in memory, then durably     each can write from then on
- *   2  shards that were only read confirm that nothing has changed
- *   3  all log that it will be committed                      it is, when a majority has
- *   4  all write, in one tick                                 the caller has its answer
- *   5  their records are deleted when all of that is committed
+ *   2  all log that it will be committed                      it is, when a majority has
+ *   3  all write, in one tick                                 the caller has its answer
+ *   4  their records are deleted when all of that is committed
  *
  * No shard prepares before all have locked. So one that has lost its lock never prepares, and needs
  * no abort record.
@@ -53,16 +52,17 @@ export async function commitByMajority(commit: CrossShardCommit): Promise<void> 
     .catch(ignoreThemisError);
 }
 
-async function prepare({ name, home, others, confirmReads }: CrossShardCommit, { shards }: Voters) {
-  // First, so that one of two transactions with the same home proceeds.
-  await home.lock(name);
-  await allEnded(others.map(async (shard) => shard.lock(name)));
+async function prepare({ name, home, others }: CrossShardCommit, { shards }: Voters) {
+  // Each shard waits for its locks, so all transactions take them in one order.
+  for (const shard of [home, ...others].sort((a, b) => a.number - b.number)) {
+    const locked = shard.lock(name);
+    if (locked !== null) await locked;
+  }
   const prepared = [home, ...others].map((shard, place) => {
     return shard.ask(name, { kind: 'prepare', position: { shards, place } });
   });
   const answers = await allEnded(prepared);
   if (answers.some(({ kind }) => kind !== 'done')) throw abortedByShards();
-  await confirmReads?.();
 }
 
 /** Learns the outcome through elections; resolves when it is a commit. */

@@ -2,14 +2,12 @@
  * Commits a transaction that writes several shards. The first of them is its home, which decides:
  *
  *   1  home locks its keys in memory, then the others lock theirs durably
- *   2  shards that were only read confirm that nothing has changed
- *   3  home logs the commit                                            it is committed then
- *   4  all shards write, in one tick                                   the caller has its answer
- *   5  home's record is deleted when all of that is committed
+ *   2  home logs the commit                                            it is committed then
+ *   3  all shards write, in one tick                                   the caller has its answer
+ *   4  home's record is deleted when all of that is committed
  *
- * A failure before step 3 ends the attempt, and the shards release the keys.
+ * A failure before step 2 ends the attempt, and the shards release the keys.
  */
-import { assert } from '../../base/index.js';
 import {
   abortAll,
   allEnded,
@@ -21,18 +19,13 @@ import {
 } from '../common/cross-shard-commit.js';
 
 export async function commitOverShards(commit: CrossShardCommit): Promise<void> {
-  const { name, home, others, confirmReads } = commit;
-  assert(
-    others.every(({ number }) => number > home.number),
-    'home is the first shard, so that all commits lock in one order',
-  );
+  const { name, home, others } = commit;
   try {
-    // First, so that one of two transactions with the same home proceeds.
+    // Only home waits for locks, and holds none meanwhile: so there is no deadlock.
     const locked = home.lock(name);
     if (locked !== null) await locked;
     // A prepare in flight can be aborted only after it has settled.
     await allEnded(others.map((shard) => shard.prepare(name, home.number)));
-    if (confirmReads !== null) await confirmReads();
   } catch (error) {
     abortAll(commit);
     throw nothingWritten(error);

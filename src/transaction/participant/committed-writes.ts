@@ -32,7 +32,7 @@ export function committedWrites(
       transactions.set(name, found);
       if (isVotingRecord(record)) voted.add(name, record);
       else if (record.kind === 'committed' || record.kind === 'written') found.isCommitted = true;
-      else if (record.kind === 'staged' && record.others.length > 0) found.staged = record.others;
+      else if (record.kind === 'staged' && record.home === shard) found.staged = record.others;
       if ('operations' in record) found.operations.set(shard, record.operations);
     }
   }

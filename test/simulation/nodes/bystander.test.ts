@@ -5,14 +5,12 @@ import { loadKernel } from '../../../src/kernel/index.js';
 import { withoutMachine } from '../determinism-guard.js';
 import { atTask } from '../simulation.js';
 import { BystanderSimulation } from './bystander-simulation.js';
-import { checksAllReads } from './isolation-user.js';
 
 const addedMsMax = 50;
 const kernel = loadKernel();
 
 for (const [seed, protocol] of (['two-phase', 'percolator', 'three-phase'] as const).entries()) {
   test(`a client in trouble holds up no writes of other keys: ${protocol}`, async () => {
-    if (!checksAllReads) return console.log(`skip: ${protocol}: needs commits at the leader`);
     const { failure, addedMs } = await atTask(() => {
       return withoutMachine(() => new BystanderSimulation(seed, protocol, kernel).run());
     });

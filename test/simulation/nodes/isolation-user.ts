@@ -10,9 +10,6 @@ import { isolationOf, judge, type Observation } from '../../isolation/observatio
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 
-/** Off while reads over several shards have known defects. */
-export const checksAllReads: boolean = false;
-
 /** The part of a client process that users need; both are null while it is down. */
 export interface UserProcess {
   readonly store: ClientStore | null;

@@ -5,7 +5,6 @@
 import { KiB } from '../../../src/base/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { ProtocolName } from '../../../src/transaction/index.js';
-import { checksAllReads } from './isolation-user.js';
 
 export interface NodesSwarm {
   /** That found the cluster. */
@@ -143,7 +142,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
   const copyMs = every(has(0.3), 500, 3_000);
   // An operator who removes a node removes no copy of it.
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
-  const lateMs = every(checksAllReads && drawn.transactions > 0 && drawn.onlyNode === 0, 200, 800);
+  const lateMs = every(drawn.transactions > 0 && drawn.onlyNode === 0, 200, 800);
   return { ...drawn, splitMs, copyMs, twinMs, lateMs };
 }
 

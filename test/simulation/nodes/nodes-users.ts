@@ -6,13 +6,7 @@ import type { HistoryRecorder } from '../../linearizability/history-recorder.js'
 import type { KeyValueInput, KeyValueOutput } from '../../linearizability/key-value-model.js';
 import { EngineClient } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
-import { TransactionUser } from '../transactions/transaction-user.js';
-import {
-  checksAllReads,
-  type IsolationHistory,
-  IsolationUser,
-  type UserProcess,
-} from './isolation-user.js';
+import { type IsolationHistory, IsolationUser, type UserProcess } from './isolation-user.js';
 import { LargeValueUser } from './large-value-user.js';
 import type { NodesSwarm } from './nodes-swarm.js';
 import { WatchUser } from './watch-user.js';
@@ -42,7 +36,7 @@ export interface UsersDeps {
 /** The users of one client process. */
 export function usersOf(client: number, process: UserProcess, deps: UsersDeps): NodesUser[] {
   const store = () => process.store;
-  const { swarm, random, scheduler, fail } = deps;
+  const { swarm, random } = deps;
   const { thinkMs, valueBytesMax, protocol, onlyNode, transactions } = swarm;
   const users: NodesUser[] = Array.from({ length: swarm.users }, (_, user) => {
     return new EngineClient({
@@ -56,11 +50,9 @@ export function usersOf(client: number, process: UserProcess, deps: UsersDeps): 
       mayDoubtCommits: true,
     });
   });
-  if (checksAllReads && transactions > 0) {
+  if (transactions > 0) {
     const seats = [0, 1, 2].map((seat) => seat * swarm.clients + client);
     users.push(new IsolationUser(deps.isolation, process, seats));
-  } else if (client === 0 && transactions > 0) {
-    users.push(new TransactionUser({ random, scheduler, transactions, store, fail }));
   }
   if (client === 0 && swarm.hasLargeValues) {
     users.push(new LargeValueUser({ ...deps, random: random.stream('large values'), store }));

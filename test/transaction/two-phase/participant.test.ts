@@ -31,7 +31,7 @@ test('a shard that cannot write a commit at once is not settled until it has', a
   participant.start(() => participant);
   const operations = [{ type: 'put', key: Buffer.from('k'), value: Buffer.from('v') }] as const;
   participant.lock('t', { keys: { writes: ['k'], reads: { keys: [], spans: [] } }, operations });
-  await participant.decide('t', [], { check: () => undefined, place: null });
+  await participant.decide('t', [], { check: () => undefined });
   isHandingOver = true;
   const refused = participant.finish('t', true).catch(codeOf);
   assert.is(participant.settle(), false, 'other shards have written in this turn');
@@ -68,7 +68,7 @@ test('a transaction goes on behind those that end in the same turn', async () =>
   };
   const pass = () => undefined;
   participant.lock('a', part('at home'));
-  await participant.decide('a', [], { check: pass, place: null });
+  await participant.decide('a', [], { check: pass });
   await participant.prepare('b', { ...part('elsewhere'), home: 1 }, pass);
   const isConflict = (error: unknown) => codeOf(error) === 'THEMIS_TRANSACTION_CONFLICT';
   assert.throws(() => participant.lock('b', part('free')), isConflict, 'the name is in use');

@@ -177,7 +177,6 @@ export class PlayedShards {
       name: 'played',
       home: must(home, 'there are three'),
       others,
-      confirmReads: null,
     });
     commit.then(
       () => {
@@ -250,7 +249,7 @@ export class PlayedShards {
   /** As the router does: the next leader knows whether the record was logged. */
   async #decide(shard: PlayedShard, write: (check: WriteCheck) => Promise<void>): Promise<void> {
     try {
-      await write({ check: () => undefined, place: null });
+      await write({ check: () => undefined });
       if (this.#options.isCommitAnswered === false) {
         throw new ThemisError('THEMIS_UNAVAILABLE', 'No connection.');
       }

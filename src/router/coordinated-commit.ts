@@ -1,0 +1,123 @@
+/**
+ * Commits a transaction over leaders in several processes. The node that leads its home shard runs
+ * this; a client does only where that node is of version 0.1.
+ */
+import { isThemisError, must, ThemisError } from '../base/index.js';
+import { notLeader, type ShardService, type TransactionCommit } from '../shard/index.js';
+import {
+  type CommittingShard,
+  commitProtocols,
+  isRefused,
+  type TransactionOperation,
+  type WriteCheck,
+  whileUnchanged,
+} from '../transaction/index.js';
+import type { Route } from './shard-route.js';
+
+type NumberedPart = TransactionCommit['parts'][number];
+type RouteTo = (shard: number) => Route;
+
+const unchecked: WriteCheck = { check: () => undefined };
+
+/** See NodeCoordinator.commit. */
+export async function coordinate(
+  transaction: TransactionCommit,
+  routeTo: RouteTo,
+): Promise<ThemisError | null> {
+  const [first] = transaction.parts;
+  if (first === undefined) return null;
+  const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
+  if (home === undefined) throw notLeader(null);
+  // Throws unless it leads.
+  home.transactionShard();
+  try {
+    await commitAtHome(transaction, home, routeTo);
+    return null;
+  } catch (error) {
+    if (isThemisError(error)) return error;
+    throw error;
+  }
+}
+
+/**
+ * `home` is the shard of the first part at this node. Its writes have numbers, by which the next
+ * leader tells whether they were made.
+ */
+function commitAtHome(
+  transaction: TransactionCommit,
+  home: ShardService,
+  routeTo: RouteTo,
+): Promise<void> {
+  const { name, protocol, parts } = transaction;
+  const first = must(parts[0], 'a commit has a part');
+  const shard = home.transactionShard();
+  const { ballot, participant } = shard;
+  const { commits } = routeTo(first.shard);
+  if (parts.length === 1) {
+    const operations = first.operations as readonly TransactionOperation[];
+    return whileUnchanged(shard, first.reads, (check) => {
+      const options = { check, ticket: first.ticket ?? undefined };
+      return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
+    });
+  }
+  const own: CommittingShard = {
+    ...partAt(first, routeTo),
+    lock: (id) => home.commits.prepare(id, { ...first, home: null }),
+    decide: (id, others) => {
+      return commits.write(ballot, unchecked, (check) => participant.decide(id, others, check));
+    },
+    stage: (id, at, others) => {
+      return commits.write(ballot, unchecked, (check) => participant.stage(id, at, others, check));
+    },
+  };
+  const others = parts.slice(1).map((part) => partAt(part, routeTo));
+  return commitProtocols[protocol].commit({ name, home: own, others });
+}
+
+/** The same from any process. The transaction needs a name even within one shard. */
+export function commitFromAfar(transaction: TransactionCommit, routeTo: RouteTo): Promise<void> {
+  const [first, ...others] = transaction.parts.map((part) => partAt(part, routeTo));
+  const home = must(first, 'a commit has a part');
+  const protocol = others.length === 0 ? 'two-phase' : transaction.protocol;
+  return commitProtocols[protocol].commit({ name: transaction.name, home, others });
+}
+
+function partAt({ shard: number, ...part }: NumberedPart, routeTo: RouteTo): CommittingShard {
+  const commits = routeTo(number).calls;
+  return {
+    number,
+    lock: (name) => commits.prepare(name, { ...part, home: null }),
+    prepare: (name, home) => commits.prepare(name, { ...part, home }),
+    decide: (name, others) => {
+      return confirmed(commits.decide(name, others), () => commits.areCommitted([name]));
+    },
+    stage: (name, home, others) => {
+      return confirmed(commits.stage(name, home, others), () => commits.areStaged([name]));
+    },
+    finish: (name, isCommitted) => commits.finishAll([{ transaction: name, isCommitted }]),
+    forget: (name) => commits.forget(name),
+    ask: (name, message) => commits.ask(name, message),
+  };
+}
+
+/** When a call has no answer, asks the shard whether it was done. */
+async function confirmed(call: Promise<void>, areDone: AreDone): Promise<void> {
+  try {
+    await call;
+  } catch (error) {
+    if (isRefused(error)) throw error;
+    await unlessDone(error, areDone);
+  }
+}
+
+type AreDone = () => Promise<readonly boolean[]>;
+
+/** The shard may have deleted the record of an ended transaction, so only a yes is certain. */
+export async function unlessDone(cause: unknown, areDone: AreDone): Promise<void> {
+  const [isDone = false] = await areDone().catch(() => []);
+  if (isDone) return;
+  const message =
+    'The connection was lost before the commit was answered; all of the transaction is written, ' +
+    'or nothing. Read before you write again.';
+  throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, cause);
+}

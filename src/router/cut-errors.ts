@@ -1,0 +1,20 @@
+/** Why a scan or snapshot has no moment. Users are told to take another one, not who leads. */
+import { messageOf, ThemisError } from '../base/index.js';
+
+export function cutUnavailable(cause?: unknown): ThemisError {
+  const why = cause === undefined ? '' : ` ${messageOf(cause)}`;
+  const message = `Not every shard has given its version for this scan or snapshot; take a new one.${why}`;
+  return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
+}
+
+export function cutOvertaken(): ThemisError {
+  const message =
+    'A shard answered so late that this scan or snapshot would show writes that were called ' +
+    'after it. Take a new one.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
+}
+
+export function scanLost(cause: unknown): ThemisError {
+  const message = 'A node that this scan reads cannot continue it. Start the scan again.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
+}

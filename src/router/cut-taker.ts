@@ -1,0 +1,123 @@
+/**
+ * The attempts at one cut. Leaders in this process are held within one tick. A node pauses them,
+ * and a client asks a node to do that, unless this node is of version 0.1.
+ */
+import { isThemisError, must } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
+import type { Cut, ShardService } from '../shard/index.js';
+import type { KeyRange } from '../state/index.js';
+import { cutUnavailable } from './cut-errors.js';
+import { type HeldShard, HeldVersion } from './held-shard.js';
+import type { KeyPlaces } from './key-places.js';
+import { type HeldShards, pauseShards } from './paused-shards.js';
+import { isLeaderLost, type ShardLeader } from './shard-leader.js';
+import { ShardsCut } from './shards-cut.js';
+
+/** Where a router runs: with all nodes of its cluster, in one of them, or in none. */
+export type RouterForm = 'embedded' | 'node' | 'client';
+
+export interface CutTakerDeps {
+  readonly form: RouterForm;
+  readonly clock: Clock;
+  /** How long the attempts may take, in milliseconds. */
+  readonly waitMs: number;
+  readonly places: () => KeyPlaces;
+  readonly leaderOf: (shard: number) => ShardLeader;
+  /** Resolves when there is a later slot map than this one. */
+  readonly moved: (places: KeyPlaces) => Promise<void>;
+  /** Picks a client's coordinator among the leaders, so that clients use different ones. */
+  readonly pick: number;
+}
+
+/** Pause between two attempts after the first one, in milliseconds. */
+const pauseMs = 20;
+
+export class CutTaker {
+  readonly #deps: CutTakerDeps;
+  readonly #range: KeyRange | null;
+  readonly #startMs: number;
+  #form: RouterForm;
+  #places: KeyPlaces;
+  /** The leaders that the newest attempt needs. */
+  #leaders: readonly ShardLeader[] = [];
+  /** The range lies in one shard, but others decide writes in it. */
+  #needsAll = false;
+  #limitMs: number = limits.shardPauseMs;
+  #attempts = 0;
+  #attemptMs = 0;
+
+  constructor(deps: CutTakerDeps, range: KeyRange | null) {
+    this.#deps = deps;
+    this.#range = range;
+    this.#form = deps.form;
+    this.#places = deps.places();
+    this.#startMs = deps.clock.monotonicMs();
+  }
+
+  take(): Cut {
+    const { places, leaderOf, pick, clock } = this.#deps;
+    const range = this.#range;
+    this.#attempts++;
+    this.#attemptMs = clock.monotonicMs();
+    this.#places = places();
+    const only = range === null || this.#needsAll ? null : this.#places.shardOfRange(range);
+    const shards = only === null ? this.#places.slots.shards : [only];
+    if (this.#form === 'client') {
+      // Another leader at each attempt: any node can coordinate.
+      const leader = leaderOf(shards[(pick + this.#attempts) % shards.length] as number);
+      this.#leaders = [leader];
+      return leader.callNow((service) => {
+        const cut = must(service.coordinator, 'a client has only remote nodes').cut(range);
+        cut.taken?.catch((error) => leader.isLost(service, error));
+        return cut;
+      });
+    }
+    this.#leaders = shards.map(leaderOf);
+    const services = this.#leaders.map((leader) => leader.callNow((service) => service));
+    const held =
+      this.#form === 'embedded'
+        ? holdShards(services, range !== null)
+        : pauseShards(services, this.#limitMs, only === null ? undefined : (range ?? undefined));
+    return new ShardsCut(held, this.#places);
+  }
+
+  /** See CutAttempts. */
+  recover(error: unknown): Promise<void> {
+    if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#places);
+    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN') && this.#form === 'client') this.#form = 'node';
+    else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
+    else if (isLeaderLost(error)) return this.#whenLed(error);
+    else throw error;
+    return Promise.resolve();
+  }
+
+  async #whenLed(error: unknown): Promise<void> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (nowMs - this.#startMs > this.#deps.waitMs && this.#attempts > 2)
+      throw cutUnavailable(error);
+    // The nodes may be further apart than a pause lasted.
+    const tookMs = Math.ceil(nowMs - this.#attemptMs);
+    this.#limitMs = Math.min(limits.shardPauseMs + tookMs, limits.shardPauseMsMax);
+    if (this.#attempts > 1) await this.#leaders[0]?.pause(pauseMs);
+    // Only a leader answers, so each is known then.
+    await Promise.all(this.#leaders.map((leader) => leader.whenFound()));
+  }
+}
+
+/** Within one tick. A scan also lets the leaders confirm that they still lead. */
+function holdShards(services: readonly ShardService[], isScan: boolean): HeldShards {
+  const shards: HeldShard[] = [];
+  try {
+    for (const service of services) shards.push(new HeldVersion(service, service.hold()));
+  } catch (error) {
+    for (const shard of shards) shard.release();
+    throw error;
+  }
+  const awaited: unknown[] = shards.flatMap(({ held }) => (typeof held === 'number' ? [] : [held]));
+  if (isScan) for (const service of services) awaited.push(service.getMany([], { kind: 'newest' }));
+  return {
+    shards,
+    taken: awaited.length === 0 ? null : Promise.all(awaited).then(() => undefined),
+  };
+}

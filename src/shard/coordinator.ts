@@ -1,0 +1,50 @@
+/**
+ * The steps over several shards that a node runs for its clients. So no other client waits for one
+ * that is slow, far away or dead.
+ */
+import type { ThemisError } from '../base/index.js';
+import type { KeyRange, StoreCursor } from '../state/index.js';
+import type { ProtocolName, ShardPart } from '../transaction/index.js';
+
+/** The moment of one shard in a cut. */
+export interface CutPlace {
+  readonly shard: number;
+  readonly version: number;
+  /** Keys that the cut shows as written, although the shard logs that write after the version. */
+  readonly laterKeys: readonly Uint8Array[];
+}
+
+/** One version of each shard, all of one moment. Reads may be called at once. */
+export interface Cut {
+  /**
+   * Resolves when it is certain to be of one moment, between its call and now; null if that was
+   * certain at once. When it rejects, so do all reads.
+   */
+  readonly taken: Promise<void> | null;
+  getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
+  /** Only within a process. */
+  getSync(key: Uint8Array): Buffer | undefined;
+  iterate(range: KeyRange): StoreCursor;
+  places(): readonly CutPlace[] | Promise<readonly CutPlace[]>;
+  /** Call it once, after its cursors are closed. */
+  release(): void;
+}
+
+/** A transaction whose callback has ended. */
+export interface TransactionCommit {
+  /** Unique among all transactions; empty for one within a shard. */
+  readonly name: string;
+  readonly protocol: ProtocolName;
+  /** The first one is home. */
+  readonly parts: readonly (ShardPart & { readonly shard: number })[];
+}
+
+export interface NodeCoordinator {
+  /** A cut for reads of this range only; null for any keys. */
+  cut(range: KeyRange | null): Cut;
+  /**
+   * Resolves with null when it is committed, or else with the reason. Rejects with
+   * THEMIS_NOT_LEADER unless this node leads home.
+   */
+  commit(transaction: TransactionCommit): Promise<ThemisError | null>;
+}
