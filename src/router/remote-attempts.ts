@@ -45,6 +45,8 @@ async function commit(
   sent: () => void,
 ): Promise<void> {
   const home = routeTo(must(unnamed.parts[0], 'a commit has a part').shard);
+  const gates = unnamed.parts.flatMap(({ shard }) => routeTo(shard).writer.gate() ?? []);
+  if (gates.length > 0) await Promise.all(gates);
   const isOverShards = unnamed.parts.length > 1;
   // Names need no ballot, because a session's number is never reused.
   const named = isOverShards ? home.commits.newName(0) : '';

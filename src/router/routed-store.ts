@@ -119,8 +119,7 @@ export class RoutedStore implements Routed {
       run: (work, budget) => {
         const ordered = this.#order.afterReads(work);
         // A shard that has given slots away begins no transaction, and prepares none.
-        const run = () => this.#followed.call(() => this.#runner.run(ordered, budget));
-        return this.#changes.starts.gate()?.then(run) ?? run();
+        return this.#followed.call(() => this.#runner.run(ordered, budget));
       },
       close: () => this.#runner.close(),
     };
@@ -175,14 +174,12 @@ export class RoutedStore implements Routed {
     const shards = this.#shardsOf(operations);
     if (shards.size < 2) return this.#writer.write(operations);
     const number = this.#batches.called();
-    const watchesBegun = this.#changes.starts.gate();
     return this.#writer.writeInTurn(operations, (own) => {
       const writers = Array.from(shards, (shard) => this.routeTo(shard).writer);
       const write = async (): Promise<void> => {
         // Earlier writes must reach the logs first, because a commit bypasses the sessions.
         const keys = own.map(({ key }) => key);
         await Promise.all(writers.map((writer) => writer.whenEnded(keys)));
-        await watchesBegun;
         await this.#followed.call(() => writeBlind(this.#runner, own));
       };
       return this.#batches.run({ number, shards }, write);

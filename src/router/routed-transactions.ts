@@ -42,10 +42,11 @@ export function routedTransactions(deps: RoutedTransactionsDeps): Transactions {
     shardOf,
     shardOfRange,
     open: (shard) => {
-      const { leader } = routeTo(shard);
-      const { served } = leader;
-      if (served !== null) return served.transactionShard();
-      return leader.call(async (service) => service.transactionShard());
+      const { leader, writer } = routeTo(shard);
+      const [{ served }, gate] = [leader, writer.gate()];
+      if (served !== null && gate === null) return served.transactionShard();
+      const open = () => leader.call(async (service) => service.transactionShard());
+      return gate?.then(open) ?? open();
     },
     write: (shard, leader, operations, check) => {
       const write = (numbered: WriteCheck) => leader.writeChecked(operations, numbered);

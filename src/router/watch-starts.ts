@@ -25,9 +25,6 @@ interface StartQuestion {
   readonly versions: Promise<Versions>;
 }
 
-/** Stands for all shards. */
-const anyShard = -1;
-
 export class WatchStarts {
   readonly #deps: WatchStartsDeps;
   readonly #open = new Set<StartQuestion>();
@@ -59,10 +56,10 @@ export class WatchStarts {
   }
 
   /**
-   * Resolves when a write that is called now may be sent to the shard (default: to any); null when
-   * it may at once. Rejects with THEMIS_UNAVAILABLE when no leader answers in time.
+   * Resolves when a write that is called now may be sent to the shard; null when it may at once.
+   * Rejects with THEMIS_UNAVAILABLE when no leader answers in time.
    */
-  gate(shard = anyShard): Promise<void> | null {
+  gate(shard: number): Promise<void> | null {
     if (this.#open.size === 0) return null;
     const known = this.#gates.get(shard);
     if (known !== undefined) return known;

@@ -2,12 +2,17 @@
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, MiB } from '../../../src/base/index.js';
+import { codeOf, MiB, must } from '../../../src/base/index.js';
+import { Deferred } from '../../../src/cluster/deferred.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess } from '../../../src/io/index.js';
+import { loadKernel } from '../../../src/kernel/index.js';
+import { slotOf } from '../../../src/metadata/index.js';
+import { writeBlind } from '../../../src/router/routed-transactions.js';
 import type { ChangeStream } from '../../../src/shard/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
+const { kernel } = loadKernel();
 const release = holdProcess();
 test.after(release);
 
@@ -40,20 +45,46 @@ test('each commit comes once and in order while leaders change and one is lost',
 });
 
 test('a watch that is opened without a leader begins between the writes around it', async () => {
-  const store = await openOnDisk(newDisk(), clusterOptions());
-  await store.put(bytes('k'), bytes('before'));
-  await store.cluster.stopNode(leaderNode(store));
-  // The session is the first to get the next leader, and the watch's question comes late.
-  const earlier = store.put(bytes('other'), bytes('v'));
-  for (const service of store.cluster.servicesOf(1)) {
-    const changes = service.changes.bind(service);
-    service.changes = (range) => earlier.then(() => changes(range));
+  const store = await openOnDisk(newDisk(), clusterOptions({ shards: 2 }));
+  const keys = ['a', 'b', 'c', 'd'].map(bytes);
+  const [key = bytes('')] = keys;
+  const writes = {
+    put: () => store.put(key, bytes('put')),
+    batch: () => store.write(keys.map((key) => ({ type: 'put', key, value: bytes('batch') }))),
+  };
+  for (const [name, write] of Object.entries(writes)) {
+    await store.put(key, bytes('before'));
+    // The watch's question reaches the leaders only after many other writes have.
+    const late = new Deferred<void>();
+    const services = [1, 2].flatMap((shard) => store.cluster.servicesOf(shard));
+    for (const service of services) {
+      const confirm = service.confirm.bind(service);
+      service.confirm = () => late.promise.then(confirm);
+      Object.defineProperty(service, 'version', { value: null, configurable: true });
+    }
+    const watch = store.watches.open({ gte: key, lte: key });
+    for (const service of services) Reflect.deleteProperty(service, 'version');
+    assert.is(watch.position, undefined);
+    const written = write();
+    for (let i = 0; i < 20; i++) await store.cluster.leaderOf(1)?.store.mark();
+    late.resolve();
+    await written;
+    await store.put(key, bytes('later'));
+    assert.is(await nextValue(watch), name);
   }
-  const watch = store.watches.open({ gte: bytes('k'), lte: bytes('k') });
+  await store.close();
+});
+
+test('a watch that waits for one shard holds up no transaction of another', async () => {
+  const store = await openOnDisk(newDisk(), clusterOptions({ replicas: 1, shards: 2 }));
+  await store.whenServed();
+  const [stuck] = store.cluster.servicesOf(2);
+  const never = () => new Promise(() => undefined);
+  Object.defineProperties(stuck, { version: { value: null }, changes: { value: never } });
+  const watch = store.watches.open({});
+  const key = ['a', 'b', 'c', 'd'].map(bytes).find((key) => slotOf(key, kernel) < 2_048);
+  await writeBlind(store.transactions, [{ type: 'put', key: must(key, 'one'), value: bytes('v') }]);
   assert.is(watch.position, undefined);
-  await Promise.all(['first', 'second'].map((value) => store.put(bytes('k'), bytes(value))));
-  await store.put(bytes('k'), bytes('third'));
-  assert.equal([await nextValue(watch), await nextValue(watch)], ['first', 'second']);
   await store.close();
 });
 
