@@ -77,6 +77,11 @@ export class Caller {
     return ++this.#resources;
   }
 
+  /** See Connection. */
+  get hasGreeting(): boolean {
+    return this.#connection.hasGreeting;
+  }
+
   /** Why the connection ended; null while it is open. */
   get ended(): ThemisError | null {
     return this.#ended;

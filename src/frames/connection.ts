@@ -41,6 +41,8 @@ interface Parts {
 }
 
 export class Connection {
+  /** Whether the hello of the other end has come, with a greeting. */
+  hasGreeting = false;
   readonly out: FrameOutbox;
   readonly #port: FramePort;
   readonly #listener: ConnectionListener;
@@ -154,6 +156,7 @@ export class Connection {
     }
     const [oldest, newest] = [body.u8(), body.u8()];
     this.#isGreeted = true;
+    this.hasGreeting = body.left > 0;
     if (oldest <= protocols.newest && newest >= protocols.oldest) return;
     throw new ThemisError(
       'THEMIS_FORMAT_NEWER',

@@ -118,6 +118,8 @@ export const methods = {
   slotChanges: 98,
   clearSlots: 99,
 
+  // Version 0.1 has none of the following.
+
   /** Transactions whose reads the leaders track, and steps that a node coordinates. */
   trackReads: 120,
   checkTracked: 121,

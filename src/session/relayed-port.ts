@@ -1,8 +1,8 @@
 /** A connection to a node, relayed by another node. */
-import { assert, isThemisError, messageOf, ThemisError } from '../base/index.js';
+import { assert, bufferOf, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Caller } from '../frames/index.js';
-import { type FramePort, noListener } from '../io/index.js';
+import { type Caller, RefusedCalls } from '../frames/index.js';
+import { type FramePort, noListener, queueMicrotask } from '../io/index.js';
 import { closeResource, methods } from './calls.js';
 
 const nothing = (): void => undefined;
@@ -15,6 +15,7 @@ export class RelayedPort implements FramePort {
   #bytes = 0;
   #isFull = false;
   #isEnded = false;
+  readonly #newerCalls = new RefusedCalls(refusalByFirstRelay);
   #resumed: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null;
   listener = noListener;
 
@@ -30,8 +31,10 @@ export class RelayedPort implements FramePort {
     this.#receive(opened).catch((error: unknown) => this.#end(error));
   }
 
-  send(frame: Uint8Array): boolean {
+  send(whole: Uint8Array): boolean {
     if (this.#isEnded) return false;
+    const frame = this.#caller.hasGreeting ? whole : this.#withoutNewerCalls(whole);
+    if (frame.length === 0) return !this.#isFull;
     this.#bytes += frame.length;
     try {
       const body = this.#caller.begin(methods.sendRelayed);
@@ -65,6 +68,15 @@ export class RelayedPort implements FramePort {
 
   end(): void {
     this.#end(null);
+  }
+
+  /** A relay of version 0.1 sends no greeting, and ends the connection at a call it lacks. */
+  #withoutNewerCalls(frame: Uint8Array): Uint8Array {
+    const { passed, failures } = this.#newerCalls.split(bufferOf(frame));
+    if (failures.length === 0) return passed;
+    // Deferred, because the sender does not expect an answer inside `send`.
+    queueMicrotask(() => !this.#isEnded && this.listener.received(failures));
+    return passed;
   }
 
   /** Frames are requested ahead, and arrive in order. */
@@ -108,4 +120,9 @@ export class RelayedPort implements FramePort {
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);
   }
+}
+
+function refusalByFirstRelay(method: number): ThemisError | null {
+  if (method <= methods.clearSlots) return null;
+  return new ThemisError('THEMIS_CALL_UNKNOWN', `The relaying node has no call ${method}.`);
 }

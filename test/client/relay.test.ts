@@ -3,7 +3,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must, ThemisError } from '../../src/base/index.js';
-import { holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
+import { Answerer, type Serve } from '../../src/frames/answerer.js';
+import { RelayedCalls } from '../../src/frames/index.js';
+import { type FramePort, holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
+import { methods } from '../../src/session/calls.js';
 import { RelayedPort, RemoteNode, RemoteShard } from '../../src/session/index.js';
 import { StreamSource } from '../../src/shard/stream-source.js';
 import { bytes, clusterOptions, newDisk } from '../engine/cluster-world.js';
@@ -70,5 +73,38 @@ for (const [whom, distance] of [
     await store.close();
   });
 }
+
+test('a relay of version 0.1 is spared the calls that it lacks', async () => {
+  const sent: number[] = [];
+  const timers = nodeTimers();
+  const answer = (port: FramePort, serve: Serve) =>
+    new Answerer(port, { timers, serve, ended() {} });
+  const [near, far] = memoryFramePorts({ defer: setImmediate });
+  const relayed = new RelayedCalls((body) => sent.push(body.u8()));
+  answer(far, (method, body) => {
+    body.varint();
+    if (method === methods.sendRelayed) relayed.check(Buffer.from(body.rest()));
+    if (method !== methods.nextRelayed) return Promise.resolve();
+    return hello.length > 0 ? Promise.resolve(hello.pop()) : new Promise<never>(() => undefined);
+  });
+  const hello = [Buffer.from('020000000154484d530202', 'hex')];
+  const options = { timers, hold: holdProcess, lost: () => undefined, number: 1 };
+  const between = new RemoteNode({ ...options, connect: () => near });
+  const node = new RemoteNode({ ...options, connect: () => new RelayedPort(between.caller(), 2) });
+  const shard = new RemoteShard(node, 1);
+  const unanswered = [shard.confirm().catch(codeOf)];
+  for (let turns = 0; turns < 20; turns++) await new Promise(setImmediate);
+  const long = { type: 'put', key: bytes('a'), value: Buffer.alloc(MiB) } as const;
+  const part = { shard: 1, reads: { keys: [], ranges: [], tracked: null }, ticket: null };
+  const parts = [{ ...part, operations: [long] }];
+  const committed = shard.coordinator.commit({ name: '', protocol: 'two-phase', parts });
+  assert.is(await committed.catch(codeOf), 'THEMIS_CALL_UNKNOWN');
+  unanswered.push(shard.mark().catch(codeOf));
+  while (sent.length < 2) await new Promise(setImmediate);
+  assert.equal(sent, [methods.confirm, methods.mark]);
+  node.close();
+  between.close();
+  await Promise.all(unanswered);
+});
 
 test.run();
