@@ -30,7 +30,7 @@ const calm = {
 };
 const livenessMs = 60_000;
 /** Until the nodes have spread the leaders among them. */
-const settleMs = 15_000;
+const settleMs = 6_000;
 const phaseMs = 2_000;
 const putEveryMs = 25;
 const farMs = 300;
