@@ -69,8 +69,8 @@ export interface NodesSwarm {
   /** Half of the slots of a shard move to a new one. */
   readonly splitMs: number;
   readonly protocol: ProtocolName | null;
-  /** How many transactions a client makes that read before they write. */
-  readonly transactions: number;
+  /** Clients mix transactions with all other calls, and their isolation is checked. */
+  readonly hasTransactions: boolean;
   /** One client has values that lie as fragments on the nodes. */
   readonly hasLargeValues: boolean;
   /** One client watches what it writes. */
@@ -132,7 +132,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
     lateMs: never,
     splitMs: never,
     protocol: protocols[random.below(protocols.length)] ?? null,
-    transactions: has(0.25) ? 100 : 0,
+    hasTransactions: has(0.25),
     hasLargeValues: has(0.2),
     hasWatch: has(0.3),
     onlyNode: 0,
@@ -142,7 +142,7 @@ export function nodesSwarmOf(random: RandomStream): NodesSwarm {
   const copyMs = every(has(0.3), 500, 3_000);
   // An operator who removes a node removes no copy of it.
   const twinMs = every(has(0.3) && drawn.leaveMs === never, 500, 3_000);
-  const lateMs = every(drawn.transactions > 0 && drawn.onlyNode === 0, 200, 800);
+  const lateMs = every(drawn.hasTransactions && drawn.onlyNode === 0, 200, 800);
   return { ...drawn, splitMs, copyMs, twinMs, lateMs };
 }
 

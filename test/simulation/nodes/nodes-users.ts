@@ -37,7 +37,7 @@ export interface UsersDeps {
 export function usersOf(client: number, process: UserProcess, deps: UsersDeps): NodesUser[] {
   const store = () => process.store;
   const { swarm, random } = deps;
-  const { thinkMs, valueBytesMax, protocol, onlyNode, transactions } = swarm;
+  const { thinkMs, valueBytesMax, protocol, onlyNode } = swarm;
   const users: NodesUser[] = Array.from({ length: swarm.users }, (_, user) => {
     return new EngineClient({
       ...deps,
@@ -50,7 +50,7 @@ export function usersOf(client: number, process: UserProcess, deps: UsersDeps): 
       mayDoubtCommits: true,
     });
   });
-  if (transactions > 0) {
+  if (swarm.hasTransactions) {
     const seats = [0, 1, 2].map((seat) => seat * swarm.clients + client);
     users.push(new IsolationUser(deps.isolation, process, seats));
   }
