@@ -62,19 +62,23 @@ const steps = {
   async restore(backup: string, folder: string, store: Api.ThemisOptions): Promise<void> {
     await themis.restore(backup, folder, { store });
   },
-  /** A watch delivers a write that follows its snapshot. */
+  /** A watch delivers the writes that follow its snapshot. */
   async watch(key: string): Promise<void> {
     const snapshot = db.snapshot();
     await db.get(key, { snapshot });
     const watch = db.watch({ gte: key, lte: key, since: snapshot });
     await db.put(key, Buffer.from('seen'));
-    for await (const { changes } of watch) {
+    // The first write is in the log already; the watch waits for the others.
+    for (let round = 0; round < 3; round++) {
+      const next = watch.next();
+      for (let reads = 0; reads < 5 * round; reads++) await db.get(key);
+      if (round > 0) await db.put(key, Buffer.from('seen'));
       assert.deepEqual(
-        changes.map((change) => [change.type, change.key]),
+        (await next).value?.changes.map((change) => [change.type, change.key]),
         [['put', key]],
       );
-      break;
     }
+    await watch.close();
     await snapshot.close();
   },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
