@@ -76,7 +76,8 @@ class LevelPass {
       },
     };
     const own = given.map((one) => {
-      const operation = this.#checked({ ...options, ...one });
+      // V8 adds properties to the result of a spread many times slower.
+      const operation = this.#checked(Object.assign({}, options, one));
       if (hook.noop) return this.#encoded(operation);
       // A hook may change anything else.
       const { type, sublevel } = operation;

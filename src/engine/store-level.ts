@@ -114,14 +114,17 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     checkUserKey(key);
     const { store, writes } = this.#opened();
     if (isPlain(options) && writes.isIdle) return store.put(key, value);
-    return this.#write([{ ...options, type: 'put', key, value }], options, sendSingle);
+    const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
+    const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
+    return this.#write([operation], options, sendSingle);
   }
 
   _del(key: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
     const { store, writes } = this.#opened();
     if (isPlain(options) && writes.isIdle) return store.delete(key);
-    return this.#write([{ ...options, type: 'del', key }], options, sendSingle);
+    const { ifVersion, ifAbsent } = options;
+    return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
   }
 
   async _batch(operations: readonly EncodedOperation[], options: SignalOptions): Promise<void> {
