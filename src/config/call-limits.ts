@@ -44,13 +44,14 @@ export const leaderSilenceMs = 100;
 export const leaderSilenceMsMax = 1_600;
 /** Interval in which the calls to a shard are counted. */
 export const loadIntervalMs = 100;
-/** A queue is overloaded when it has grown for so many intervals, to a wait of `overloadWaitMs`. */
-export const overloadIntervals = 6;
+/** A queue is long from this wait on, plus two usual answers. */
 export const overloadWaitMs = 250;
+/** It is overloaded when it then keeps growing for this long. */
+export const overloadAfterMs = 500;
 /** An overloaded queue is then kept to this wait, plus two usual answers. */
 export const overloadedWaitMs = 10;
 /** Calls that an overloaded queue always takes. */
-export const overloadedCallsMin = 16;
+export const overloadedCallsMin = 32;
 /** An overload is over after this long without a refusal. */
 export const overloadEndsMs = 1_000;
 /** Upper bound of the option `timeoutMs`. */

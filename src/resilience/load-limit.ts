@@ -1,6 +1,6 @@
 /**
  * Refuses calls to a peer past its saturation, before they cost it anything. A queue is unlimited
- * until it has kept growing for 600 ms or more: bursts and deep pipelines pass. From then on it
+ * until it has kept growing for half a second: bursts and deep pipelines pass. From then on it
  * takes as many calls as the peer answers within a short wait (Little's law), until a second has
  * passed without a refusal.
  */
@@ -22,6 +22,8 @@ export interface LoadLimitDeps {
 }
 
 interface Overload {
+  /** Answers per millisecond, smoothed. */
+  readonly capacity: number;
   readonly callsMax: number;
   /** Shared by the refusals of an interval: a stack trace costs more than a call. */
   readonly error: ThemisError;
@@ -29,6 +31,11 @@ interface Overload {
 
 /** Weight of a slower answer in the usual time. */
 const riseShare = 1 / 16;
+/**
+ * Weights of an interval's rate in the capacity. A lower limit means smaller batches and so a lower
+ * rate, which must not lower the limit again at once.
+ */
+const capacityShares = { higher: 1 / 8, lower: 1 / 64 };
 
 export class LoadLimit {
   readonly #deps: LoadLimitDeps;
@@ -61,8 +68,9 @@ export class LoadLimit {
   refusal(): ThemisError | null {
     const { clock, all, refusals } = this.#deps;
     const nowMs = clock.monotonicMs();
-    all.advance(nowMs);
-    if (this.#own.advance(nowMs)) this.#adjust(nowMs);
+    const longMs = limits.overloadWaitMs + 2 * this.usualMs;
+    all.advance(nowMs, longMs);
+    if (this.#own.advance(nowMs, longMs)) this.#adjust(nowMs);
     if (this.#overload === null || this.#own.open < this.#overload.callsMax) return null;
     this.#refusedMs = nowMs;
     refusals.inc();
@@ -74,7 +82,8 @@ export class LoadLimit {
     all.began();
     this.#own.began();
     if (this.#own.open > 1) return;
-    this.#busyMs = clock.monotonicMs();
+    // Under overload a whole batch enters the empty queue, and its time would raise the limit.
+    this.#busyMs = this.#overload === null ? clock.monotonicMs() : null;
     busy();
   }
 
@@ -90,21 +99,24 @@ export class LoadLimit {
   }
 
   #adjust(nowMs: number): void {
-    const { isGrowing, open, rate } = this.#own;
+    const { isGrowing, rate } = this.#own;
     const { all, name } = this.#deps;
-    const isSaturated = isGrowing && all.isGrowing && open > rate * limits.overloadWaitMs;
+    const isSaturated = isGrowing && all.isGrowing;
     const lasts = this.#overload !== null && nowMs - this.#refusedMs < limits.overloadEndsMs;
     if (!isSaturated && !lasts) {
       this.#overload = null;
       return;
     }
+    const before = this.#overload?.capacity ?? rate;
+    const capacity = before + (rate - before) * capacityShares[rate > before ? 'higher' : 'lower'];
     const waitMs = limits.overloadedWaitMs + 2 * this.usualMs;
     const message =
-      `${name} arrive faster than the ${Math.round(rate * 1000)} a second that are answered. ` +
+      `${name} arrive faster than the ${Math.round(capacity * 1000)} a second that are answered. ` +
       'Nothing was done; await earlier calls, or retry later.';
     const hints = { retryAfterMs: limits.loadIntervalMs };
     this.#overload = {
-      callsMax: Math.max(limits.overloadedCallsMin, rate * waitMs),
+      capacity,
+      callsMax: Math.max(limits.overloadedCallsMin, capacity * waitMs),
       error: new ThemisError('THEMIS_OVERLOADED', message, undefined, hints),
     };
   }

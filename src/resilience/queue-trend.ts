@@ -1,8 +1,20 @@
-/** Tracks whether a queue of calls keeps growing although calls are answered. */
+/**
+ * Tracks whether a long queue of calls keeps growing although calls are answered. A fixed number of
+ * callers that await their calls makes it grow once, and so does an election.
+ */
 import { limits } from '../config/index.js';
 
-/** Intervals between two that are compared: answers come in batches, which hide a short trend. */
-const comparedIntervals = limits.overloadIntervals - 2;
+/** A queue that is long already must grow by this factor, and then by it again. */
+const stepFactor = 1.5;
+const steps = 2;
+
+/** Since the queue became long. */
+interface LongQueue {
+  readonly sinceMs: number;
+  /** Its length after the last step. */
+  length: number;
+  steps: number;
+}
 
 export class QueueTrend {
   /** Calls without an answer. */
@@ -11,20 +23,17 @@ export class QueueTrend {
   answers = 0;
   /** Answers per millisecond in the last interval. */
   rate = 0;
-  #growingIntervals = 0;
+  #long: LongQueue | null = null;
   #beganMs = Number.NEGATIVE_INFINITY;
   #answersBefore = 0;
+  /** Extremes of `open` in the current interval. */
   #least = 0;
   #most = 0;
-  /** `#most` of earlier intervals, oldest first. */
-  readonly #mostBefore = new Array<number>(comparedIntervals).fill(0);
 
-  /**
-   * A caller that awaits its calls never exceeds its own number of them, however large: so its
-   * shortest queue is not longer than an earlier longest one, again and again.
-   */
   get isGrowing(): boolean {
-    return this.#growingIntervals >= limits.overloadIntervals;
+    const long = this.#long;
+    if (long === null || long.steps < steps) return false;
+    return this.#beganMs - long.sinceMs >= limits.overloadAfterMs;
   }
 
   began(): void {
@@ -36,19 +45,32 @@ export class QueueTrend {
     if (--this.open < this.#least) this.#least = this.open;
   }
 
-  /** True if an interval has ended. One lasts until an answer, so an election is no trend. */
-  advance(nowMs: number): boolean {
+  /**
+   * True if an interval has ended. One lasts until an answer: a saturated peer answers in ever
+   * larger batches, and a missing one not at all. A queue is long from a wait of `longMs` on.
+   */
+  advance(nowMs: number, longMs: number): boolean {
     const tookMs = nowMs - this.#beganMs;
     const answers = this.answers - this.#answersBefore;
     if (tookMs < limits.loadIntervalMs || (answers === 0 && this.open > 0)) return false;
-    const earlier = this.#mostBefore.shift() as number;
-    this.#mostBefore.push(this.#most);
-    this.#growingIntervals = this.#least > earlier ? this.#growingIntervals + 1 : 0;
     this.rate = answers / tookMs;
+    this.#judge(nowMs, longMs);
     this.#least = this.open;
     this.#most = this.open;
     this.#beganMs = nowMs;
     this.#answersBefore = this.answers;
     return true;
+  }
+
+  #judge(nowMs: number, longMs: number): void {
+    const [length, long] = [this.#most, this.#long];
+    const isLong = length > Math.max(this.rate * longMs, limits.overloadedCallsMin);
+    if (!isLong || this.#least === 0) this.#long = null;
+    else if (long === null || length * stepFactor < long.length) {
+      this.#long = { sinceMs: nowMs, length, steps: 0 };
+    } else if (length >= stepFactor * long.length) {
+      long.length = length;
+      long.steps++;
+    }
   }
 }

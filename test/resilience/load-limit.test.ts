@@ -17,6 +17,7 @@ class Peer {
   perMs = capacity;
   /** It answers once in so many milliseconds. */
   batchMs = 1;
+  tripMs = tripMs;
 
   constructor(policy: CallPolicy) {
     this.limit = policy.newLimit('Calls', () => undefined);
@@ -36,7 +37,7 @@ class Peer {
     if (nowMs % this.batchMs !== 0) return;
     const due = this.queue
       .slice(0, this.perMs * this.batchMs)
-      .filter((sentMs) => nowMs - sentMs >= tripMs);
+      .filter((sentMs) => nowMs - sentMs >= this.tripMs);
     for (const sentMs of this.queue.splice(0, due.length)) {
       this.limit.ended();
       this.waits.push(nowMs - sentMs);
@@ -89,18 +90,49 @@ test('a peer that answers in large batches is protected, too', () => {
   assert.ok(peer.refused > 0);
 });
 
+test('so is one whose batches grow with its queue', () => {
+  const { run, peer } = world();
+  let [passedMs, dueMs] = [0, 0];
+  let batch = 0;
+  run(5_000, () => {
+    peer.perMs = 0;
+    if (++passedMs < dueMs) return [3 * capacity];
+    peer.perMs = batch;
+    batch = peer.queue.length - batch;
+    dueMs = passedMs + tripMs + batch / capacity;
+    return [3 * capacity];
+  });
+  assert.ok(peer.refused > 0);
+});
+
 test('callers that await their calls are never refused, however many they are', () => {
   const { run, peer, other } = world();
   run(5_000, () => [20_000 - peer.queue.length]);
   assert.is(peer.refused, 0, 'a deep pipeline');
   run(5_000, () => [peer.queue.length === 0 ? 10_000 : 0]);
   assert.is(peer.refused, 0, 'bursts');
+  let burst = 500;
+  run(10_000, () => {
+    if (peer.queue.length > 0 || burst > 20_000) return [0];
+    burst *= 2;
+    return [burst];
+  });
+  assert.is(peer.refused, 0, 'ever larger bursts');
   peer.perMs = 2;
   run(5_000, () => {
     const half = Math.max(0, 12_000 - peer.queue.length - other.queue.length) / 2;
     return [Math.floor(half), Math.floor(half)];
   });
   assert.is(peer.refused + other.refused, 0, 'calls that gather at the slower peer');
+});
+
+test('rising traffic to a far peer is not refused', () => {
+  const { run, peer } = world();
+  peer.tripMs = 400;
+  for (const calls of [1, 2, 4, 8]) {
+    run(1_500, () => [calls]);
+    assert.is(peer.refused, 0);
+  }
 });
 
 test('calls that pile up during an election are not refused', () => {
