@@ -42,6 +42,7 @@ export class LoadLimit {
   readonly #own = new QueueTrend();
   #overload: Overload | null = null;
   #refusedMs = 0;
+  #judgedAnswers = -1;
   /** When a call entered the empty queue; null after the next answer. */
   #busyMs: number | null = null;
   #usualMs: number | null = null;
@@ -66,6 +67,9 @@ export class LoadLimit {
 
   /** The THEMIS_OVERLOADED for a further call, or null if it may begin. */
   refusal(): ThemisError | null {
+    // Only answers change the verdict, so the calls of one burst share a reading of the clock.
+    if (this.#overload === null && this.#own.answers === this.#judgedAnswers) return null;
+    this.#judgedAnswers = this.#own.answers;
     const { clock, all, refusals } = this.#deps;
     const nowMs = clock.monotonicMs();
     const longMs = limits.overloadWaitMs + 2 * this.usualMs;

@@ -7,6 +7,9 @@ import type { Clock } from '../io/index.js';
 
 const slotMs = limits.retryWindowMs / limits.retryWindowSlots;
 
+/** Calls that share a reading of the clock; at worst they leave the window early. */
+const callsPerReading = 16;
+
 interface Slot {
   calls: number;
   extras: number;
@@ -28,7 +31,8 @@ export class RetryBudget {
 
   /** Counts a call, not its retries. */
   countCall(): void {
-    this.#slot().calls++;
+    const isDue = this.#calls % callsPerReading === 0;
+    (isDue ? this.#slot() : (this.#slots[this.#newest % this.#slots.length] as Slot)).calls++;
     this.#calls++;
   }
 

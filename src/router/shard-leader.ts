@@ -14,6 +14,7 @@ import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
 import { foreignCause, type ShardService } from '../shard/index.js';
+import { type OpenRead, OpenReads } from './open-reads.js';
 
 export interface ShardLeaderDeps {
   readonly group: number;
@@ -37,7 +38,7 @@ interface LeaderWaiter {
 }
 
 interface LeaderLoad {
-  readonly reads: LoadLimit;
+  readonly reads: OpenReads;
   readonly writes: LoadLimit;
   readonly silence: SilenceWatch;
 }
@@ -53,8 +54,6 @@ export class ShardLeader {
   readonly #hold: EventLoopHold;
   readonly #waiters = new Set<LeaderWaiter>();
   readonly #load: LeaderLoad | null;
-  /** Each sends an open read again. */
-  readonly #reads = new Set<() => void>();
   readonly #onFound = new Set<(service: ShardService) => void>();
   /** Nodes with a pending probe of a hedge. */
   readonly #hedged = new Set<ShardService>();
@@ -151,24 +150,10 @@ export class ShardLeader {
   read<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
     if (this.#load === null) return this.call(work);
     const { reads } = this.#load;
-    const refusal = reads.refusal();
+    const refusal = reads.limit.refusal();
     if (refusal !== null) return Promise.reject(refusal);
     return new Promise((resolve, reject) => {
-      const end = (): void => {
-        if (this.#reads.delete(send)) reads.ended();
-      };
-      const answered = (value: T): void => {
-        end();
-        resolve(value);
-      };
-      const failed = (error: unknown): void => {
-        end();
-        reject(error);
-      };
-      const send = (): void => void this.call(work).then(answered, failed);
-      this.#reads.add(send);
-      reads.began();
-      send();
+      void this.#send(reads, reads.add(work, resolve as OpenRead['resolve'], reject));
     });
   }
 
@@ -228,6 +213,27 @@ export class ShardLeader {
     this.#hold.release();
     this.#load?.silence.stop();
     this.#rejectAll(closed());
+  }
+
+  /** The steps of `call`, which would add two promises to every get. The first answer settles the read. */
+  async #send(reads: OpenReads, read: OpenRead): Promise<void> {
+    const known = this.#leader;
+    this.asked();
+    try {
+      let value: unknown;
+      try {
+        value = await (known === null ? this.#callNext(read.work) : read.work(known));
+      } catch (error) {
+        if (known === null || !this.isLost(known, error) || !read.isOpen) throw error;
+        this.countRetries('read');
+        value = await this.#callNext(read.work);
+      }
+      if (reads.end(read)) read.resolve(value);
+    } catch (error) {
+      if (reads.end(read)) read.reject(error);
+    } finally {
+      this.answered();
+    }
   }
 
   async #callNext<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
@@ -334,7 +340,9 @@ export class ShardLeader {
     }
     this.#waiters.clear();
     if (this.#load === null || this.#isClosed) return;
-    if (former !== null && former !== service) for (const send of this.#reads) send();
+    const { reads } = this.#load;
+    const isNew = former !== null && former !== service;
+    if (isNew) for (const read of reads.all()) void this.#send(reads, read);
     for (const listener of this.#onFound) listener(service);
   }
 
@@ -345,7 +353,7 @@ export class ShardLeader {
     const silence = new SilenceWatch(policy.timers, [reads, writes], () => {
       void this.#hedge(policy);
     });
-    return { reads, writes, silence };
+    return { reads: new OpenReads(reads), writes, silence };
   }
 
   async #hedge(policy: CallPolicy): Promise<void> {
