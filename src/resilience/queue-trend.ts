@@ -26,8 +26,8 @@ export class QueueTrend {
   #long: LongQueue | null = null;
   #beganMs = Number.NEGATIVE_INFINITY;
   #answersBefore = 0;
-  /** Extremes of `open` in the current interval. */
-  #least = 0;
+  /** In the current interval. */
+  #wasEmpty = true;
   #most = 0;
 
   get isGrowing(): boolean {
@@ -42,7 +42,7 @@ export class QueueTrend {
 
   ended(): void {
     this.answers++;
-    if (--this.open < this.#least) this.#least = this.open;
+    if (--this.open === 0) this.#wasEmpty = true;
   }
 
   /**
@@ -55,7 +55,7 @@ export class QueueTrend {
     if (tookMs < limits.loadIntervalMs || (answers === 0 && this.open > 0)) return false;
     this.rate = answers / tookMs;
     this.#judge(nowMs, longMs);
-    this.#least = this.open;
+    this.#wasEmpty = this.open === 0;
     this.#most = this.open;
     this.#beganMs = nowMs;
     this.#answersBefore = this.answers;
@@ -65,8 +65,8 @@ export class QueueTrend {
   #judge(nowMs: number, longMs: number): void {
     const [length, long] = [this.#most, this.#long];
     const isLong = length > Math.max(this.rate * longMs, limits.overloadedCallsMin);
-    if (!isLong || this.#least === 0) this.#long = null;
-    else if (long === null || length * stepFactor < long.length) {
+    if (!isLong) this.#long = null;
+    else if (long === null || this.#wasEmpty || length * stepFactor < long.length) {
       this.#long = { sinceMs: nowMs, length, steps: 0 };
     } else if (length >= stepFactor * long.length) {
       long.length = length;
