@@ -8,6 +8,7 @@ import { timeoutMsOf } from './grpc-timeout.js';
 import { ListRun } from './list-run.js';
 import type { Method } from './method.js';
 import { overloaded } from './partial-messages.js';
+import { Roster } from './roster.js';
 import { ServerCall, type ServerCallDeps } from './server-call.js';
 import { StreamPort } from './stream-port.js';
 import { UnaryRun } from './unary-run.js';
@@ -31,11 +32,9 @@ export class CallRunner {
   readonly #interceptors: readonly Interceptor[];
   readonly #clock: Clock;
   readonly #deps: ServerCallDeps;
-  /** Calls with a deadline. One timer scans them all: a timer for each would cost more. */
-  readonly #timed = new Set<ServerCall>();
+  /** Calls that end by themselves, or by a deadline. One timer scans them: one each costs more. */
+  readonly #ending = new Roster<ServerCall>();
   readonly #timer: TimerHandle;
-  /** Calls that end by themselves. */
-  readonly #finite = new Map<ServerCall, ServerStream>();
   readonly #finished = new Waiters();
   /** Why such calls are refused; null while they are taken. */
   #refusal: Error | null = null;
@@ -49,9 +48,9 @@ export class CallRunner {
     this.#deps = {
       clock,
       ended: (call, status, error) => {
-        this.#timed.delete(call);
+        this.#ending.delete(call);
         this.#open--;
-        if (this.#finite.delete(call) && this.#finite.size === 0) this.#finished.wake();
+        if (this.#refusal !== null) this.#finished.wake();
         for (const interceptor of this.#interceptors) interceptor.end?.(call, status, error);
       },
     };
@@ -64,12 +63,12 @@ export class CallRunner {
   /** Refuses further calls that end by themselves, and resolves when the open ones have ended. */
   async refuse(reason: Error): Promise<void> {
     this.#refusal = reason;
-    while (this.#finite.size > 0) await this.#finished.wait();
+    while (this.#finiteCalls().length > 0) await this.#finished.wait();
   }
 
   /** Ends the calls that `refuse` waits for. */
   abandon(reason: Error): void {
-    for (const { listener } of this.#finite.values()) listener.failed(reason);
+    for (const call of this.#finiteCalls()) call.abandon(reason);
   }
 
   run(stream: ServerStream): void {
@@ -91,12 +90,9 @@ export class CallRunner {
       call.peer.authorize(path);
       if (this.#open > limits.rpcCallsMax) throw overloaded('This node has too many open calls');
       if (timeoutMs === 0) throw late('before the call began');
-      if (method.kind === 'unary' || method.kind === 'list') {
-        if (this.#refusal !== null) throw this.#refusal;
-        this.#finite.set(call, stream);
-      }
+      if (this.#refusal !== null && endsByItself(method)) throw this.#refusal;
       for (const interceptor of this.#interceptors) interceptor.begin?.(call);
-      if (timeoutMs !== Number.POSITIVE_INFINITY) this.#timed.add(call);
+      if (endsByItself(method) || timeoutMs !== Number.POSITIVE_INFINITY) this.#ending.add(call);
       start(method, stream, call);
     } catch (error) {
       call.fail(error);
@@ -105,10 +101,18 @@ export class CallRunner {
 
   #expire(): void {
     const now = this.#clock.monotonicMs();
-    for (const call of this.#timed) {
-      if (call.deadlineMs <= now) call.fail(late('before the call was done'));
+    for (const call of this.#ending.where(({ deadlineMs }) => deadlineMs <= now)) {
+      call.fail(late('before the call was done'));
     }
   }
+
+  #finiteCalls(): ServerCall[] {
+    return this.#ending.where(({ path }) => endsByItself(this.#methods.get(path)));
+  }
+}
+
+function endsByItself(method: Method | undefined): boolean {
+  return method?.kind === 'unary' || method?.kind === 'list';
 }
 
 function start(method: Method, stream: ServerStream, call: ServerCall): void {

@@ -16,21 +16,18 @@ import { assert, bufferOf, MiB, must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { ByteSocket } from '../../io/index.js';
 import type { CallHeaders } from '../server-stream.js';
-import { GrpcStream } from './grpc-stream.js';
+import { GrpcStream, type GrpcStreamDeps } from './grpc-stream.js';
 import type { Method } from './method.js';
+import { Roster } from './roster.js';
 import {
   cutOffSoon,
   type ServerConnection,
   type ServerConnectionDeps,
 } from './server-connection.js';
 
-interface GrpcConnection extends ServerConnectionDeps {
-  readonly streams: Set<GrpcStream>;
-}
-
 /** The request that grpc-js is dispatching. */
 interface ArrivingRequest {
-  readonly connection: GrpcConnection;
+  readonly connection: GrpcStreamDeps;
   readonly stream: ServerHttp2Stream;
   readonly headers: CallHeaders;
 }
@@ -40,7 +37,7 @@ export class GrpcCarrier {
   readonly #injector: ConnectionInjector;
   readonly #http2: Http2Server;
   readonly #dispatch: CallableFunction;
-  readonly #connections = new WeakMap<object, GrpcConnection>();
+  readonly #connections = new WeakMap<object, GrpcStreamDeps>();
   #arriving: ArrivingRequest | null = null;
 
   constructor(methods: readonly Method[]) {
@@ -93,12 +90,12 @@ export class GrpcCarrier {
     this.#injector.injectConnection(socket);
     const session = must(sessions[0], 'a session begins at once');
     if (!session.destroyed) session.setLocalWindowSize(limits.rpcConnectionWindowBytes);
-    const streams = new Set<GrpcStream>();
+    const streams = new Roster<GrpcStream>();
     this.#connections.set(session, { ...deps, streams });
     return {
       drain: () => session.close(),
       end: (reason) => {
-        for (const { listener } of streams) listener.failed(reason);
+        for (const { listener } of streams.where(() => true)) listener.failed(reason);
         session.close();
         cutOffSoon(socket, deps.timers);
       },

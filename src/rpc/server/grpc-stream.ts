@@ -6,11 +6,12 @@ import { limits } from '../../config/index.js';
 import { headBytes, tooLong } from '../bare/records.js';
 import { detailsHeader } from '../error-status.js';
 import type { CallHeaders, CallStatus, Peer, ServerStream } from '../server-stream.js';
+import type { Roster } from './roster.js';
 import { clientGone, type ServerConnectionDeps, unheard } from './server-connection.js';
 
-interface GrpcStreamDeps extends ServerConnectionDeps {
+export interface GrpcStreamDeps extends ServerConnectionDeps {
   /** The open calls of the connection. */
-  readonly streams: Set<GrpcStream>;
+  readonly streams: Roster<GrpcStream>;
 }
 
 /** grpc-js keeps an object for each chunk, however short. */
@@ -22,6 +23,8 @@ export class GrpcStream implements ServerStream {
   readonly #call: ServerInterceptingCallInterface;
   readonly #deps: GrpcStreamDeps;
   listener = unheard;
+  /** In the roster of its connection. */
+  place = -1;
   messageBytesMax = limits.rpcMessageBytesMax;
   #hasEnded = false;
   #isPaused = false;

@@ -25,6 +25,8 @@ export class ServerCall {
   readonly #deps: ServerCallDeps;
   #abort: AbortController | null = null;
   #hasEnded = false;
+  /** In the runner's roster. */
+  place = -1;
   /** Called once, with the error unless the call succeeded. */
   onEnd: (error: unknown) => void = ignore;
 
@@ -70,6 +72,11 @@ export class ServerCall {
 
   fail(error: unknown): void {
     if (!this.#hasEnded) this.#end(statusOf(error), error);
+  }
+
+  /** Fails it as the loss of its connection would: a handler that runs may still take effect. */
+  abandon(reason: Error): void {
+    this.#stream.listener.failed(reason);
   }
 
   #end(status: CallStatus, error: unknown): void {

@@ -1,0 +1,29 @@
+/**
+ * A set of short-lived objects. With a `Set`, tables that V8 has outgrown keep deleted calls alive
+ * until they reach the old generation, which more than doubles the collector's work for a call.
+ */
+export interface Listed {
+  /** Its index in the one roster that has it; -1 outside. */
+  place: number;
+}
+
+export class Roster<T extends Listed> {
+  readonly #items: T[] = [];
+
+  add(item: T): void {
+    item.place = this.#items.push(item) - 1;
+  }
+
+  delete(item: T): void {
+    if (item.place < 0) return;
+    const last = this.#items.pop() as T;
+    if (last !== item) this.#items[item.place] = last;
+    last.place = item.place;
+    item.place = -1;
+  }
+
+  /** A copy: items may be deleted while it is read. */
+  where(isWanted: (item: T) => boolean): T[] {
+    return this.#items.filter(isWanted);
+  }
+}

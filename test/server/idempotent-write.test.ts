@@ -1,0 +1,38 @@
+/** The bound of idempotency keys: they outlast a restart, and end after their time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { limits, validateOptions } from '../../src/config/index.js';
+import { nodeClock } from '../../src/io/index.js';
+import { writeOnce } from '../../src/server/idempotent-write.js';
+import { openStore } from '../../src/store/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+
+const ages = [
+  ['recent', limits.idempotencyMs - 120_000, 'later'],
+  ['old', limits.idempotencyMs + 1, 'once'],
+] as const;
+
+test('a repeated write is recognized after a restart, until its key has expired', async () => {
+  const options = validateOptions(temporaryFolder(), { segmentBytes: 32 * 2 ** 20 });
+  const real = nodeClock();
+  let store = await openStore(options);
+  const write = (name: string, ageMs: number): Promise<void> => {
+    const value = { key: Buffer.from(name), value: Buffer.from('once'), ttlMs: 0 };
+    const operations = [{ operation: { $case: 'put', value } } as const];
+    const clock = { ...real, wallMs: () => real.wallMs() - ageMs };
+    return writeOnce(store, { idempotencyKey: 'same', operations, conditions: [] }, clock);
+  };
+  for (const [name, ageMs] of ages) {
+    await write(name, ageMs);
+    await store.put(Buffer.from(name), Buffer.from('later'));
+  }
+  await store.close();
+  store = await openStore(options);
+  for (const [name, , expected] of ages) {
+    await write(name, 0);
+    assert.is(String(await store.get(Buffer.from(name))), expected, name);
+  }
+  await store.close();
+});
+
+test.run();
