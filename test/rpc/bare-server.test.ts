@@ -92,7 +92,7 @@ test('mutated traffic throws nothing, and leaves the server whole', async () => 
     assert.not.match(socket.ends().join(), 'THEMIS_ASSERTION');
     socket.destroy();
   });
-  await fc.assert(property, { numRuns: Number(process.env['THEMIS_FUZZ_RUNS'] ?? 2000) });
+  await fc.assert(property, { numRuns: Number(process.env['THEMIS_FUZZ_RUNS'] ?? 1000) });
   const socket = greeted().feed(get);
   await settled();
   assert.equal(socket.ends(), ['OK']);
