@@ -3,6 +3,8 @@
  * which bypasses the queues of the store: it begins after the earlier writes of its keys, and later
  * ones wait here until it has ended. While none waits, writes go straight to the store.
  */
+import { limits } from '../config/index.js';
+import type { Timers } from '../io/index.js';
 import {
   copyOf,
   type PublicStore,
@@ -15,6 +17,9 @@ import type { KeyRange } from '../state/index.js';
 import type { TransactionOperation, VersionRead } from '../transaction/index.js';
 import { writeUnder } from './conditional-writes.js';
 import type { BeforeSend } from './signals.js';
+
+/** Longer than a write waits for a leader. */
+export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
 
 export class OrderedWrites {
   readonly #store: PublicStore;
@@ -80,9 +85,23 @@ export class OrderedWrites {
     return later(before, this.#order.enterRange(range), leave, send);
   }
 
-  /** Resolves when the store may be closed without giving up a write. */
-  async drain(): Promise<void> {
-    await this.#waiting.none();
+  /**
+   * Resolves when the store may be closed without giving up a write, or when none has ended for
+   * `drainStalledMs`: a log on a full disk may never answer.
+   */
+  async drain(timers: Timers): Promise<void> {
+    const none = this.#waiting.none();
+    let count = Number.POSITIVE_INFINITY;
+    while (this.#waiting.count > 0 && this.#waiting.count < count) {
+      count = this.#waiting.count;
+      await new Promise<void>((resolve) => {
+        const timer = timers.after(drainStalledMs, resolve);
+        void none.then(() => {
+          timer.cancel();
+          resolve();
+        });
+      });
+    }
     await this.#store.drain?.();
   }
 }

@@ -35,6 +35,8 @@ export const openedStore = Symbol('openedStore');
 export const orderedWrites = Symbol('orderedWrites');
 export const runningCalls = Symbol('runningCalls');
 
+const timers = nodeTimers();
+
 export interface OpenFlags {
   readonly createIfMissing: boolean;
   readonly errorIfExists: boolean;
@@ -58,7 +60,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     guardCalls(StoreLevel.prototype);
   }
 
-  protected readonly [runningCalls] = new RunningCalls(nodeTimers());
+  protected readonly [runningCalls] = new RunningCalls(timers);
   readonly #deps: StoreLevelDeps;
   #level: OpenedLevel | null = null;
 
@@ -106,7 +108,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     this.#level = null;
     if (level !== null && lastUse !== undefined) await lastUse(level.store);
     await outlastCallers();
-    await level?.writes.drain();
+    await level?.writes.drain(timers);
     await level?.store.close();
   }
 

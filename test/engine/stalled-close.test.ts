@@ -1,0 +1,46 @@
+/** A transaction or a conditional write that never ends does not keep its database open. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { limits } from '../../src/config/index.js';
+import { drainStalledMs, OrderedWrites } from '../../src/engine/ordered-writes.js';
+import { RunningCalls } from '../../src/engine/running-calls.js';
+import { noSignal } from '../../src/engine/signals.js';
+import type { PublicStore } from '../../src/shard/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
+
+test('a callback that waits for the close delays it by closeStalledMs', async () => {
+  const clock = new ManualClock();
+  const calls = new RunningCalls(memoryTimers(clock));
+  let closes = 0;
+  const transaction = calls.begin(() => calls.close(async () => void closes++));
+  for (const [ms, expected] of [
+    [limits.closeStalledMs - 1, 0],
+    [1, 1],
+  ] as const) {
+    clock.advance(ms);
+    await new Promise(setImmediate);
+    assert.is(closes, expected);
+  }
+  await transaction;
+});
+
+test('a conditional write without an answer delays the close by drainStalledMs', async () => {
+  const clock = new ManualClock();
+  const stalled: Pick<PublicStore, 'afterWrites'> = {
+    afterWrites: () => new Promise(() => undefined),
+  };
+  const writes = new OrderedWrites(stalled as PublicStore);
+  const key = Buffer.from('key');
+  void writes.writeIf([{ key, version: 0 }], [{ type: 'del', key }], noSignal);
+  let isDrained = false;
+  void writes.drain(memoryTimers(clock)).then(() => {
+    isDrained = true;
+  });
+  for (const ms of [drainStalledMs - 1, 1]) {
+    clock.advance(ms);
+    await new Promise(setImmediate);
+    assert.is(isDrained, ms === 1);
+  }
+});
+
+test.run();
