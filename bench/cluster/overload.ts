@@ -20,8 +20,8 @@ const { values } = parseArgs({
 });
 const value = 'v'.repeat(Number(values['value-bytes']));
 const measuredMs = 2_000;
-/** An overload is noticed within a second, and its queue takes another two to drain. */
-const settleMs = 3_000;
+/** The queue that has formed when the overload is noticed takes seconds to drain. */
+const settleMs = 12_000;
 const keys = 10_000;
 
 type Put = () => Promise<void>;
