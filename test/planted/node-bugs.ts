@@ -12,6 +12,11 @@ export const nodeBugs: readonly SimulatedBug[] = [
             leaderMissing: () => view.refresh(),`,
         replace: `source,`,
       },
+      {
+        file: 'src/client/cluster-tracker.js',
+        find: `limits.clientDescribeEveryMs, () => this.refresh()`,
+        replace: `limits.clientDescribeEveryMs, () => undefined`,
+      },
     ],
   },
   {
