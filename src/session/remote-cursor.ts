@@ -31,12 +31,12 @@ export class RemoteCursor implements StoreCursor {
   async nextv(count: number): Promise<StoreEntry[]> {
     if (this.#entries.length === 0) {
       const page = this.#ahead ?? this.#ask(count);
-      this.#ahead = null;
+      const isFirst = this.#ahead === null;
+      const isScan = this.#readsAhead && count >= scanEntriesMin;
+      // With the first page, so that a short scan learns of its end in the same round trip.
+      this.#ahead = isScan && isFirst ? this.#askAhead(count) : null;
       [, this.#entries] = await Promise.all([this.#opened, page]);
-      if (this.#readsAhead && count >= scanEntriesMin && this.#entries.length > 0) {
-        this.#ahead = this.#ask(count);
-        this.#ahead.catch(() => undefined); // The next read gets it.
-      }
+      if (isScan && !isFirst && this.#entries.length > 0) this.#ahead = this.#askAhead(count);
     }
     if (this.#entries.length <= count) {
       const entries = this.#entries;
@@ -55,6 +55,12 @@ export class RemoteCursor implements StoreCursor {
   async close(): Promise<void> {
     this.#unpin();
     closeResource(this.#caller, this.#number);
+  }
+
+  #askAhead(count: number): Promise<StoreEntry[]> {
+    const page = this.#ask(count);
+    page.catch(() => undefined); // The next read gets it.
+    return page;
   }
 
   async #ask(count: number): Promise<StoreEntry[]> {
