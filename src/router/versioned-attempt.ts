@@ -66,6 +66,8 @@ export class VersionedAttempt implements RunningAttempt {
   readonly #held: HeldShard[] = [];
   readonly #cursors = new Set<StoreCursor>();
   #committed: readonly TransactionOperation[] = [];
+  /** When the first of the values that were read expires. */
+  #expiresMs = Number.POSITIVE_INFINITY;
   #ended: (() => ThemisError) | null = null;
   #isCommitting = false;
   conflict: ThemisError | null = null;
@@ -146,6 +148,7 @@ export class VersionedAttempt implements RunningAttempt {
     // The cursor reads a later version than the keys before it, so each page is validated.
     return readBy(cursor, async (count) => {
       const entries = await this.#orConflict(cursor.nextv(count));
+      for (const [, , expiresMs = 0] of entries) this.#noteExpiry(expiresMs);
       const spans = unchecked;
       unchecked = [];
       if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans });
@@ -240,15 +243,18 @@ export class VersionedAttempt implements RunningAttempt {
   async #track({ keys: byShard, span, withVersions = false }: Wanted): Promise<void> {
     // The commit comes after the callback, and may wait for a turn.
     const keepMs = 2 * this.#deps.timeoutMs;
+    // Other keys may have expired with a value that the callback has seen.
+    const expiresMs = this.#expiresMs;
     const reads = Array.from(byShard, async ([shard, keys]) => {
       const request = { keys, span: span ?? null, withVersions, keepMs };
       const read = await this.#shards.commitsOf(shard).track(request);
       const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
       this.#ledgers.set(shard, ledger);
       const names = keys.map(nameOf);
-      if (!ledger.add(keys, names, read)) throw changed();
+      if (!ledger.add(keys, names, read) || read.wallMs >= expiresMs) throw changed();
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
+        this.#noteExpiry(value.expiresMs);
         const known = this.#known.get(name);
         if (known === undefined) this.#known.set(name, value);
         else if (known.value !== undefined && known.version === 0 && withVersions) {
@@ -291,6 +297,10 @@ export class VersionedAttempt implements RunningAttempt {
       this.conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, error);
       throw this.conflict;
     }
+  }
+
+  #noteExpiry(expiresMs: number): void {
+    if (expiresMs > 0) this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
   }
 
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {

@@ -108,7 +108,7 @@ const trackRequest: Codec<TrackRequest> = fields({
   withVersions: flag,
   keepMs: varint,
 });
-const trackedHead = fields({ point: orNull(fields(point)), since: varint });
+const trackedHead = fields({ point: orNull(fields(point)), since: varint, wallMs: varint });
 
 const end: Codec<PartEnd> = fields({ transaction: text, isCommitted: flag });
 const shards = listOf(varint);
@@ -173,7 +173,7 @@ export function remoteCommits(answered: Answered, group: number): ShardCommits {
     ...shard,
     track: (wanted) => {
       return orIfUnknown(shard.track(wanted), async () => {
-        return { point: null, since: 0, values: await shard.read(wanted.keys) };
+        return { point: null, since: 0, wallMs: 0, values: await shard.read(wanted.keys) };
       });
     },
     takeTurn: (keys) => orIfUnknown(shard.takeTurn(keys), async () => null),

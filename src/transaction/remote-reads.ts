@@ -53,6 +53,7 @@ async function readOnce(
   return {
     point: { ballot, version },
     since,
+    wallMs: Math.floor(wallMs),
     values: names.map((name, at) => {
       return { value: values[at], version: versions[at] ?? 0, expiresMs: expiries.get(name) ?? 0 };
     }),

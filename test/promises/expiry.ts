@@ -1,7 +1,7 @@
 /** docs/EXPIRY.md. The table of options covers which methods take a time. */
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
-import type { Themis } from '../../src/index.js';
+import type { Themis, Transaction } from '../../src/index.js';
 import {
   all,
   chunks,
@@ -141,6 +141,19 @@ export const expiry: Topic = {
       return [first, await tx.get(a)];
     });
     assert.is(after, before);
+  },
+
+  'a callback sees values that expire together all or not at all': async ({ db, keys }) => {
+    for (const protocol of ['two-phase', 'percolator'] as const) {
+      const expiresMs = Date.now() + 300;
+      await db.batch(keys.map((key) => ({ ...put(key), expiresMs })));
+      const work = async (tx: Transaction) => {
+        await tx.get(keys[0]);
+        await until('they have expired', async () => Date.now() > expiresMs);
+        return tx.getMany([...keys]);
+      };
+      assert.is(new Set(await db.transaction(work, { protocol })).size, 1, protocol);
+    }
   },
 
   'a sublevel gives its time to every write without one, also below it': async ({ db, prefix }) => {

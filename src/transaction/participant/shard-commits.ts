@@ -39,6 +39,8 @@ export interface TrackedRead {
   readonly point: TrackedPoint | null;
   /** The values are those of every version from this one up to the point. */
   readonly since: number;
+  /** The time by which values had expired, in milliseconds since 1970. */
+  readonly wallMs: number;
   readonly values: readonly ValueRead[];
 }
 
