@@ -19,31 +19,31 @@ type RouteTo = (shard: number) => Route;
 
 const unchecked: WriteCheck = { check: () => undefined };
 
-/** See NodeCoordinator.commit. */
-export async function coordinate(
+/** See NodeCoordinator.commit; it throws what that rejects with. */
+export function coordinate(
   transaction: TransactionCommit,
   routeTo: RouteTo,
 ): Promise<ThemisError | null> {
   const [first] = transaction.parts;
-  if (first === undefined) return null;
+  if (first === undefined) return Promise.resolve(null);
   const home = routeTo(first.shard).leader.services.find(({ isRemote }) => !isRemote);
   if (home === undefined) throw notLeader(null);
   // Throws unless it leads.
   home.transactionShard();
-  try {
-    await commitAtHome(transaction, home, routeTo);
-    return null;
-  } catch (error) {
-    if (isThemisError(error)) return error;
-    throw error;
-  }
+  return commitAtHome(transaction, home, routeTo).then(
+    () => null,
+    (error: unknown) => {
+      if (isThemisError(error)) return error;
+      throw error;
+    },
+  );
 }
 
 /**
  * `home` is the shard of the first part at this node. Its writes have numbers, by which the next
  * leader tells whether they were made.
  */
-function commitAtHome(
+async function commitAtHome(
   transaction: TransactionCommit,
   home: ShardService,
   routeTo: RouteTo,
@@ -74,7 +74,7 @@ function commitAtHome(
   return commitProtocols[protocol].commit({ name, home: own, others });
 }
 
-/** The same from any process. The transaction needs a name even within one shard. */
+/** The same from any process. */
 export function commitFromAfar(transaction: TransactionCommit, routeTo: RouteTo): Promise<void> {
   const [first, ...others] = transaction.parts.map((part) => partAt(part, routeTo));
   const home = must(first, 'a commit has a part');

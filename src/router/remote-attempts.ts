@@ -1,5 +1,7 @@
 /** Attempts at leaders behind connections: see versioned-attempt.ts. */
-import { isThemisError, must } from '../base/index.js';
+import { isThemisError, must, type ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
 import type { NodeCoordinator, TransactionCommit } from '../shard/index.js';
 import type { Attempts } from '../transaction/index.js';
 import { commitFromAfar, unlessDone } from './coordinated-commit.js';
@@ -8,10 +10,15 @@ import type { Route } from './shard-route.js';
 import { type RemoteShards, VersionedAttempt } from './versioned-attempt.js';
 
 export interface RemoteAttemptsDeps extends Pick<RemoteShards, 'shardOf' | 'shardsOf'> {
+  readonly clock: Clock;
   readonly routeTo: (shard: number) => Route;
   /** Coordinates where this process leads home; null in a client. */
   readonly own: NodeCoordinator | null;
 }
+
+/** How long a client asks a node for the outcome of a commit: until a relay was tried, too. */
+const askMs = 2 * limits.relayAfterMs;
+const askPauseMs = 50;
 
 export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAttempt> {
   const { routeTo, shardOf, shardsOf } = deps;
@@ -40,30 +47,56 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
 }
 
 async function commit(
-  { routeTo, own }: RemoteAttemptsDeps,
+  { routeTo, own, clock }: RemoteAttemptsDeps,
   unnamed: Omit<TransactionCommit, 'name'>,
   sent: () => void,
 ): Promise<void> {
   const home = routeTo(must(unnamed.parts[0], 'a commit has a part').shard);
-  const gates = unnamed.parts.flatMap(({ shard }) => routeTo(shard).writer.gate() ?? []);
-  if (gates.length > 0) await Promise.all(gates);
   const isOverShards = unnamed.parts.length > 1;
   // Names need no ballot, because a session's number is never reused.
-  const named = isOverShards ? home.commits.newName(0) : '';
+  const named = home.commits.newName(0);
   const name = typeof named === 'string' ? named : await named;
-  let failure: unknown;
+  const transaction = { ...unnamed, name };
+  let failure: ThemisError | null;
   try {
-    failure = await home.leader.call(({ coordinator }) => {
-      const answered = must(coordinator ?? own, 'a node coordinates').commit({ ...unnamed, name });
+    failure = await home.leader.call((service) => {
+      const coordinator = must(service.coordinator ?? own, 'a node coordinates');
+      const sentMs = clock.monotonicMs();
+      const answered = coordinator.commit(transaction);
       if (!isOverShards) sent();
-      return answered;
+      return answered.catch((error: unknown) => {
+        if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
+        return askedOutcome({ coordinator, name, sentMs, error }, home, clock);
+      });
     });
   } catch (error) {
-    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN')) {
-      return commitFromAfar({ ...unnamed, name: await home.commits.newName(0) }, routeTo);
-    }
+    if (isThemisError(error, 'THEMIS_CALL_UNKNOWN')) return commitFromAfar(transaction, routeTo);
     if (!isOverShards || !isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN')) throw error;
     return unlessDone(error, () => home.calls.areCommitted([name]));
   }
   if (failure !== null) throw failure;
+}
+
+interface LostAnswer {
+  readonly coordinator: NodeCoordinator;
+  readonly name: string;
+  readonly sentMs: number;
+  readonly error: ThemisError;
+}
+
+/** Asks over a new connection. Throws the error again if the node is gone, or has restarted. */
+async function askedOutcome(
+  { coordinator, name, sentMs, error }: LostAnswer,
+  { leader }: Route,
+  clock: Clock,
+): Promise<ThemisError | null> {
+  for (const endMs = clock.monotonicMs() + askMs; clock.monotonicMs() < endMs; ) {
+    if (leader.isClosed) break;
+    // The caller gets the first error.
+    const outcome = await coordinator.outcomeOf(name).catch(() => null);
+    if (outcome === null) await leader.pause(askPauseMs);
+    else if (outcome.knownMs !== null && outcome.knownMs <= clock.monotonicMs() - sentMs) break;
+    else return outcome.failure;
+  }
+  throw error;
 }

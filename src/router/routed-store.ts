@@ -32,6 +32,7 @@ import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
 import { KeyPlaces } from './key-places.js';
 import { ReadOrder } from './read-order.js';
+import { RecentCommits } from './recent-commits.js';
 import { RoutedChanges } from './routed-changes.js';
 import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
 import { unfinishedAt } from './routed-commits.js';
@@ -73,6 +74,7 @@ export class RoutedStore implements Routed {
   readonly #writer: ValueWriter;
   readonly #batches = new WaitingBatches();
   readonly #cuts: RoutedCuts;
+  readonly #commits: RecentCommits;
   readonly #reads: RoutedReads;
   readonly #order: ReadOrder;
   readonly #followed: FollowedSlots;
@@ -85,7 +87,11 @@ export class RoutedStore implements Routed {
   /** A node's service to its clients. */
   readonly coordinator: NodeCoordinator = {
     cut: (range) => this.#cuts.take(range),
-    commit: (transaction) => coordinate(transaction, (shard) => this.routeTo(shard)),
+    commit: async (transaction) => {
+      const commit = () => coordinate(transaction, (shard) => this.routeTo(shard));
+      return this.#commits.once(transaction.name, commit);
+    },
+    outcomeOf: (name) => this.#commits.outcomeOf(name),
   };
   readonly unfinished = unfinishedAt(() => this.leaders);
   readonly sagaMeter: SagaMeter;
@@ -96,6 +102,7 @@ export class RoutedStore implements Routed {
     this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
     const { form, clock, timers, source } = deps;
+    this.#commits = new RecentCommits(clock);
     this.#order = new ReadOrder({
       timers,
       // The callers of a node send single calls, which have no order.
@@ -365,8 +372,9 @@ export class RoutedStore implements Routed {
   }
 
   #createRunner(): Transactions {
-    const { form, timers, hold, conflicted } = this.#deps;
+    const { form, clock, timers, hold, conflicted } = this.#deps;
     return routedTransactions({
+      clock,
       timers,
       hold,
       isLocal: form === 'embedded',

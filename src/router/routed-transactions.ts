@@ -1,5 +1,5 @@
 /** Transactions over the shards of a router. */
-import type { Timers } from '../io/index.js';
+import type { Clock, Timers } from '../io/index.js';
 import type { NodeCoordinator, WriteOperation } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import {
@@ -16,6 +16,7 @@ import { remoteAttempts } from './remote-attempts.js';
 import type { Route } from './shard-route.js';
 
 interface RoutedTransactionsDeps extends Pick<TransactionShards, 'shardOf' | 'shardOfRange'> {
+  readonly clock: Clock;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;

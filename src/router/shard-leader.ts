@@ -78,6 +78,10 @@ export class ShardLeader {
     return this.#load?.writes ?? null;
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
   get group(): number {
     return this.#deps.group;
   }
@@ -305,7 +309,7 @@ export class ShardLeader {
       return true;
     } catch (error) {
       if (isThemisError(error, 'THEMIS_UNAVAILABLE')) failure = error;
-      if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) refusal = error;
+      if (isThemisError(error) && refusals.has(error.code)) refusal = error;
       return false;
     } finally {
       asked.delete(service);
@@ -388,6 +392,10 @@ export function peerName({ node }: Pick<ShardService, 'node'>): string {
   return `Node ${node}`;
 }
 
+const refusals: ReadonlySet<string> = new Set([
+  'THEMIS_UNAUTHENTICATED',
+  'THEMIS_PERMISSION_DENIED',
+]);
 const nodeFailures: ReadonlySet<string> = new Set(['THEMIS_UNAVAILABLE', 'THEMIS_OUTCOME_UNKNOWN']);
 
 /** Whether another node may answer the call that failed with this error. */

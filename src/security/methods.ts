@@ -99,6 +99,7 @@ const sessionRights: Readonly<Record<string, Right>> = {
   takeTurn: ['read', 'write'],
   leaveTurn: ['read', 'write'],
   commit: ['read', 'write'],
+  commitOutcome: ['read', 'write'],
   openCut: ['read'],
   readCut: ['read'],
   cursorInCut: ['read'],

@@ -131,6 +131,7 @@ export const methods = {
   readCut: 127,
   cursorInCut: 128,
   cutPlaces: 129,
+  commitOutcome: 130,
 
   /** Watches. */
   nextChanges: 140,

@@ -13,6 +13,7 @@ import {
   type Resource,
   readError,
   varint,
+  varintOrNull,
   writeError,
 } from '../frames/index.js';
 import type {
@@ -50,6 +51,15 @@ export function remoteCoordinator(caller: () => Caller, answered: Answered): Nod
   return {
     cut: (range) => new RemoteCut(caller(), answered, range),
     commit: (transaction) => answered((current) => commitAt(current, transaction)),
+    outcomeOf: (name) => {
+      return answered((current) => {
+        transactionName.write(current.begin(methods.commitOutcome), name);
+        return current.read((answer) => {
+          if (answer === null) return { failure: null, knownMs: null };
+          return { knownMs: varintOrNull.read(answer), failure: readError(answer) };
+        });
+      });
+    },
   };
 }
 
@@ -163,6 +173,14 @@ export function coordinatorHandlers(
       const name = transactionName.read(body);
       const failure = await coordinator().commit({ name, protocol: readProtocol(body), parts });
       return failure === null ? undefined : bodyOf((answer) => writeError(answer, failure));
+    },
+    [methods.commitOutcome]: async (body) => {
+      const { failure, knownMs } = await coordinator().outcomeOf(transactionName.read(body));
+      if (failure === null) return undefined;
+      return bodyOf((answer) => {
+        varintOrNull.write(answer, knownMs);
+        writeError(answer, failure);
+      });
     },
     [methods.openCut]: async (body) => {
       const number = body.varint();

@@ -32,11 +32,18 @@ export interface Cut {
 
 /** A transaction whose callback has ended. */
 export interface TransactionCommit {
-  /** Unique among all transactions; empty for one within a shard. */
+  /** Unique among all transactions. */
   readonly name: string;
   readonly protocol: ProtocolName;
   /** The first one is home. */
   readonly parts: readonly (ShardPart & { readonly shard: number })[];
+}
+
+export interface CommitOutcome {
+  /** The result of `commit`; a conflict for one that the node does not know. */
+  readonly failure: ThemisError | null;
+  /** For the latter: of how many past milliseconds the node knows all commits. Otherwise null. */
+  readonly knownMs: number | null;
 }
 
 export interface NodeCoordinator {
@@ -47,4 +54,6 @@ export interface NodeCoordinator {
    * THEMIS_NOT_LEADER unless this node leads home.
    */
   commit(transaction: TransactionCommit): Promise<ThemisError | null>;
+  /** For a caller that has lost the answer. A commit that has yet to come is refused then. */
+  outcomeOf(name: string): Promise<CommitOutcome>;
 }

@@ -22,7 +22,13 @@ export {
   type LoggedChange,
 } from './change-page.js';
 export type { ChangeStream, RawCommit } from './change-stream.js';
-export type { Cut, CutPlace, NodeCoordinator, TransactionCommit } from './coordinator.js';
+export type {
+  CommitOutcome,
+  Cut,
+  CutPlace,
+  NodeCoordinator,
+  TransactionCommit,
+} from './coordinator.js';
 export { foreignCause } from './foreign-cause.js';
 export type {
   FragmentNode,

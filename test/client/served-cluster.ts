@@ -29,6 +29,8 @@ export interface ServedCluster {
   readonly nodes: readonly ServedNode[];
   /** How frames from other nodes to a node and back are deferred, if not to the next turn. */
   readonly links: Map<number, (task: () => void) => void>;
+  /** Ends all connections, while the nodes go on. */
+  dropConnections(): void;
   /**
    * `linkTo`: how frames to a node and back are deferred; by default they come in the next turn.
    * `isCutOff`: the client cannot reach this node now, and other nodes can.
@@ -46,9 +48,14 @@ export async function serveCluster(
 ): Promise<ServedCluster> {
   const store = await openOnDisk(disk, options);
   const { cluster } = store;
+  const ports: FramePort[] = [];
+  const dropConnections = (): void => {
+    for (const port of ports.splice(0)) port.end();
+  };
   const openTo = (node: number, defer: (task: () => void) => void): FramePort => {
     const [near, far] = memoryFramePorts({ defer });
     nodes[node - 1]?.serve(far, noGuard);
+    ports.push(far);
     return near;
   };
   const { kernel } = loadKernel();
@@ -120,7 +127,7 @@ export async function serveCluster(
     };
     return clientOver(() => description, { openSession });
   };
-  return { store, nodes, links, connect };
+  return { store, nodes, links, dropConnections, connect };
 }
 
 function reportOf(store: ClusterStore, number: number): NodeReport {

@@ -165,4 +165,28 @@ test('money is neither made nor lost when a client vanishes', () => {
 
 test('the same under percolator', () => loseClient({ protocol: 'percolator', parties: 3 }));
 
+test('a commit whose connection ends takes effect once, and its caller learns that', async () => {
+  const served = await serveCluster(newDisk(), clusterOptions({ shards: 1 }));
+  const client = await served.connect();
+  try {
+    await client.write([put('count', '0')]);
+    const rounds = 12;
+    for (let turns = 0; turns < rounds; turns++) {
+      let drops = 1;
+      const drop = (left: number): void => {
+        if (left === 0) served.dropConnections();
+        else setImmediate(drop, left - 1);
+      };
+      await transact(client, async (attempt) => {
+        attempt.write([put('count', `${Number(await attempt.get(bytes('count'))) + 1}`)]);
+        if (turns > 0 && drops-- > 0) setImmediate(drop, turns - 1);
+      });
+    }
+    assert.is(String(await served.store.get(bytes('count'))), `${rounds}`);
+  } finally {
+    await client.close();
+    await served.store.close();
+  }
+});
+
 test.run();
