@@ -41,7 +41,13 @@ export {
   nextPlacement,
   withMembers,
 } from './placement.js';
-export { generationOf, generationsMax, groupOf, shardNumber } from './shard-number.js';
+export {
+  generationOf,
+  generationsMax,
+  groupOf,
+  shardNumber,
+  shownVersion,
+} from './shard-number.js';
 export { SlotMap, slotOf } from './slot-map.js';
 export { beginMove, type SlotMove } from './slot-move.js';
 export type { NodeRecord, NodeState, ShardRecord } from './topology.js';

@@ -22,3 +22,14 @@ export function groupOf(shard: number): number {
 export function generationOf(shard: number): number {
   return Math.floor(shard / generationStep);
 }
+
+/** More entries than the log of a shard ever has. */
+const logIndexesMax = 2 ** 40;
+
+/**
+ * The version that users see for an index in a shard's log. A split copies keys to a log that
+ * counts from the beginning, in a group with a higher number: so the versions of a key keep rising.
+ */
+export function shownVersion(shard: number, index: number): number {
+  return index === 0 || generationOf(shard) === 0 ? index : groupOf(shard) * logIndexesMax + index;
+}

@@ -37,7 +37,11 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
     begin: (attempt) => new VersionedAttempt(shards, attempt),
     takeTurn: (shard, keys) => {
       return routeTo(shard).leader.call(async ({ commits }) => {
-        const ticket = await commits.takeTurn(keys);
+        const ticket = await commits.takeTurn(keys).catch((error: unknown) => {
+          // A client that may only read holds up no writer.
+          if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return null;
+          throw error;
+        });
         if (ticket === null) return null;
         // A turn that is not left expires.
         return { ticket, leave: () => void commits.leaveTurn(ticket).catch(() => undefined) };

@@ -32,6 +32,7 @@ const readAtCutCodes: ReadonlySet<string> = new Set([
   'THEMIS_TRANSACTION_CONFLICT',
   'THEMIS_VALUE_TOO_LARGE',
   'THEMIS_BATCH_TOO_LARGE',
+  'THEMIS_DEADLINE_EXCEEDED',
 ]);
 
 const newest = { kind: 'newest' } as const;

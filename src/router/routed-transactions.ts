@@ -1,4 +1,5 @@
 /** Transactions over the shards of a router. */
+import { limits } from '../config/index.js';
 import type { Clock, Timers } from '../io/index.js';
 import type { NodeCoordinator, WriteOperation } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
@@ -82,5 +83,7 @@ export function readTogether(
 ): Promise<(Buffer | undefined)[]> {
   const run = (attempt: Attempt) => attempt.getMany(keys);
   const commit = (attempt: Attempt) => attempt.commit([]);
-  return transactions.run({ run, commit }, { ...defaultBudget, attemptsMax: readAttemptsMax });
+  // Long enough that a missing leader is reported as that.
+  const timeoutMs = 2 * limits.leaderWaitMs;
+  return transactions.run({ run, commit }, { timeoutMs, attemptsMax: readAttemptsMax });
 }

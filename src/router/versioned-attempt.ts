@@ -7,6 +7,7 @@
  * saves that round trip, and runs again if the commit finds a change, whether it returned or threw.
  */
 import { groupBy, isThemisError, must, SerialQueue, ThemisError } from '../base/index.js';
+import { shownVersion } from '../metadata/index.js';
 import type { TransactionCommit } from '../shard/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import {
@@ -119,7 +120,8 @@ export class VersionedAttempt implements RunningAttempt {
     if (known === undefined || (known.value !== undefined && known.version === 0)) {
       await this.#fetch({ keys: this.#byShard([keyOf(name)]), withVersions: true });
     }
-    return must(this.#known.get(name), 'it was read').version;
+    const { version } = must(this.#known.get(name), 'it was read');
+    return shownVersion(this.#shards.shardOf(key), version);
   }
 
   expiryOf(key: Uint8Array): number | undefined {

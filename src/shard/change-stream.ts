@@ -6,7 +6,7 @@
  * from its origin. So the changes of a key keep their order, and the move's copies stay hidden.
  */
 import { ThemisError, Waiters } from '../base/index.js';
-import { generationOf, groupOf } from '../metadata/index.js';
+import { generationOf, groupOf, shownVersion } from '../metadata/index.js';
 import type { KeyRange } from '../state/index.js';
 import { nameOf } from '../transaction/index.js';
 import type { ChangeHub } from './change-hub.js';
@@ -239,8 +239,11 @@ export class ChangeStream {
     const legs = this.#legs;
     for (let left = legs.length; left > 0; left--) {
       this.#turn = (this.#turn + 1) % legs.length;
-      const commit = this.#takeFrom(legs[this.#turn]?.subscription);
-      if (commit !== undefined) return { ...commit, position: this.#position() };
+      const { shard, subscription } = legs[this.#turn] as StreamLeg;
+      const commit = this.#takeFrom(subscription);
+      if (commit === undefined) continue;
+      const version = shownVersion(shard, commit.version);
+      return { version, changes: commit.changes, position: this.#position() };
     }
     for (const { subscription } of legs) {
       if (subscription.failure !== null) throw subscription.failure.error;
@@ -248,9 +251,9 @@ export class ChangeStream {
     return null;
   }
 
-  #takeFrom(subscription: Subscription | undefined): Omit<RawCommit, 'position'> | undefined {
+  #takeFrom(subscription: Subscription): Omit<RawCommit, 'position'> | undefined {
     for (;;) {
-      const commit = subscription?.take();
+      const commit = subscription.take();
       if (commit === undefined || this.#shown.size === 0) return commit;
       const changes = commit.changes.filter(({ key }) => !this.#shown.has(nameOf(key)));
       for (const { key } of commit.changes) this.#shown.delete(nameOf(key));

@@ -7,6 +7,7 @@ import type { ClientStore } from '../../src/client/client-store.js';
 import { Deferred } from '../../src/cluster/deferred.js';
 import { NodeEngine } from '../../src/node/index.js';
 import type { ChangeStream } from '../../src/shard/index.js';
+import { type Attempt, defaultBudget } from '../../src/transaction/index.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
@@ -31,6 +32,11 @@ async function countsIn(
   }
   await cursor.close();
   return found;
+}
+
+function versionsOf(client: ClientStore, keys: readonly Buffer[]): Promise<number[]> {
+  const run = (attempt: Attempt) => Promise.all(keys.map((key) => attempt.versionOf(key)));
+  return client.transactions.run({ run, commit: (attempt) => attempt.commit([]) }, defaultBudget);
 }
 
 test('no write is lost and none doubled while every shard is split', async () => {
@@ -62,9 +68,19 @@ test('no write is lost and none doubled while every shard is split', async () =>
     const adding = Array.from({ length: 32 }, async () => {
       while (!isOver) await client.put(bytes(`added ${added++}`), bytes('1'));
     });
+    // Above every index that the log of a new shard has when it takes over.
+    await Promise.all(Array.from({ length: 2_000 }, () => client.put(bytes('filler'), bytes(''))));
+    const quiet = keys.map((key) => bytes(`quiet ${key}`));
+    await Promise.all(quiet.map((key) => client.put(key, key)));
+    const before = await versionsOf(client, quiet);
     for (const shard of [1, 2]) await split(world, shard);
     isOver = true;
     await Promise.all([...counted, ...adding]);
+    const after = await versionsOf(client, quiet);
+    assert.ok(
+      after.every((version, at) => version >= (before[at] as number)),
+      'versions rise',
+    );
     const all = await countsIn(client, undefined, { gte: bytes('added'), lt: bytes('addee') });
     assert.is(all.size, added);
     assert.equal(await countsIn(client), new Map([...wanted].sort()));

@@ -125,7 +125,7 @@ async function checkRoles(peers: string[], admin: string, root: string): Promise
   const refused: readonly (() => Promise<unknown>)[] = [
     () => reader.put('a', 'c'),
     () => reader.clear(),
-    () => reader.transaction((tx) => tx.get('a')),
+    () => reader.transaction((tx) => tx.put('a', 'c')),
     () => reader.compactRange('a', 'b'),
     () => reader.takeSnapshot(),
   ];

@@ -110,8 +110,12 @@ export class ReplicaService implements ShardService {
     if (at.kind === 'settled' && this.#owning().barriers.isCommittingIn(range)) throw committing();
     if (at.kind !== 'held') return this.#iterateNewest(this.#owning(), range);
     const holder = this.#holderOf(at.version);
-    const cursor = holder.store.iterate(range, at.version);
-    return readBy(cursor, (count) => this.#ofHolder(holder, () => cursor.nextv(count)));
+    try {
+      const cursor = holder.store.iterate(range, at.version);
+      return readBy(cursor, (count) => this.#ofHolder(holder, () => cursor.nextv(count)));
+    } catch (error) {
+      throw this.#failureOf(holder, error);
+    }
   }
 
   hold(): number | Promise<number> {
