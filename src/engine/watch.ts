@@ -5,6 +5,7 @@
 import type { AbstractResource } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ChangeStream, RawChange } from '../shard/index.js';
+import { levelError } from './coded-errors.js';
 import { abortable, onAbort } from './signals.js';
 
 export type Change<K = string, V = string> =
@@ -39,6 +40,8 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   /** Pending calls of `next`; they settle in order. */
   #waiting = 0;
   #last: Promise<unknown> = Promise.resolve();
+  /** The position before each commit that the stream has delivered and `next` has not. */
+  readonly #undelivered: (string | undefined)[] = [];
   #detach: () => void = () => undefined;
   readonly #stopListening: () => void;
 
@@ -61,7 +64,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
    * also advances over writes of other keys. Undefined until `started` has resolved.
    */
   get position(): string | undefined {
-    return this.#stream?.position;
+    return this.#undelivered[0] ?? this.#stream?.position;
   }
 
   /**
@@ -87,7 +90,9 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
     this.#last = next.catch(() => undefined); // The caller gets the rejection.
     try {
       const value = await abortable(this.#source.signal, () => next);
-      return value === undefined ? { done: true, value } : { done: false, value };
+      if (value === undefined) return { done: true, value };
+      this.#undelivered.shift();
+      return { done: false, value };
     } finally {
       if (--this.#waiting === 0) this.#detach();
     }
@@ -118,10 +123,18 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   async #read(): Promise<Commit<K, V> | undefined> {
     if (this.#isClosed) return undefined;
     try {
-      const commit = await (this.#stream ?? (await this.#source.stream))?.next();
-      if (commit === null || commit === undefined) return undefined;
+      const stream = this.#stream ?? (await this.#source.stream);
+      if (stream === null) return undefined;
+      const before = stream.position ?? (await stream.whenStarted().then(() => stream.position));
+      const commit = await stream.next();
+      if (commit === null) return undefined;
+      this.#undelivered.push(before);
       const { version, position } = commit;
-      return { version, position, changes: commit.changes.map((one) => this.#decoded(one)) };
+      return {
+        version,
+        position,
+        changes: commit.changes.map((one) => this.#decoded(one, position)),
+      };
     } catch (error) {
       this.#end();
       throw error;
@@ -129,11 +142,18 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
   }
 
   /** Copies the bytes, which other watches share. */
-  #decoded(change: RawChange): Change<K, V> {
-    const { decodeKey, decodeValue } = this.#source;
-    const key = decodeKey(Buffer.from(change.key));
-    if (change.type === 'del') return { type: 'del', key };
-    const { value } = change;
-    return { type: 'put', key, value: value && decodeValue(Buffer.from(value)) };
+  #decoded(change: RawChange, position: string): Change<K, V> {
+    try {
+      const { decodeKey, decodeValue } = this.#source;
+      const key = decodeKey(Buffer.from(change.key));
+      if (change.type === 'del') return { type: 'del', key };
+      const { value } = change;
+      return { type: 'put', key, value: value && decodeValue(Buffer.from(value)) };
+    } catch (cause) {
+      const message =
+        'A change does not fit the encodings of the watch. Resume at watch.position with other ' +
+        `encodings, or skip the commit with since: '${position}'.`;
+      throw levelError('LEVEL_DECODE_ERROR', message, { cause });
+    }
   }
 }

@@ -45,6 +45,20 @@ function keysOf(commits: readonly Changes<string>[]): string[] {
 }
 
 export const watch: Topic = {
+  'a commit that cannot be decoded has a code, and the position stays before it': async ({
+    db,
+    range,
+    own,
+    keys: [a],
+  }) => {
+    const json = own(db.watch({ ...range, valueEncoding: 'json' }));
+    for (const value of ['1', '{', '3']) await db.put(a, value);
+    await json.next();
+    await refused('LEVEL_DECODE_ERROR', json.next());
+    const resumed = own(db.watch({ ...range, since: wrong<string>(json.position) }));
+    assert.equal(changesOf(await take(resumed, 1)), [put(a, '{')]);
+  },
+
   'a commit is one write, batch or transaction, whole and in order': async ({
     db,
     prefix,
