@@ -1,10 +1,18 @@
 /**
- * The writes of one run of a callback. Each takes its place in the attempt at its call. The first
+ * The writes of one run of a callback. They reach the attempt in call order for each key. The first
  * one that is refused fails the transaction, whether or not the callback awaits it.
  */
 import { ThemisError, Waiters } from '../base/index.js';
 import type { Clock } from '../io/index.js';
-import { type Attempt, endedError, nameOf, type VersionRead } from '../transaction/index.js';
+import { copyOf } from '../shard/index.js';
+import {
+  type Attempt,
+  endedError,
+  nameOf,
+  type TransactionOperation,
+  type VersionRead,
+} from '../transaction/index.js';
+import { CallOrder, type PendingCall } from './call-order.js';
 import { checkedWrite } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import { checkHolds, versionConflict } from './conditional-writes.js';
@@ -14,6 +22,7 @@ import type { AnyLevel } from './levels.js';
 const done = Promise.resolve();
 
 export class CallbackWrites {
+  readonly order = new CallOrder();
   readonly #attempt: Attempt;
   readonly #clock: Clock;
   readonly #events: WriteEvents = new Map();
@@ -30,8 +39,13 @@ export class CallbackWrites {
     this.#clock = clock;
   }
 
-  /** Resolves when the conditions hold. */
-  write(level: AnyLevel, given: readonly object[], options: object): Promise<void> {
+  /** Resolves when the conditions hold. With `update`, it is the write of that call. */
+  write(
+    level: AnyLevel,
+    given: readonly object[],
+    options: object,
+    update?: PendingCall,
+  ): Promise<void> {
     try {
       if (this.#isOver) throw endedError();
       if (!Array.isArray(given)) {
@@ -39,12 +53,14 @@ export class CallbackWrites {
       }
       const encoded = hookedOperations(level, given, options, this.#events);
       const { operations, conditions } = checkedWrite(encoded, this.#clock);
-      const stored = conditions.filter((condition) => this.#isOnStored(condition));
-      this.#attempt.write(operations);
-      for (const { key, type } of operations) this.#written?.set(nameOf(key), type);
-      if (stored.length === 0) return done;
-      const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
-      return this.awaited(Promise.all(checks).then(() => undefined));
+      const { order } = this;
+      const names = order.isIdle ? null : operations.map(({ key }) => nameOf(key));
+      // An update holds its own key already; its hooks may add others.
+      const isHeld = update !== undefined && operations.length === 1;
+      if (names === null || isHeld || !order.holds(names))
+        return this.#apply(operations, conditions);
+      const own = operations.map((one) => copyOf(one));
+      return this.awaited(order.run('write', names, () => this.#apply(own, conditions), update));
     } catch (error) {
       this.#refusal ??= { error: coded(error) };
       return Promise.reject(coded(error));
@@ -79,6 +95,18 @@ export class CallbackWrites {
     for (const [level, operations] of this.#events) {
       if (operations.length > 0) level.emit('write', operations);
     }
+  }
+
+  #apply(
+    operations: readonly TransactionOperation[],
+    conditions: readonly VersionRead[],
+  ): Promise<void> {
+    const stored = conditions.filter((condition) => this.#isOnStored(condition));
+    this.#attempt.write(operations);
+    for (const { key, type } of operations) this.#written?.set(nameOf(key), type);
+    if (stored.length === 0) return done;
+    const checks = stored.map((condition) => checkHolds(this.#attempt, condition));
+    return this.awaited(Promise.all(checks).then(() => undefined));
   }
 
   /**

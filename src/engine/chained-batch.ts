@@ -2,6 +2,7 @@
 import { AbstractChainedBatch } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { Lifetime } from '../shard/index.js';
+import { overDefaults } from './batch-defaults.js';
 import type { EncodedOperation } from './checked-write.js';
 import { coded } from './coded-errors.js';
 import type { WriteConditions } from './conditional-writes.js';
@@ -78,7 +79,7 @@ class ChainedBatch extends Batch {
       ifVersion === undefined && ifAbsent === undefined ? null : { ifVersion, ifAbsent };
     const lifetime = ttlMs === undefined && expiresMs === undefined ? null : { ttlMs, expiresMs };
     if (conditions === null && lifetime === null) return this.db._batch(this.#operations, options);
-    const operations = this.#operations.map((operation, at) => {
+    const operations = overDefaults(this.#operations, conditions ?? {}).map((operation, at) => {
       const isTimed = this.#areTimed[at];
       if (isTimed === undefined) return operation;
       // The lifetime replaces the default of a sublevel.

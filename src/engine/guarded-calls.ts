@@ -4,6 +4,7 @@
  */
 import { AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
+import { overDefaults } from './batch-defaults.js';
 import { coded, throwCoded } from './coded-errors.js';
 import { refuseConditions, type WriteConditions } from './conditional-writes.js';
 import { type AnyLevel, levelIn } from './levels.js';
@@ -139,7 +140,9 @@ const guarded = {
   /** Without arguments it returns a chained batch. */
   batch(this: AnyLevel, ...args: unknown[]): Promise<unknown> {
     if (args.length === 0) return base.batch.call(this);
-    return codedUnlessPassed(passedCalls.count, base.batch.apply(this, args));
+    const [given, options] = args as [object[], Given];
+    const operations = options === undefined ? given : overDefaults(given, options);
+    return codedUnlessPassed(passedCalls.count, base.batch.call(this, operations, options));
   },
 
   async clear(this: AnyLevel, options: Given): Promise<unknown> {

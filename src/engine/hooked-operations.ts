@@ -5,6 +5,7 @@
  */
 import type { Transcoder } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
+import { overDefaults } from './batch-defaults.js';
 import type { EncodedOperation } from './checked-write.js';
 import {
   type AnyLevel,
@@ -39,14 +40,14 @@ interface PrewriteHook {
 
 type AnyEncoding = Transcoder.Encoding<unknown, Uint8Array, unknown>;
 
-/** Throws THEMIS_CONFIG_INVALID, LEVEL_HOOK_ERROR and the errors of encodings. */
+/** Throws THEMIS_CONFIG_INVALID, LEVEL_INVALID_*, LEVEL_HOOK_ERROR and the errors of encodings. */
 export function hookedOperations(
   level: AnyLevel,
   given: readonly object[],
   options: object,
   events: WriteEvents,
 ): readonly EncodedOperation[] {
-  const operations = new LevelPass(level, events).over(given, options);
+  const operations = new LevelPass(level, events).over(overDefaults(given, options), options);
   const parent = parentOf(level);
   if (parent !== null) return hookedOperations(parent, operations, forParent(options), events);
   for (const operation of operations) optionNames.write.warnOf(operation);

@@ -2,7 +2,7 @@
 import { AbstractLevel, type Transcoder } from 'abstract-level';
 import { bufferOf, ThemisError } from '../base/index.js';
 import { foreignSublevel } from './checked-write.js';
-import { coded } from './coded-errors.js';
+import { coded, levelError } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
 
 export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
@@ -52,7 +52,7 @@ function rootOf(level: object): unknown {
   return 'db' in level ? level.db : level;
 }
 
-/** A key of a level, encoded and with its prefix. Throws THEMIS_CONFIG_INVALID. */
+/** A key of a level, encoded and with its prefix. Throws LEVEL_INVALID_KEY. */
 export function storedKey(level: AnyLevel, key: unknown, keyEncoding?: unknown): Uint8Array {
   try {
     const encoded = level.keyEncoding(keyEncoding as 'utf8').encode(present(key, 'key') as string);
@@ -67,10 +67,10 @@ export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uin
   return level.prefixKey(bufferOf(key), 'buffer', isLocal);
 }
 
-/** Throws THEMIS_CONFIG_INVALID. */
+/** Throws LEVEL_INVALID_KEY or LEVEL_INVALID_VALUE, as abstract-level's methods do. */
 export function present<T>(value: T, what: 'key' | 'value'): T {
   if (value !== null && value !== undefined) return value;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', `The ${what} is missing; give one.`);
+  throw levelError(`LEVEL_INVALID_${what.toUpperCase()}`, `The ${what} is missing; give one.`);
 }
 
 export function bytesOf(encoded: unknown): Uint8Array {

@@ -63,7 +63,7 @@ import {
 } from './store-level.js';
 import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
 import { surveyedHealth } from './surveyed-health.js';
-import type { Transaction } from './transaction.js';
+import { soleUpdate, type Transaction } from './transaction.js';
 import {
   type SagaList,
   sagaList,
@@ -225,7 +225,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     change: (value: V | undefined) => Promise<T> | T,
     options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
-    return this.transaction((tx) => tx.update(key, change, options), options);
+    return this.transaction((tx) => tx[soleUpdate](key, change, options), options);
   }
 
   /** Defines the steps of a saga. Sagas that an earlier process left unfinished resume at once. */

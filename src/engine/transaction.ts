@@ -17,23 +17,19 @@ import type {
 } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { Lifetime } from '../shard/index.js';
-import { checkUserKey, far } from '../state/index.js';
-import type { Attempt } from '../transaction/index.js';
+import { checkUserKey, far, type KeyRange, type StoreCursor } from '../state/index.js';
+import { type Attempt, nameOf } from '../transaction/index.js';
+import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
 import type { WriteConditions } from './conditional-writes.js';
 import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
-import {
-  type AnyLevel,
-  type KeyOptions,
-  levelIn,
-  optionsOf,
-  ownLevel,
-  type Sublevel,
-  storedKey,
-} from './levels.js';
+import { laterCursor } from './later-cursor.js';
+import { type AnyLevel, levelIn, optionsOf, ownLevel, type Sublevel, storedKey } from './levels.js';
 import { optionNames } from './near-misses.js';
 import type { SignalOptions } from './signals.js';
+
+export const soleUpdate = Symbol('soleUpdate');
 
 /** A database, or a sublevel of one. */
 type TransactionLevel<K, V> = AbstractLevel<Uint8Array, K, V>;
@@ -84,40 +80,45 @@ export class Transaction<K = string, V = string> {
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
-    const near = this.#near(key, options);
-    return this.#resuming(
-      near === far ? this.#level.get(key, this.#with(options)) : Promise.resolve(near),
-    );
+    return this.#read([key], options, () => this.#get(key, options));
   }
 
   getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {
     if (!Array.isArray(keys)) return this.#level.getMany(keys);
-    const values = keys.map((key) => this.#near(key, options));
-    const missing = keys.filter((_, at) => values[at] === far);
-    if (missing.length === 0) return this.#resuming(Promise.resolve(values as (V | undefined)[]));
-    const read = this.#level.getMany(missing, this.#with(options)).then((others) => {
-      let next = 0;
-      return values.map((value) => (value === far ? others[next++] : value));
-    });
-    return this.#resuming(read);
+    const own = [...keys];
+    return this.#read(own, options, () => this.#getMany(own, options));
   }
 
   has(key: K, options?: AbstractHasOptions<K>): Promise<boolean> {
-    return this.#resuming(this.#level.has(key, this.#with(options)));
+    return this.#read([key], options, () => this.#level.has(key, this.#with(options)));
   }
 
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
-    return this.#resuming(this.#entryOf(key, optionsOf(options)));
+    return this.#read([key], options, () => this.#entryOf(key, optionsOf(options)));
   }
 
   /** Replaces a value by the result of `change`: see `Themis.update`. */
   update<T extends V | undefined>(
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
-    options?: UpdateOptions,
+    given?: UpdateOptions,
   ): Promise<T> {
-    return this.#resuming(this.#run.writes.awaited(this.#update(key, change, optionsOf(options))));
+    const { writes } = this.#run;
+    const options = optionsOf(given);
+    const updated = writes.order.run('write', this.#namesOf([key], options), (call) =>
+      this.#update(key, change, options, call),
+    );
+    return this.#resuming(writes.awaited(updated));
+  }
+
+  /** An update that is the only call of its transaction, and so needs no order. */
+  [soleUpdate]<T extends V | undefined>(
+    key: K,
+    change: (value: V | undefined) => Promise<T> | T,
+    options: UpdateOptions,
+  ): Promise<T> {
+    return this.#update(key, change, optionsOf(options));
   }
 
   put(key: K, value: V, options?: TransactionWriteOptions<K, V> & Lifetime): Promise<void> {
@@ -140,23 +141,57 @@ export class Transaction<K = string, V = string> {
   iterator(
     options: AbstractIteratorOptions<K, V> = {},
   ): AbstractIterator<TransactionLevel<K, V>, K, V> {
-    return this.#level.iterator(this.#with(options));
+    return this.#level.iterator(this.#scanning(options));
   }
 
   keys(
     options: AbstractKeyIteratorOptions<K> = {},
   ): AbstractKeyIterator<TransactionLevel<K, V>, K> {
-    return this.#level.keys(this.#with(options));
+    return this.#level.keys(this.#scanning(options));
   }
 
   values(
     options: AbstractValueIteratorOptions<K, V> = {},
   ): AbstractValueIterator<TransactionLevel<K, V>, K, V> {
-    return this.#level.values(this.#with(options));
+    return this.#level.values(this.#scanning(options));
+  }
+
+  /** Reads after the earlier calls of these keys. */
+  #read<T>(keys: readonly K[], given: NearOptions | undefined, read: () => Promise<T>): Promise<T> {
+    const options = optionsOf(given);
+    if (hasSnapshot(options)) return this.#resuming(Promise.reject(snapshotRefused()));
+    const { order } = this.#run.writes;
+    if (order.isIdle) return this.#resuming(read());
+    const names = this.#namesOf(keys, options);
+    return this.#resuming(order.holds(names) ? order.run('read', names, read) : read());
+  }
+
+  /** None if a key is invalid: the call itself reports that. */
+  #namesOf(keys: readonly K[], options: NearOptions): string[] {
+    try {
+      return keys.map((key) => nameOf(this.#storedKey(key, options)));
+    } catch {
+      return [];
+    }
+  }
+
+  #get(key: K, options: AbstractGetOptions<K, V> | undefined): Promise<V | undefined> {
+    const near = this.#near(key, options);
+    return near === far ? this.#level.get(key, this.#with(options)) : Promise.resolve(near);
+  }
+
+  #getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {
+    const values = keys.map((key) => this.#near(key, options));
+    const missing = keys.filter((_, at) => values[at] === far);
+    if (missing.length === 0) return Promise.resolve(values as (V | undefined)[]);
+    return this.#level.getMany(missing, this.#with(options)).then((others) => {
+      let next = 0;
+      return values.map((value) => (value === far ? others[next++] : value));
+    });
   }
 
   async #entryOf(key: K, options: EntryOptions): Promise<ValueEntry<V> | undefined> {
-    const value = await this.get(key, options);
+    const value = await this.#get(key, options);
     if (value === undefined) return undefined;
     const stored = this.#storedKey(key, options);
     const version = await this.#attempt.versionOf(stored);
@@ -167,18 +202,26 @@ export class Transaction<K = string, V = string> {
     key: K,
     change: (value: V | undefined) => Promise<T> | T,
     options: UpdateOptions,
+    call?: PendingCall,
   ): Promise<T> {
+    if (hasSnapshot(options)) throw snapshotRefused();
     if (typeof change !== 'function') {
       const message = 'The second argument of update() is a function that returns the new value.';
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     optionNames.write.warnOf(options);
-    const value = await change(await this.get(key, options));
+    const old = await this.#resuming(this.#get(key, options));
+    const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
     if (value === undefined) return value;
     const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
     const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key, options));
     const timed = kept === undefined ? options : { ...options, expiresMs: kept };
-    await this.#run.writes.write(this.#level as AnyLevel, [{ type: 'put', key, value }], timed);
+    await this.#run.writes.write(
+      this.#level as AnyLevel,
+      [{ type: 'put', key, value }],
+      timed,
+      call,
+    );
     return value;
   }
 
@@ -188,7 +231,7 @@ export class Transaction<K = string, V = string> {
     const attempt = this.#attempt;
     if (attempt.getNear === undefined || level.status !== 'open') return far;
     const options = optionsOf(given);
-    if ((options.snapshot ?? options.signal ?? options.sublevel) !== undefined) return far;
+    if ((options.signal ?? options.sublevel) !== undefined) return far;
     optionNames.read.warnOf(options);
     try {
       const stored = storedKey(level as AnyLevel, key, options.keyEncoding);
@@ -206,6 +249,16 @@ export class Transaction<K = string, V = string> {
     return { ...options, transaction: this.#attempt } as T;
   }
 
+  /** Routes an iterator to the transaction; its cursor opens after the pending updates. */
+  #scanning<T extends NearOptions>(options: T): T {
+    if (hasSnapshot(optionsOf(options))) throw snapshotRefused();
+    const { order } = this.#run.writes;
+    if (order.isIdle) return this.#with(options);
+    const iterate = (range: KeyRange): StoreCursor =>
+      laterCursor(order.run('read', 'all', () => this.#attempt.iterate(range)));
+    return { ...options, transaction: { iterate } };
+  }
+
   #write(operations: readonly object[], options: object | undefined): Promise<void> {
     const { writes } = this.#run;
     return this.#resuming(writes.write(this.#level as AnyLevel, operations, optionsOf(options)));
@@ -215,7 +268,16 @@ export class Transaction<K = string, V = string> {
     return this.#run.scope.resuming(work);
   }
 
-  #storedKey(key: K, options: KeyOptions): Uint8Array {
+  #storedKey(key: K, options: NearOptions): Uint8Array {
     return storedKey(levelIn(this.#level, options), key, options.keyEncoding);
   }
+}
+
+function hasSnapshot({ snapshot }: NearOptions): boolean {
+  return snapshot !== undefined && snapshot !== null;
+}
+
+function snapshotRefused(): ThemisError {
+  const message = 'getEntry, update and transactions take no snapshot; db.get and iterators do.';
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -294,6 +294,44 @@ function cellsOf(methodNames: readonly MethodName[], optionNames: readonly Optio
 
 const allMethods = Object.keys(methods) as MethodName[];
 
-export const options: Topic = Object.fromEntries(
+const cells: Topic = Object.fromEntries(
   cellsOf(allMethods, Object.keys(optionChecks) as OptionName[]),
 );
+
+export const options: Topic = {
+  ...cells,
+
+  'a snapshot is refused where it cannot be read': async ({ db, own, takeSnapshot, keys: [a] }) => {
+    const at = { snapshot: own(await takeSnapshot()) };
+    for (const call of [
+      () => db.getEntry(a, wrong(at)),
+      () => db.update(a, () => 'v', wrong(at)),
+      () => db.transaction((tx) => tx.get(a, at)),
+      () => db.transaction((tx) => tx.getMany([a], at)),
+      () => db.transaction((tx) => tx.has(a, at)),
+      () => db.transaction((tx) => tx.keys(at).all()),
+    ]) {
+      assert.is(await outcome(call), 'THEMIS_CONFIG_INVALID');
+    }
+  },
+
+  'the lifetime and condition of an operation replace those of its batch': async ({
+    db,
+    prefix,
+  }) => {
+    const level = db.sublevel(prefix);
+    await level.put('a', 'v');
+    const defaults = { ttlMs: hourMs, ifAbsent: true };
+    type Own = { expiresMs: number; ifVersion: number | undefined };
+    const writes = [
+      (own: Own) => level.batch([{ ...put('a'), ...own }], defaults),
+      (own: Own) => level.batch().put('a', 'v', own).write(defaults),
+      (own: Own) => db.transaction((tx) => tx.in(level).batch([{ ...put('a'), ...own }], defaults)),
+    ];
+    for (const [at, write] of writes.entries()) {
+      const expiresMs = Date.now() + (100 + at) * hourMs;
+      await write({ expiresMs, ifVersion: (await level.getEntry('a'))?.version });
+      assert.is((await level.getEntry('a'))?.expiresMs, expiresMs);
+    }
+  },
+};

@@ -1,6 +1,7 @@
 /** All promises by their full names, in the order in which they run. */
 import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
+import { callOrder } from './call-order.js';
 import { client } from './client.js';
 import { differences } from './differences.js';
 import { durability } from './durability.js';
@@ -22,6 +23,7 @@ const topics = {
   watch,
   differences,
   transactions,
+  'call order': callOrder,
   isolation,
   reads,
   options,

@@ -343,7 +343,7 @@ export const transactions: Topic = {
     tx.batch(times(65_537, (at) => del(`{many}${at}`))),
   ),
   'a refused write fails its transaction, even if nobody awaits it': writesNothing(
-    'THEMIS_CONFIG_INVALID',
+    'LEVEL_INVALID_VALUE',
     (tx) => void tx.put('refused', wrong(undefined)),
   ),
   'a refused write fails its transaction, even if the callback catches it': writesNothing(

@@ -1,0 +1,25 @@
+/** Options of a batch are defaults. Those that exclude each other are replaced as a pair. */
+import { optionsOf } from './levels.js';
+
+const pairs = [
+  ['ttlMs', 'expiresMs'],
+  ['ifAbsent', 'ifVersion'],
+] as const;
+
+type PairedOptions = { readonly [Name in (typeof pairs)[number][number]]?: unknown };
+
+/** Where an operation sets one option of a pair, hides the batch's default for the other. */
+export function overDefaults<T extends object>(
+  operations: readonly T[],
+  options: object | undefined,
+): readonly T[] {
+  const defaults = optionsOf<PairedOptions>(options);
+  let result = operations;
+  for (const [first, second] of pairs) {
+    const isSet = (one: PairedOptions) => one[first] !== undefined || one[second] !== undefined;
+    if (!isSet(defaults) || !Array.isArray(operations)) continue;
+    const none = { [first]: undefined, [second]: undefined };
+    result = result.map((one) => (isSet(optionsOf(one)) ? { ...none, ...one } : one));
+  }
+  return result;
+}

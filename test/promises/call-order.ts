@@ -1,0 +1,82 @@
+/** docs/TRANSACTIONS.md: calls on `tx` that are not awaited one by one. */
+import { setImmediate } from 'node:timers/promises';
+import * as assert from 'uvu/assert';
+import { all, refused, type Topic, times, wrong } from './trial.js';
+
+const append = (value = '') => `${value}+`;
+const appendLater = (value = '') => setImmediate(`${value}+`);
+
+export const callOrder: Topic = {
+  'updates of one key build on each other': async ({ db, keys: [a] }) => {
+    const changes = [append, appendLater, append];
+    const results = await db.transaction((tx) => all(changes.map((one) => tx.update(a, one))));
+    assert.equal([results, await db.get(a)], [['+', '++', '+++'], '+++']);
+  },
+
+  'later writes and conditions follow an update': async ({ db, keys: [a, b, c] }) => {
+    await db.transaction((tx) => {
+      for (const key of [a, b, c]) void tx.update(key, appendLater);
+      void tx.del(a);
+      void tx.batch([b, c].map((key) => ({ type: 'put', key, value: 'put' })));
+      void tx.update(c, append);
+    });
+    assert.equal(await db.getMany([a, b, c]), [undefined, 'put', 'put+']);
+    const work = db.transaction((tx) =>
+      all<unknown>([tx.update(a, append), tx.put(a, 'v', { ifAbsent: true })]),
+    );
+    await refused('THEMIS_VERSION_CONFLICT', work);
+  },
+
+  'a read sees the updates before it, and no write after it': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    await level.open();
+    const seen = await db.transaction((outer) => {
+      const tx = outer.in(level);
+      void tx.update('a', appendLater);
+      const reads = [
+        tx.get('a'),
+        tx.getMany(['a', 'b']),
+        tx.has('a'),
+        tx.getEntry('a').then((entry) => entry?.value),
+        tx.iterator().all(),
+      ];
+      void tx.del('a');
+      void tx.put('b', 'v');
+      return all<unknown>(reads);
+    });
+    assert.equal(seen, ['+', ['+', undefined], true, '+', [['a', '+']]]);
+  },
+
+  'the calls of a change are part of its update': async ({ db, range, keys: [a, b, count] }) => {
+    await db.transaction((tx) => {
+      const toggle = (key: string) =>
+        tx.update(key, async (value) => {
+          await setImmediate();
+          assert.is(await tx.get(key), value);
+          await tx.keys(range).all();
+          await tx.update(count, appendLater);
+          return value === undefined ? 'v' : tx.del(key).then(() => undefined);
+        });
+      return all([...times(3, () => toggle(a)), ...times(2, () => toggle(b))]);
+    });
+    assert.equal(await db.getMany([a, b, count]), ['v', undefined, '+++++']);
+  },
+
+  'writes of hooks keep their place among updates': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    level.hooks.prewrite.add(({ key }, batch) => {
+      if (key === 'a') batch.add({ type: 'put', key: 'b', value: wrong('hook') });
+    });
+    await db.transaction((tx) =>
+      all<unknown>([tx.in(level).update('b', appendLater), tx.in(level).put('a', 'v')]),
+    );
+    assert.is(await level.get('b'), 'hook');
+  },
+
+  "updates that write each other's keys are refused": async ({ db, keys: [a, b] }) => {
+    const work = db.transaction((tx) =>
+      all([tx.update(a, () => tx.update(b, append)), tx.update(b, () => tx.update(a, append))]),
+    );
+    await refused('THEMIS_CONFIG_INVALID', work);
+  },
+};
