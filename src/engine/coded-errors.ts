@@ -9,8 +9,3 @@ export function coded(error: unknown): unknown {
 export function throwCoded(error: unknown): never {
   throw coded(error);
 }
-
-/** An error with a code of abstract-level, for the methods that Themis adds to it. */
-export function levelError(code: string, message: string, options?: ErrorOptions): Error {
-  return Object.assign(new Error(message, options), { code, retryable: false });
-}

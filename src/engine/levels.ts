@@ -2,7 +2,7 @@
 import { AbstractLevel, type Transcoder } from 'abstract-level';
 import { bufferOf, ThemisError } from '../base/index.js';
 import { foreignSublevel } from './checked-write.js';
-import { coded, levelError } from './coded-errors.js';
+import { coded } from './coded-errors.js';
 import type { SignalOptions } from './signals.js';
 
 export type AnyLevel = AbstractLevel<Uint8Array, unknown, unknown>;
@@ -70,7 +70,8 @@ export function prefixed(level: AnyLevel, key: Uint8Array, isLocal = false): Uin
 /** Throws LEVEL_INVALID_KEY or LEVEL_INVALID_VALUE, as abstract-level's methods do. */
 export function present<T>(value: T, what: 'key' | 'value'): T {
   if (value !== null && value !== undefined) return value;
-  throw levelError(`LEVEL_INVALID_${what.toUpperCase()}`, `The ${what} is missing; give one.`);
+  const code = what === 'key' ? 'LEVEL_INVALID_KEY' : 'LEVEL_INVALID_VALUE';
+  throw new ThemisError(code, `The ${what} is missing; give one.`);
 }
 
 export function bytesOf(encoded: unknown): Uint8Array {

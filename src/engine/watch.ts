@@ -5,7 +5,6 @@
 import type { AbstractResource } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ChangeStream, RawChange } from '../shard/index.js';
-import { levelError } from './coded-errors.js';
 import { abortable, onAbort } from './signals.js';
 
 export type Change<K = string, V = string> =
@@ -153,7 +152,7 @@ export class Watch<K = string, V = string> implements AsyncIterableIterator<Comm
       const message =
         'A change does not fit the encodings of the watch. Resume at watch.position with other ' +
         `encodings, or skip the commit with since: '${position}'.`;
-      throw levelError('LEVEL_DECODE_ERROR', message, { cause });
+      throw new ThemisError('LEVEL_DECODE_ERROR', message, cause);
     }
   }
 }
