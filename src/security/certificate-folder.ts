@@ -153,8 +153,10 @@ export class CertificateFolder {
 
   /** Problems that need an operator, as sentences. */
   findings(): string[] {
-    const failures = [this.#revoked.failure, this.#failure].filter((failure) => failure !== null);
-    const findings = failures.map(({ message }) => `${message} The files read before stay in use.`);
+    const findings: string[] = [];
+    const [ofRevoked, ofFiles] = [this.#revoked.failure, this.#failure];
+    if (ofRevoked) findings.push(`${ofRevoked.message} All entries that were read stay in use.`);
+    if (ofFiles) findings.push(`${ofFiles.message} The files read before stay in use.`);
     const seconds = this.expirySeconds();
     const { path } = this.material;
     if (seconds <= 0) findings.push(`${path} has expired; issue it again.`);

@@ -53,9 +53,12 @@ export class RevokedList {
   }
 }
 
+/** `openssl x509` prints these before a serial number and a fingerprint. */
+const opensslLabel = /^(?:serial|sha256 fingerprint)=/i;
+
 /** The entry of a line in one form for all spellings; null if the line has none. */
 export function revocationIn(line: string): string | null {
-  const entry = normalForm(withoutComment(line));
+  const entry = normalForm(withoutComment(line).replace(opensslLabel, ''));
   return entryPattern.test(entry) ? entry : null;
 }
 

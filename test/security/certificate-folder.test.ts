@@ -246,6 +246,12 @@ const losses: readonly [Issued, Record<string, string> | number, RegExp][] = [
   [mapped, 9, /the CA "CN=second", which expired on /],
   [mapped, { revoked: serialOf(mapped.certificate) }, /^Certificate \w+ is revoked/],
   [mapped, { revoked: new X509Certificate(mapped.certificate).fingerprint256 }, /is revoked/],
+  [
+    mapped,
+    { revoked: `sha256 Fingerprint=${new X509Certificate(mapped.certificate).fingerprint256}` },
+    /is revoked/,
+  ],
+  [mapped, { revoked: `serial=${serialOf(mapped.certificate)}` }, /is revoked/],
   [mapped, { revoked: serialOf(second.certificate) }, /the CA "CN=second", which is revoked/],
   [mapped, onlyFirst, /"CN=second", which does not lead to a CA in ca\.crt/],
   [mapped, { ...onlyFirst, 'node.key': 'broken', identities: '?' }, /does not lead to a CA/],
