@@ -1,6 +1,7 @@
 /** The directory of the cluster, while this node leads the metadata shard. */
 
 import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import {
   beginMove,
@@ -32,9 +33,6 @@ export interface DirectoryLeaderDeps {
   readonly hears: (node: number) => boolean;
   readonly nodeLostMs: number;
 }
-
-/** Highest number of a node: ballots have eight bits for it. */
-const nodeMax = 255;
 
 export class DirectoryLeader {
   readonly #deps: DirectoryLeaderDeps;
@@ -126,8 +124,12 @@ export class DirectoryLeader {
     });
     if (known === undefined) {
       const node = former?.node ?? Math.max(...nodes.map((record) => record.node)) + 1;
-      if (node <= nodeMax) return { node, incarnation: 1, address, zone, state: 'JOINING' };
-      throw new ThemisError('THEMIS_CONFIG_INVALID', `A cluster has ${nodeMax} node numbers.`);
+      if (node <= limits.nodeNumberMax)
+        return { node, incarnation: 1, address, zone, state: 'JOINING' };
+      throw new ThemisError(
+        'THEMIS_CONFIG_INVALID',
+        `A cluster has ${limits.nodeNumberMax} node numbers.`,
+      );
     }
     if (this.#isTaken(known.node, topology, address)) {
       const message = `Node ${known.node} still runs as incarnation ${known.incarnation}.`;

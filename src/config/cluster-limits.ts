@@ -24,6 +24,8 @@ export const duplicateNodeWaitMs = 2_000;
 export const nodeLostMs = 15 * 60_000;
 /** Nodes of a cluster in one process, and founding nodes of a cluster of processes. */
 export const nodesOfClusterMax = 5;
+/** Highest number of a node: ballots have eight bits for it. */
+export const nodeNumberMax = 255;
 /** Shards of a cluster, without the metadata shard: every node reserves resources for each. */
 export const shardsOfClusterMax = 64;
 /** How long an operation waits for a shard to have a leader, in milliseconds. */

@@ -115,6 +115,7 @@ const refused: readonly [words: string[], message: RegExp][] = [
   [['issue', 'client', 'a:urn:themis:role:admin'], /cannot be a name/],
   [['issue', 'client', 'web', '--roles', 'root'], /--roles: "root" is none of read, write, admin/],
   [['issue', 'node', '0'], /"0" names no nodes/],
+  [['issue', 'node', '256'], /"256" names no nodes/],
   [['issue', 'node', '9-1'], /"9-1" names no nodes/],
   [['issue', 'node', '1-1000000'], /names no nodes/],
   [['issue', 'node', '1', '--hosts', 'a b'], /--hosts: "a b" is no host name/],

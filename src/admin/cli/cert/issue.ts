@@ -3,6 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { basename, join } from 'node:path';
 import { messageOf, must, ThemisError } from '../../../base/index.js';
+import { limits } from '../../../config/index.js';
 import {
   CertificateFolder,
   type CertificateIdentity,
@@ -91,11 +92,12 @@ function numbersIn(text: string): number[] {
   const numbers = text.split(',').flatMap((part) => {
     const [, first, last = first] = /^([1-9]\d{0,8})(?:-([1-9]\d{0,8}))?$/.exec(part) ?? [];
     const count = Number(last) - Number(first) + 1;
-    if (!(count >= 1 && count <= numbersMax)) return [Number.NaN];
+    if (!(count >= 1 && count <= numbersMax && Number(last) <= limits.nodeNumberMax))
+      return [Number.NaN];
     return Array.from({ length: count }, (_, index) => Number(first) + index);
   });
   if (numbers.length <= numbersMax && !numbers.includes(Number.NaN)) return numbers;
-  const example = `give up to ${numbersMax} numbers, such as 4 or 1-9`;
+  const example = `give up to ${numbersMax} numbers from 1 to ${limits.nodeNumberMax}, such as 4 or 1-9`;
   throw new ThemisError('THEMIS_USAGE', `"${text}" names no nodes; ${example}`);
 }
 
