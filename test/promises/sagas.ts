@@ -66,7 +66,7 @@ const afterKill: Check = async (trial) => {
   };
   const run = saga(db, prefix, { name: 'first', run: fail }, { name: 'second', run: second });
   await until('it ends unasked', async () => (await db.sagas.get(prefix))?.state === 'completed');
-  const waited = performance.now() - startMs < 15_000 ? 'at once' : 'after 20 s';
+  const waited = performance.now() - startMs < 15_000 ? 'at once' : 'after 20 to 30 s';
   assert.is(waited, trial.meant('Saga of a process that died goes on'));
   assert.equal([await run(), await db.get(a)], [{ first: 'by the child', second: lines[0] }, '|']);
 };
