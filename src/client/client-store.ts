@@ -107,32 +107,32 @@ export class ClientStore extends RoutedStore {
   }
 
   override get(...taken: ArgumentsOf<'get'>): ReturnType<RoutedStore['get']> {
-    return this.#inTime(super.get(...taken));
+    return this.bounded(super.get(...taken));
   }
 
   override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
-    return this.#inTime(super.getMany(...taken));
+    return this.bounded(super.getMany(...taken));
   }
 
   override stat(...taken: ArgumentsOf<'stat'>): ReturnType<RoutedStore['stat']> {
-    return this.#inTime(super.stat(...taken));
+    return this.bounded(super.stat(...taken));
   }
 
   override put(...taken: ArgumentsOf<'put'>): Promise<void> {
-    return this.#inTime(super.put(...taken));
+    return this.bounded(super.put(...taken));
   }
 
   override delete(...taken: ArgumentsOf<'delete'>): Promise<void> {
-    return this.#inTime(super.delete(...taken));
+    return this.bounded(super.delete(...taken));
   }
 
   override write(...taken: ArgumentsOf<'write'>): Promise<void> {
-    return this.#inTime(super.write(...taken));
+    return this.bounded(super.write(...taken));
   }
 
   /** A conditional write. */
   override afterWrites(...taken: ArgumentsOf<'afterWrites'>): Promise<void> {
-    return this.#inTime(super.afterWrites(...taken));
+    return this.bounded(super.afterWrites(...taken));
   }
 
   override iterate(...taken: ArgumentsOf<'iterate'>): StoreCursor {
@@ -165,7 +165,7 @@ export class ClientStore extends RoutedStore {
     await this.#deps.close();
   }
 
-  #inTime<T>(call: Promise<T>): Promise<T> {
+  bounded<T>(call: Promise<T>): Promise<T> {
     return this.#timeout?.of(call) ?? call;
   }
 

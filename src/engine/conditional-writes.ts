@@ -3,14 +3,14 @@
  * batch is written only if all of its conditions hold.
  */
 import { ThemisError } from '../base/index.js';
-import {
-  type Attempt,
-  defaultBudget,
-  type TransactionOperation,
-  type Transactions,
-  type VersionRead,
+import type {
+  Attempt,
+  TransactionOperation,
+  Transactions,
+  VersionRead,
 } from '../transaction/index.js';
-import { type BeforeSend, noSignal } from './signals.js';
+import { runOwnTransaction } from './own-transaction.js';
+import { type BeforeSend, noSignal, sendCommit } from './signals.js';
 
 export interface WriteConditions {
   /** Writes only if the key has the value of this version. */
@@ -61,11 +61,8 @@ export function writeUnder(
   const run = async (attempt: Attempt): Promise<void> => {
     await Promise.all(conditions.map((condition) => checkHolds(attempt, condition)));
   };
-  const commit = async (attempt: Attempt): Promise<void> => {
-    sending();
-    await attempt.commit(operations);
-  };
-  return transactions.run({ run, commit }, defaultBudget);
+  const commit = (attempt: Attempt) => sendCommit(sending, () => attempt.commit(operations));
+  return runOwnTransaction(transactions, { run, commit });
 }
 
 /** Throws THEMIS_VERSION_CONFLICT unless the stored value has the version. */

@@ -16,7 +16,8 @@ import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
 import { optionNames } from './near-misses.js';
-import { abortable } from './signals.js';
+import { runOwnTransaction } from './own-transaction.js';
+import { abortable, sendCommit } from './signals.js';
 import { Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
@@ -72,8 +73,8 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
   const result = await abortable(signal, (sending) => {
     const commit = (attempt: Attempt): Promise<void> => {
       const operations = attempt.operations.concat(records?.operations() ?? []);
-      if (operations.length > 0) sending();
-      return attempt.commit(operations);
+      if (operations.length === 0) return attempt.commit(operations);
+      return sendCommit(sending, () => attempt.commit(operations));
     };
     return transactions.run({ run, commit, protocol }, budget);
   });
@@ -94,7 +95,7 @@ export function readEntry<K, V>(
     return new Transaction(db, { scope, writes }).getEntry(key, options);
   };
   const commit = (attempt: Attempt): Promise<void> => attempt.commit([]);
-  return transactions.run({ run, commit }, checkedBudget({}));
+  return runOwnTransaction(transactions, { run, commit });
 }
 
 function checkedBudget(options: TransactionOptions): TransactionBudget {

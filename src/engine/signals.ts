@@ -1,6 +1,6 @@
 /** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
 import type { Readable } from 'node:stream';
-import { ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
 
 export interface SignalOptions {
   /**
@@ -23,9 +23,24 @@ declare module 'abstract-level' {
 }
 
 /** Called before the step of a write that cannot be recalled. Throws THEMIS_ABORTED. */
-export type BeforeSend = () => void;
+export interface BeforeSend {
+  (): void;
+  /** Called when the store has refused that step; absent without a signal. */
+  readonly refused?: () => void;
+}
 
 export const noSignal: BeforeSend = () => undefined;
+
+/** Sends a commit. After a conflict nothing is written, so the signal aborts the next attempt. */
+export function sendCommit(sending: BeforeSend, commit: () => Promise<void>): Promise<void> {
+  sending();
+  const { refused } = sending;
+  if (refused === undefined) return commit();
+  return commit().catch((error: unknown) => {
+    if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) refused();
+    throw error;
+  });
+}
 
 /** One listener a signal: Node.js warns of a leak when more than ten calls share one. */
 const waitingCalls = new WeakMap<AbortSignal, Set<() => void>>();
@@ -52,6 +67,9 @@ export function abortable<T>(
     const sending = (): void => {
       checkSignal(signal);
       isSent = true;
+    };
+    sending.refused = (): void => {
+      isSent = false;
     };
     const stop = onAbort(signal, () => reject(isSent ? abandoned(signal) : aborted(signal)));
     new Promise<T>((start) => start(work(sending))).then(resolve, reject).finally(stop);

@@ -263,8 +263,15 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
 
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
-    const read = ({ transactions }: PublicStore) =>
-      readEntry({ db: this, clock: this.#clock }, transactions, key, optionsOf(options));
+    const read = (store: PublicStore) => {
+      const entry = readEntry(
+        { db: this, clock: this.#clock },
+        store.transactions,
+        key,
+        optionsOf(options),
+      );
+      return store.bounded?.(entry) ?? entry;
+    };
     return this.#call(options, read, optionNames.read);
   }
 

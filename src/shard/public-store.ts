@@ -64,6 +64,8 @@ export interface PublicStore {
   health(): Health | Promise<Health>;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
+  /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */
+  bounded?<T>(call: Promise<T>): Promise<T>;
   /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */
   drain?(): Promise<void>;
   close(): Promise<void>;

@@ -175,6 +175,19 @@ export const client: Topic = {
     ['connect'],
   ),
 
+  'getEntry ends by timeoutMs': onNodes(
+    async (trial) => {
+      const nodes = trial.own(await Nodes.found(1));
+      const { db, hold } = await nodes.lateClient({ timeoutMs: 1_000 });
+      const [a] = trial.keys;
+      const send = hold(a);
+      const code = await trial.own(db).getEntry(a).catch(codeOf);
+      send();
+      assert.is(code, 'THEMIS_DEADLINE_EXCEEDED');
+    },
+    ['connect'],
+  ),
+
   'a put is refused after the cluster was founded anew': onNodes(
     async (trial) => {
       const nodes = trial.own(await Nodes.found(1));
@@ -198,12 +211,15 @@ export const client: Topic = {
       const [db, [a, b]] = [await clientOf(trial, nodes.addresses), trial.keys];
       await db.put(a, 'v');
       await nodes.stop(0, 'abrupt');
-      const [read, write] = await all([
+      const [read, write, ...others] = await all<unknown>([
         db.get(a).catch(codeOf),
         db.put(b, 'v').then(String, codeOf),
+        db.getEntry(a).catch(codeOf),
+        db.put(a, 'new', { ifAbsent: true }).catch(codeOf),
       ]);
       await nodes.start(0);
       assert.equal([read, await db.get(a)], ['THEMIS_UNAVAILABLE', 'v']);
+      assert.equal(others, ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE']);
       assert.match(`${write}`, /^THEMIS_(UNAVAILABLE|OUTCOME_UNKNOWN)$/);
       if (write === 'THEMIS_UNAVAILABLE') assert.is(await db.get(b), undefined);
     },

@@ -66,11 +66,11 @@ export class Nodes {
     return Math.max(0, this.#running.findIndex(leads));
   }
 
-  async lateClient(): Promise<LateClient> {
+  async lateClient(options: { readonly timeoutMs?: number } = {}): Promise<LateClient> {
     const sockets: Socket[] = [];
     const record = (message: unknown) => sockets.push((message as { socket: Socket }).socket);
     subscribe('net.client.socket', record);
-    const db = await connect(this.addresses, { insecure: true });
+    const db = await connect(this.addresses, { ...options, insecure: true });
     await db.getMany([...spreadKeys('')]).finally(() => unsubscribe('net.client.socket', record));
     const hold: LateClient['hold'] = (key) => {
       const address = this.addresses[this.leaderOf(key)];

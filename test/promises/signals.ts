@@ -1,8 +1,8 @@
 /** "Signals" of docs/REFERENCE.md; options.ts has the writing methods with a signal that has fired. */
 import { getEventListeners } from 'node:events';
 import * as assert from 'uvu/assert';
-import type { SignalOptions, Themis } from '../../src/index.js';
-import { all, gate, outcome, refused, type Topic, times, until } from './trial.js';
+import type { SignalOptions, Themis, Transaction } from '../../src/index.js';
+import { all, codeOf, gate, outcome, refused, type Topic, times, until } from './trial.js';
 
 const calls: readonly ((db: Themis, key: string, options: SignalOptions) => unknown)[] = [
   (db, key, options) => db.get(key, options),
@@ -111,6 +111,21 @@ export const signals: Topic = {
     await refused('THEMIS_VERSION_CONFLICT', db.del(b, { ifAbsent: true }));
     await db.del(c, { ifAbsent: true });
     assert.is(await db.get(b), 'first');
+  },
+
+  'a signal in a run after a refused commit says that nothing is written': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    const stop = new AbortController();
+    let runs = 0;
+    const work = async (tx: Transaction) => {
+      await tx.put(b, `${await tx.get(a)}`);
+      if (++runs === 1) await db.put(a, 'between');
+      else stop.abort();
+    };
+    const code = await db.transaction(work, { signal: stop.signal }).catch(codeOf);
+    assert.equal([code, await db.has(b)], ['THEMIS_ABORTED', false]);
   },
 
   'a signal ends a transaction whose callback waits, and nothing is written': async ({

@@ -1,0 +1,33 @@
+/** Transactions behind calls that have no callback: `getEntry` and conditional writes. */
+import { isThemisError, ThemisError } from '../base/index.js';
+import {
+  type Attempt,
+  defaultBudget,
+  type Transactions,
+  type TransactionWork,
+} from '../transaction/index.js';
+
+/** Only the store can make the reads late, so their deadline gives THEMIS_UNAVAILABLE. */
+export async function runOwnTransaction<T>(
+  transactions: Transactions,
+  work: TransactionWork<T>,
+): Promise<T> {
+  let isReading = true;
+  const run = (attempt: Attempt): Promise<T> => {
+    isReading = true;
+    return work.run(attempt);
+  };
+  const commit = (attempt: Attempt): Promise<void> => {
+    isReading = false;
+    return work.commit(attempt);
+  };
+  try {
+    return await transactions.run({ run, commit }, defaultBudget);
+  } catch (error) {
+    if (!isReading || !isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
+    const message =
+      `A read had no answer within ${defaultBudget.timeoutMs} ms; nothing was written. Retry, or ` +
+      'bring nodes back.';
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
+  }
+}
