@@ -94,7 +94,7 @@ export class CutTaker {
 
   async #whenLed(error: unknown): Promise<void> {
     const nowMs = this.#deps.clock.monotonicMs();
-    if (nowMs - this.#startMs > this.#deps.waitMs && this.#attempts > 2)
+    if (nowMs - this.#startMs > this.#deps.waitMs && this.#attempts > 1)
       throw cutUnavailable(error);
     // The nodes may be further apart than a pause lasted.
     const tookMs = Math.ceil(nowMs - this.#attemptMs);

@@ -51,18 +51,18 @@ export class FollowedSlots {
   }
 
   /**
-   * Repeats a call with the next map when a shard has given slots away. A call that is bound to
-   * `map` cannot be repeated: it throws THEMIS_UNAVAILABLE.
+   * Repeats a call with the next map when a shard has given slots away. Throws
+   * THEMIS_UNAVAILABLE instead when `mayRepeat` returns false.
    */
-  async call<T>(work: () => Promise<T>, map: SlotMap | null = null): Promise<T> {
+  async call<T>(work: () => Promise<T>, mayRepeat?: () => boolean): Promise<T> {
     for (;;) {
-      const slots = map ?? this.current;
+      const slots = this.current;
       try {
         return await work();
       } catch (error) {
         if (!isThemisError(error, 'THEMIS_SLOT_MOVED')) throw error;
         await this.follow(slots);
-        if (map !== null) throw slotsMove(error);
+        if (mayRepeat?.() === false) throw slotsMove(error);
       }
     }
   }

@@ -208,10 +208,15 @@ export class RoutedStore implements Routed {
     return this.#writer.putStream(key, source, expiresMs);
   }
 
-  /** Must not delete later writes of others, so the router does not repeat it when slots move. */
+  /** Must not delete later writes of others, so a move of slots after its marks fails it. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
     this.#order.writes++;
-    return this.#writer.clear(range, limit, (marked) => {
+    return this.#writer.clear(range, limit, (release) => {
+      let isMarked = false;
+      const marked = (): void => {
+        isMarked = true;
+        release();
+      };
       const shards: ClearedShards = {
         all: () => this.#all(),
         routeTo: (shard) => this.routeTo(shard),
@@ -221,7 +226,7 @@ export class RoutedStore implements Routed {
       };
       const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
       const clear = () => (isWholeRange ? clearRange(shards, range) : clearScanned(shards, limit));
-      return this.#followed.call(clear, this.#slots);
+      return this.#followed.call(clear, () => !isMarked);
     });
   }
 

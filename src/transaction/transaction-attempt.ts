@@ -98,7 +98,11 @@ export class TransactionAttempt implements RunningAttempt {
     if (own !== undefined) return own ?? undefined;
     const begun = this.#begin(this.#shards.shardOf(key));
     if (begun instanceof Promise) return far;
-    if (!begun.isKeyUnchanged(name)) throw this.#conflicted();
+    if (!begun.isKeyUnchanged(name)) {
+      // So that the turn of the next attempt has this key, too.
+      this.#track(begun, name);
+      throw this.#conflicted();
+    }
     const value = begun.getNear(name, key, this.#hasExpired);
     if (value !== far) this.#track(begun, name);
     return value;

@@ -350,6 +350,20 @@ export const isolation: Topic = {
     },
   ),
 
+  'a transaction gets its turn on a key that it reads only after a conflict': async (trial) => {
+    const keys = trial.keys.slice(0, 2).map((key) => `${key}{tag}`);
+    const other = await trial.another();
+    const writes: Promise<void>[] = [];
+    const work = async (tx: Transaction) => {
+      await tx.get(keys[0] ?? '');
+      const between = keys.map((key) => other.put(key, 'between'));
+      writes.push(...between);
+      await giveWay(all(between), 100);
+      for (const key of keys) await tx.put(key, `${await tx.get(key)}!`);
+    };
+    await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
+  },
+
   'the turn of a transaction holds up no write of other keys': async (trial) => {
     const [key] = trial.keys;
     const other = await trial.another();

@@ -109,7 +109,7 @@ test('a scan starts over at the next leader, or says that it has to', async () =
   const disk = newDisk();
   const store = await openOnDisk(disk, clusterOptions());
   await writeAndRead(store, 10);
-  const early = store.iterate({});
+  const overtaken = store.iterate({});
   const late = store.iterate({});
   const snapshot = store.acquireSnapshot();
   assert.is((await late.nextv(2)).length, 2);
@@ -118,12 +118,16 @@ test('a scan starts over at the next leader, or says that it has to', async () =
   const state = stateOf(leaderOf(store), 1);
   disk.stores.failWrites(state, new ThemisError('THEMIS_IO', 'LevelDB cannot write.'));
   await store.put(bytes('more'), bytes('v'));
+  const early = store.iterate({});
   await until('the state is closed and opened again', () => {
     return host?.replica !== null && host?.replica !== replica;
   });
   assert.is((await early.nextv(100)).length, 11);
   assert.is(await codeOfFailure(() => late.nextv(100)), 'THEMIS_UNAVAILABLE');
   assert.is(await codeOfFailure(() => store.get(bytes('k1'), snapshot)), 'THEMIS_UNAVAILABLE');
+  // At the next leader it would show a write that was called after it.
+  assert.is(await codeOfFailure(() => overtaken.nextv(100)), 'THEMIS_UNAVAILABLE');
+  await overtaken.close();
   await early.close();
   await late.close();
   store.releaseSnapshot(snapshot);
