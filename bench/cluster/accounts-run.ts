@@ -32,6 +32,8 @@ export const scannersBesideWriters = 4;
 const scannedKeys = 20;
 const balance = 1_000;
 const laterWarmupMs = 200;
+/** Four processes compile the code of a transfer, on the cores that run it. */
+const transferWarmups = 5;
 
 interface Side {
   readonly name: string;
@@ -100,7 +102,8 @@ async function measure(run: AccountsRun, side: Side, round: number, call: Call, 
     rewrite: () => db.put(accountKey(random.below(accounts)), String(balance)),
   };
   const meter = new Meter(side.servers);
-  const warmupMs = round === 0 ? run.warmupMs : Math.min(run.warmupMs, laterWarmupMs);
+  const firstMs = run.warmupMs * (call === 'transfer' && writers > 1 ? transferWarmups : 1);
+  const warmupMs = round === 0 ? firstMs : Math.min(run.warmupMs, laterWarmupMs);
   const operation = operations[call];
   return meter.sample(await closedLoop({ ...run, ...meter, warmupMs, writers, operation }));
 }

@@ -161,7 +161,7 @@ const rows = {
   snapshotLogBytes: {
     range: { kind: 'bytes', min: 64 * KiB, max: 1024 * GiB },
     default: limits.snapshotLogBytes,
-    help: 'log after which a snapshot is taken, so that the log before it can go; watches reach this far back',
+    help: 'log between two snapshots; watches reach this far back',
   },
   snapshotSecondsMax: {
     range: { kind: 'integer', min: 0, max: 366 * 24 * 3_600 },

@@ -30,12 +30,13 @@ export class MemoryLand {
       if (!this.away.has(own) && !this.away.has(address)) return address;
       throw new ThemisError('THEMIS_UNAVAILABLE', `${address} does not answer.`);
     };
-    // As a listening socket does.
-    const release = holdProcess();
+    let release = (): void => undefined;
     return {
       ...links,
       listen: async (address, handlers) => {
         own = await links.listen(address, handlers);
+        // As a listening socket does.
+        release = holdProcess();
         return own;
       },
       callsOf: (address) => ({
@@ -45,7 +46,7 @@ export class MemoryLand {
       }),
       openSession: (address) => links.openSession(reached(address)),
       network: () => this.#cutNetwork(() => this.away.has(own)),
-      close: () => links.close().finally(release),
+      close: () => links.close().finally(() => release()),
     };
   }
 
