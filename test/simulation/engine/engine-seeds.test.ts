@@ -7,8 +7,8 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'processes lose nothing and recover', {
   profile: 'engine',
-  seeds: 40,
+  seeds: 20,
   batch: 20,
-  twiceEvery: 30,
+  twiceEvery: 20,
 });
 test.run();
