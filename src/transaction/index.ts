@@ -3,6 +3,7 @@
  *
  *   transaction-runner   retries within a budget, and turns for attempts that conflicted
  *   transaction-attempt  one run of a callback: its reads, its own writes, its commit
+ *   remote-reads         a leader's reads and validation for attempts in other processes
  *   commit-protocol      the protocols of commits over several shards, and the isolation of each
  *   coordinator/         the caller's side of each protocol
  *   participant/         a shard's side: its parts, and the recovery of abandoned ones
@@ -11,8 +12,8 @@
  *
  * Invariants: a commit within a shard is one command, proposed in the tick in which its reads were
  * checked; one over several shards takes effect in all of them or in none; an attempt sees one
- * moment and its own writes; nothing is kept, and no write pays, while no transaction is open. May
- * import: base, config, io, telemetry, frames, state.
+ * moment and its own writes; nothing is kept, and no write pays, while no transaction may be open.
+ * May import: base, config, io, telemetry, frames, state.
  */
 
 export { type AttemptDeps, type Attempts, type RunningAttempt, withWritten } from './attempts.js';
