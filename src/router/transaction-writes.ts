@@ -30,9 +30,9 @@ export class TransactionWrites {
     this.#leader = leader;
   }
 
-  /** A unique name, because a session's number is never reused. */
+  /** A unique name, because a session's number is never reused. The session of any ballot will do. */
   newName(ballot: number): Promise<string> | string {
-    const session = this.#sessionOf(ballot);
+    const session = this.#session ?? this.#sessionOf(ballot);
     const nameOf = (client: number) => `${this.#leader.group}-${client}-${++session.names}`;
     return session.client === null ? session.opened.then(nameOf) : nameOf(session.client);
   }
