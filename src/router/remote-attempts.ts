@@ -35,6 +35,7 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
   };
   return {
     begin: (attempt) => new VersionedAttempt(shards, attempt),
+    mayHoldShards: false,
     takeTurn: (shard, keys) => {
       return routeTo(shard).leader.call(async ({ commits }) => {
         const ticket = await commits.takeTurn(keys).catch((error: unknown) => {

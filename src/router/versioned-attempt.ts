@@ -69,6 +69,8 @@ export class VersionedAttempt implements RunningAttempt {
   #committed: readonly TransactionOperation[] = [];
   /** When the first of the values that were read expires. */
   #expiresMs = Number.POSITIVE_INFINITY;
+  /** The latest time at which a key was found absent. */
+  #absentMs = 0;
   #ended: (() => ThemisError) | null = null;
   #isCommitting = false;
   conflict: ThemisError | null = null;
@@ -245,18 +247,17 @@ export class VersionedAttempt implements RunningAttempt {
   async #track({ keys: byShard, span, withVersions = false }: Wanted): Promise<void> {
     // The commit comes after the callback, and may wait for a turn.
     const keepMs = 2 * this.#deps.timeoutMs;
-    // Other keys may have expired with a value that the callback has seen.
-    const expiresMs = this.#expiresMs;
     const reads = Array.from(byShard, async ([shard, keys]) => {
       const request = { keys, span: span ?? null, withVersions, keepMs };
       const read = await this.#shards.commitsOf(shard).track(request);
       const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
       this.#ledgers.set(shard, ledger);
       const names = keys.map(nameOf);
-      if (!ledger.add(keys, names, read) || read.wallMs >= expiresMs) throw changed();
+      if (!ledger.add(keys, names, read)) throw changed();
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
         this.#noteExpiry(value.expiresMs);
+        if (value.value === undefined) this.#absentMs = Math.max(this.#absentMs, read.wallMs);
         const known = this.#known.get(name);
         if (known === undefined) this.#known.set(name, value);
         else if (known.value !== undefined && known.version === 0 && withVersions) {
@@ -268,6 +269,8 @@ export class VersionedAttempt implements RunningAttempt {
     });
     try {
       await Promise.all(reads);
+      // An absent key may have expired together with a value that was read before that time.
+      if (this.#absentMs >= this.#expiresMs) throw changed();
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflict ??= error;
       throw error;

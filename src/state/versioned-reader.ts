@@ -148,7 +148,7 @@ export class VersionedReader {
   async getMany(
     keys: readonly Uint8Array[],
     version: number,
-    hasExpired?: HasExpired,
+    hasExpired: HasExpired = this.#atOneTime(),
   ): Promise<(StoredValue | undefined)[]> {
     try {
       if (this.#live.holds(version)) return await this.#getManyHeld(keys, version, hasExpired);
@@ -208,6 +208,16 @@ export class VersionedReader {
   /** Milliseconds since 1970, by which values expire. */
   get wallMs(): number {
     return this.#wallMs();
+  }
+
+  /** Asks the clock once, so that values with one expiry are read alike. */
+  #atOneTime(): HasExpired {
+    let wallMs: number | undefined;
+    return (expiresMs) => {
+      if (expiresMs === 0) return false;
+      wallMs ??= this.#wallMs();
+      return expiresMs <= wallMs;
+    };
   }
 
   #isYieldDue(values: number): boolean {

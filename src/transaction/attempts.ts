@@ -40,6 +40,8 @@ export interface LeaderTurn {
 
 export interface Attempts<A extends RunningAttempt> {
   begin(deps: AttemptDeps): A;
+  /** Whether a turn may hold up all writes of a shard. A client's may not. */
+  readonly mayHoldShards: boolean;
   /** Null when the shard's leader gives no turn now. */
   takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
 }

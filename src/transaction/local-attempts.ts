@@ -7,6 +7,7 @@ import type { TransactionShards } from './transaction-shard.js';
 export function localAttempts(shards: TransactionShards): Attempts<TransactionAttempt> {
   return {
     begin: (deps) => new TransactionAttempt(shards, deps),
+    mayHoldShards: true,
     takeTurn: async (shard, keys) => {
       try {
         const { turns } = await shards.open(shard);

@@ -98,11 +98,8 @@ export class TransactionAttempt implements RunningAttempt {
     if (own !== undefined) return own ?? undefined;
     const begun = this.#begin(this.#shards.shardOf(key));
     if (begun instanceof Promise) return far;
-    if (!begun.isKeyUnchanged(name)) {
-      // So that the turn of the next attempt has this key, too.
-      this.#track(begun, name);
-      throw this.#conflicted();
-    }
+    // `getMany` reports the conflict, so that the next turn has all keys of that read.
+    if (!begun.isKeyUnchanged(name)) return far;
     const value = begun.getNear(name, key, this.#hasExpired);
     if (value !== far) this.#track(begun, name);
     return value;

@@ -6,6 +6,7 @@
  *   from attempt 2   takes a turn on the keys that it has touched (transaction-turns.ts)
  *   from attempt 6   also takes turns on them at their leaders (participant/leader-turns.ts), so
  *                    that plain writes and other processes wait, too
+ *   from attempt 11  in this process on all keys of its shards: each run may meet another key
  */
 import { assert, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -39,6 +40,7 @@ interface RetryState {
   mayHoldOthers: boolean;
 }
 
+const allKeys: Reads = { keys: [], spans: [{ low: '', high: null }] };
 const noTickets: Turn['tickets'] = new Map();
 const noTurn: Turn = { shardsBefore: [], tickets: noTickets, leave: () => undefined };
 
@@ -142,6 +144,8 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     const end = await this.#turns.take(keysOf(touched));
     const isBeside = number <= limits.optimisticAttemptsMax || !pace.mayHoldOthers;
     if (isBeside) return { shardsBefore, tickets: noTickets, leave: end };
+    const { attempts } = this.#deps;
+    const isWide = attempts.mayHoldShards && number > 2 * limits.optimisticAttemptsMax;
     const tickets = new Map<number, number>();
     const taken: LeaderTurn[] = [];
     let timer: TimerHandle | null = null;
@@ -152,7 +156,7 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
     };
     try {
       for (const [shard, keys] of ascending) {
-        const turn = await this.#deps.attempts.takeTurn(shard, keys);
+        const turn = await attempts.takeTurn(shard, isWide ? allKeys : keys);
         if (turn === null) continue;
         tickets.set(shard, turn.ticket);
         taken.push(turn);

@@ -156,6 +156,18 @@ export const expiry: Topic = {
     }
   },
 
+  'reads across an expiry get all values of that time or none': async ({ db, keys }) => {
+    const reads = [
+      () => db.getMany([...keys]),
+      () => db.transaction((tx) => tx.getMany([...keys])),
+    ];
+    for (const read of [...reads, ...reads]) {
+      const expiresMs = Date.now() + 100;
+      await db.batch(keys.map((key) => ({ ...put(key), expiresMs })));
+      while (Date.now() <= expiresMs) assert.is(new Set(await read()).size, 1);
+    }
+  },
+
   'a sublevel gives its time to every write without one, also below it': async ({ db, prefix }) => {
     const timed = db.sublevel(prefix, { ttlMs: 2 * hourMs });
     const below = wrong<typeof timed>(timed.sublevel('below'));

@@ -364,6 +364,28 @@ export const isolation: Topic = {
     await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
   },
 
+  'a transaction gets its turn on many busy keys': async (trial) => {
+    const keys = times(20, (at) => `${trial.prefix}{tag}${at}`);
+    const other = await trial.another();
+    const ways = [
+      (tx: Transaction) => tx.getMany(keys),
+      async (tx: Transaction) => {
+        for (const key of keys) await tx.get(key);
+      },
+    ];
+    for (const read of trial.site.access.kind === 'connect' ? ways.slice(0, 1) : ways) {
+      const writes: Promise<void>[] = [];
+      const work = async (tx: Transaction) => {
+        await tx.get(keys[0] ?? '');
+        const between = keys.map((key) => other.put(key, 'between'));
+        writes.push(...between);
+        await giveWay(all(between), 50);
+        await read(tx);
+      };
+      await trial.db.transaction(work, { attemptsMax: 14 }).finally(() => all(writes));
+    }
+  },
+
   'the turn of a transaction holds up no write of other keys': async (trial) => {
     const [key] = trial.keys;
     const other = await trial.another();
