@@ -24,7 +24,7 @@ async function all<T>(entries: AsyncIterable<T>): Promise<T[]> {
 const misuses: readonly (readonly [string, string, () => Promise<unknown>])[] = [
   [
     'a key that is missing',
-    'THEMIS_CONFIG_INVALID',
+    'LEVEL_INVALID_KEY',
     () => db.transaction((tx) => tx.put(JSON.parse('null'), '1')),
   ],
   ['no callback', 'THEMIS_CONFIG_INVALID', () => db.transaction(JSON.parse('null'))],

@@ -1,4 +1,5 @@
 /** A store that is only read: it serves what was acknowledged, and its folder stays as it is. */
+// real-time: health waits three seconds at most for a leader's first count of fragments
 import { spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import { join } from 'node:path';

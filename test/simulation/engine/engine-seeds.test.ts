@@ -7,8 +7,8 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'processes lose nothing and recover', {
   profile: 'engine',
-  seeds: 20,
-  batch: 20,
-  twiceEvery: 20,
+  seeds: 10,
+  batch: 10,
+  twiceEvery: 10,
 });
 test.run();

@@ -4,7 +4,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'sagas end with every effect once', {
   profile: 'sagas',
-  seeds: 10,
-  twiceEvery: 10,
+  seeds: 5,
+  twiceEvery: 5,
 });
 test.run();

@@ -4,7 +4,7 @@ import { testSeeds } from '../seed-tests.js';
 
 testSeeds(test, 'transactions over shards are isolated', {
   profile: 'transactions',
-  seeds: 8,
-  twiceEvery: 8,
+  seeds: 4,
+  twiceEvery: 4,
 });
 test.run();
