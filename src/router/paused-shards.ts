@@ -12,8 +12,7 @@
  *
  * Reads are sent with 2, so a moment costs two round trips between nodes, and another one with 3.
  */
-import { ThemisError } from '../base/index.js';
-import { type PausedShard, type ShardService, WaitingCursor } from '../shard/index.js';
+import { committing, type PausedShard, type ShardService, WaitingCursor } from '../shard/index.js';
 import { type KeyRange, pagesOf, type StoreCursor, type StoreEntry } from '../state/index.js';
 import { committedWrites, recordKeys } from '../transaction/index.js';
 import { type HeldShard, pointAt } from './held-shard.js';
@@ -127,9 +126,4 @@ class PausedVersion implements HeldShard {
       () => undefined, // Nothing is held.
     );
   }
-}
-
-function committing(): ThemisError {
-  const message = 'A transaction is committing in the range; read all shards at one moment.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }

@@ -8,7 +8,7 @@ import { invalidFile, type TextFile } from './pem-file.js';
 
 export interface FolderPlace {
   readonly path: string;
-  /** Whose certificate this process presents. */
+  /** This process presents the certificate of this kind of holder. */
   readonly kind: HolderKind;
   readonly files: Pick<BackgroundFiles, 'read'>;
 }

@@ -22,6 +22,7 @@ export {
   type LoggedChange,
 } from './change-page.js';
 export type { ChangeStream, RawCommit } from './change-stream.js';
+export { committing } from './committing.js';
 export type {
   CommitOutcome,
   Cut,

@@ -6,6 +6,7 @@ import { shardNumber } from '../../metadata/index.js';
 import {
   type ChangeFeed,
   type ChangePage,
+  committing,
   HoldingCursor,
   nothingRepaired,
   notLeader,
@@ -388,11 +389,6 @@ export class ReplicaService implements ShardService {
 
 /** Records of transactions stay with the shard that has them. */
 const movedKeys = { lt: transactionKeysStart };
-
-function committing(): ThemisError {
-  const message = 'A transaction is committing in the range; read all shards at one moment.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
-}
 
 function pauseOver(limitMs: number): ThemisError {
   const message =
