@@ -8,18 +8,19 @@
 import { inLanes, must, type ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
-import type {
-  BlobSource,
-  ChangeFeed,
-  Health,
-  SnapshotLeases,
-  StoreSpace,
-  StoreStatus,
-  StreamSource,
-  ValueStat,
-  WriteOperation,
+import {
+  type BlobSource,
+  type ChangeFeed,
+  type Health,
+  logsOfOne,
+  type SnapshotLeases,
+  type StoreSpace,
+  type StoreStatus,
+  type StreamSource,
+  type ValueStat,
+  Watches,
+  type WriteOperation,
 } from '../shard/index.js';
-import { logsOfOne, Watches } from '../shard/index.js';
 import {
   BlobReference,
   type HasExpired,

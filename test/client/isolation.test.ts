@@ -1,11 +1,11 @@
 /** Transactions of clients over several shards are strictly serializable under every workload. */
 import { test } from 'uvu';
 import { must } from '../../src/base/index.js';
+import { type CheckedIsolation, mustBeClean } from '../../src/checker/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
 import { holdProcess, seededRandom } from '../../src/io/index.js';
 import type { Attempt, ProtocolName } from '../../src/transaction/index.js';
 import { bytes, clusterOptions, newDisk } from '../engine/cluster-world.js';
-import { type Isolation, mustBeClean } from '../isolation/check.js';
 import type { WorkloadDatabase, WorkloadTransaction } from '../isolation/database.js';
 import { bank, cycle } from '../isolation/invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from '../isolation/list-workloads.js';
@@ -47,7 +47,7 @@ function databaseOver(
   };
 }
 
-async function runWorkloads(protocol: ProtocolName, isolation: Isolation): Promise<void> {
+async function runWorkloads(protocol: ProtocolName, isolation: CheckedIsolation): Promise<void> {
   const { store, connect } = await serveCluster(newDisk(), clusterOptions({ shards: 3 }));
   const clients = [await connect(), await connect()];
   const coin = seededRandom(11).stream('ways to read');

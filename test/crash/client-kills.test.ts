@@ -7,12 +7,10 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import { KiB, MiB } from '../../src/base/index.js';
+import { keyValueModel, mergedOperationsOf, mustBeLinearizable } from '../../src/checker/index.js';
 import type { ThemisOptions } from '../../src/index.js';
 import { seededRandom, systemRandom } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { mustBeLinearizable } from '../linearizability/check.js';
-import { mergedOperationsOf } from '../linearizability/history.js';
-import { keyValueModel } from '../linearizability/key-value-model.js';
 import {
   assertTelling,
   type KeyValueHistory,

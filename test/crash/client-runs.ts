@@ -6,21 +6,22 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import * as assert from 'uvu/assert';
-import { open, type ThemisOptions } from '../../src/index.js';
-import type { RandomStream } from '../../src/io/index.js';
-import type { ClientJob } from '../fixtures/client-child.js';
-import { checkLinearizability } from '../linearizability/check.js';
-import type { History, Operation } from '../linearizability/history.js';
-import { historyFromLines, keyValueCodec } from '../linearizability/history-file.js';
-import { HistoryRecorder } from '../linearizability/history-recorder.js';
 import {
+  checkLinearizability,
+  type History,
+  HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
-} from '../linearizability/key-value-model.js';
+  type RecordedOperation,
+} from '../../src/checker/index.js';
+import { open, type ThemisOptions } from '../../src/index.js';
+import type { RandomStream } from '../../src/io/index.js';
+import type { ClientJob } from '../fixtures/client-child.js';
+import { historyFromLines, keyValueCodec } from '../linearizability/history-file.js';
 
 export type KeyValueHistory = History<KeyValueInput, KeyValueOutput>;
-export type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
+export type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 export const clientKeys = ['a', 'b', 'c', 'd'];
 const program = fileURLToPath(new URL('../fixtures/client-child.js', import.meta.url));

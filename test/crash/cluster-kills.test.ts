@@ -4,10 +4,9 @@
  */
 // real-time: node processes must elect leaders before their clients' deadlines
 import { test } from 'uvu';
+import { keyValueModel, mustBeLinearizable } from '../../src/checker/index.js';
 import { systemRandom } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { mustBeLinearizable } from '../linearizability/check.js';
-import { keyValueModel } from '../linearizability/key-value-model.js';
 import { assertTelling } from './client-runs.js';
 import { type Life, runCluster } from './cluster-lives.js';
 import { clusterOptions as options } from './cluster-sweeps.js';

@@ -1,10 +1,9 @@
 /** Lives of clusters in real processes, many and at random; see cluster-lives.ts. */
 import { rmSync } from 'node:fs';
 import { MiB, messageOf } from '../../src/base/index.js';
+import { keyValueModel, mustBeLinearizable } from '../../src/checker/index.js';
 import { type RandomStream, seededRandom } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { mustBeLinearizable } from '../linearizability/check.js';
-import { keyValueModel } from '../linearizability/key-value-model.js';
 import { type Life, type Misfortune, runCluster } from './cluster-lives.js';
 import { type SweepResult, type SweepSize, Tally } from './engine-sweeps.js';
 import { damageNames } from './folder-damage.js';

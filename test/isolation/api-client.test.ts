@@ -1,11 +1,16 @@
 /** The mix of all calls finds nothing in a store, and finds each read that is made to be wrong. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import {
+  expectedCalls,
+  isolationOf,
+  judge,
+  tallyOf,
+} from '../../src/chaos/workloads/observations.js';
+import { mustBeClean } from '../../src/checker/isolation/check.js';
 import { open, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { observe } from './api-workload.js';
-import { mustBeClean } from './check.js';
-import { expectedCalls, isolationOf, judge, tallyOf } from './observations.js';
 
 const options = { durability: 'buffered' } as const;
 

@@ -1,10 +1,11 @@
 /** Runs clients of the public API in this process, each until the calls are used up. */
+
+import { ApiClient } from '../../src/chaos/workloads/api-client.js';
+import type { ClientRecord } from '../../src/chaos/workloads/observations.js';
 import type { Themis } from '../../src/index.js';
 import { seededRandom } from '../../src/io/index.js';
 import type { ProtocolName } from '../../src/transaction/index.js';
-import { ApiClient } from './api-client.js';
 import { runClients } from './database.js';
-import type { Observation } from './observations.js';
 
 const clients = 6;
 const callsOfGeneration = 60;
@@ -12,8 +13,8 @@ const callsOfGeneration = 60;
 export async function observe(
   db: Themis,
   { protocol, seed, calls }: { protocol: ProtocolName; seed: number; calls: number },
-): Promise<Observation[]> {
-  const observations: Observation[] = [];
+): Promise<ClientRecord[]> {
+  const observations: ClientRecord[] = [];
   let [time, begun] = [0, 0];
   const generation = (): number => Math.floor(begun / callsOfGeneration);
   const random = seededRandom(seed).stream('calls');

@@ -1,8 +1,8 @@
 /** Every anomaly in a history made by hand, and histories that have none. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { AnomalyName } from './anomaly.js';
-import { findAnomalies } from './check.js';
+import type { AnomalyName } from '../../src/checker/isolation/anomaly.js';
+import { findAnomalies } from '../../src/checker/isolation/check.js';
 import { historyOf } from './written-history.js';
 
 interface Case {

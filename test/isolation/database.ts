@@ -1,5 +1,5 @@
 /** The database interface of workloads, and clients that use it at the same time. */
-import { errorCodes, isThemisError } from '../../src/base/index.js';
+import { isAbort } from '../../src/checker/isolation/abort.js';
 import type { RandomStream } from '../../src/io/index.js';
 
 export interface WorkloadTransaction {
@@ -36,13 +36,6 @@ export async function transact<T>(
   } catch (error) {
     return { kind: isAbort(error) ? 'aborted' : 'unknown', error };
   }
-}
-
-/** Whether the error promises that nothing was written. */
-export function isAbort(error: unknown): boolean {
-  if (!isThemisError(error)) return false;
-  if (error.code === 'THEMIS_VERSION_CONFLICT') return true;
-  return error.retryable && errorCodes[error.code].outcome === undefined;
 }
 
 const persistentTriesMax = 100;

@@ -2,7 +2,7 @@
  * Workloads whose data has a property that every transaction keeps: accounts have a constant sum,
  * and links form one ring. They go on with what is there, so they also run after a crash.
  */
-import type { Anomaly } from './anomaly.js';
+import type { Anomaly } from '../../src/checker/isolation/anomaly.js';
 import {
   type Load,
   persist,

@@ -1,7 +1,13 @@
 /** Workloads of lists: random ones, and those that provoke one anomaly. All need unused keys. */
-import { HistoryRecorder } from '../linearizability/history-recorder.js';
-import type { Anomaly } from './anomaly.js';
-import { findAnomalies, type KeptOrder } from './check.js';
+
+import type { Anomaly } from '../../src/checker/isolation/anomaly.js';
+import { findAnomalies, type KeptOrder } from '../../src/checker/isolation/check.js';
+import {
+  type ListStep,
+  type ListSteps,
+  transactionsOf,
+} from '../../src/checker/isolation/transactions.js';
+import { HistoryRecorder } from '../../src/checker/linearizability/history-recorder.js';
 import {
   type Load,
   persist,
@@ -10,10 +16,9 @@ import {
   type WorkloadDatabase,
   type WorkloadTransaction,
 } from './database.js';
-import { type Step, type Steps, transactionsOf } from './transactions.js';
 
-const read = (key: string): Step => ({ f: 'read', key, list: null });
-const append = (key: string, value: number): Step => ({ f: 'append', key, value });
+const read = (key: string): ListStep => ({ f: 'read', key, list: null });
+const append = (key: string, value: number): ListStep => ({ f: 'append', key, value });
 
 const openListsMax = 4;
 const appendsMax = 24;
@@ -27,7 +32,7 @@ export function listAppend(
   const { random } = load;
   const lists = Array.from({ length: openListsMax }, (_, number) => ({ number, appends: 0 }));
   let created = lists.length;
-  const step = (): Step => {
+  const step = (): ListStep => {
     const at = random.below(lists.length);
     const list = lists[at] ?? { number: 0, appends: 0 };
     const key = `list-${list.number}`;
@@ -65,11 +70,11 @@ async function runLists(
   db: WorkloadDatabase,
   load: Load,
   order: KeptOrder | undefined,
-  plan: () => Steps,
+  plan: () => ListSteps,
 ): Promise<Anomaly[]> {
   const { clients } = load;
   let time = 0;
-  const recorder = new HistoryRecorder<Steps, Steps>(() => time++);
+  const recorder = new HistoryRecorder<ListSteps, ListSteps>(() => time++);
   const processes = Array.from({ length: clients }, (_, client) => client);
   let nextProcess = clients;
   const keys = new Set<string>();
@@ -94,8 +99,8 @@ async function runLists(
   return findAnomalies(transactionsOf(recorder.events()), order);
 }
 
-async function perform(tx: WorkloadTransaction, steps: Steps): Promise<Steps> {
-  const done: Step[] = [];
+async function perform(tx: WorkloadTransaction, steps: ListSteps): Promise<ListSteps> {
+  const done: ListStep[] = [];
   for (const step of steps) {
     const text = await tx.get(step.key);
     if (step.f === 'append') {

@@ -2,18 +2,18 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
+import { findAnomalies } from '../../src/checker/isolation/check.js';
+import type { ListStep, RecordedTransaction } from '../../src/checker/isolation/transactions.js';
 import { nodeClock, seededRandom } from '../../src/io/index.js';
-import { findAnomalies } from './check.js';
-import type { Step, Transaction } from './transactions.js';
 
 const clock = nodeClock();
 
 /** Each takes effect at once, between an invocation and an answer at random distances. */
-function serialHistory(count: number, clients: number): Transaction[] {
+function serialHistory(count: number, clients: number): RecordedTransaction[] {
   const random = seededRandom(20_250_102).stream('long');
   const lists = new Map<string, number[]>();
   return Array.from({ length: count }, (_, at) => {
-    const steps = Array.from({ length: 1 + random.below(5) }, (): Step => {
+    const steps = Array.from({ length: 1 + random.below(5) }, (): ListStep => {
       const key = `k${Math.floor(at / 100) * 4 + random.below(4)}`;
       const list = lists.get(key) ?? [];
       if (random.below(2) === 0) return { f: 'read', key, list: [...list] };
@@ -26,7 +26,7 @@ function serialHistory(count: number, clients: number): Transaction[] {
   });
 }
 
-function check(transactions: readonly Transaction[]) {
+function check(transactions: readonly RecordedTransaction[]) {
   const begin = clock.monotonicMs();
   const anomalies = findAnomalies(transactions);
   const seconds = (clock.monotonicMs() - begin) / 1000;

@@ -1,11 +1,14 @@
 /** Written histories of scans, absent keys, the bank and watches: the verdict on each. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { AnomalyName } from './anomaly.js';
-import { findAnomalies, mustBeClean } from './check.js';
-import { judge, type Observation } from './observations.js';
-import { readOf, writesOf } from './stored-lists.js';
-import { findWatchAnomalies, type WatchedChange } from './watch-anomalies.js';
+import { type ClientRecord, judge } from '../../src/chaos/workloads/observations.js';
+import type { AnomalyName } from '../../src/checker/isolation/anomaly.js';
+import { findAnomalies, mustBeClean } from '../../src/checker/isolation/check.js';
+import { readOf, writesOf } from '../../src/checker/isolation/stored-lists.js';
+import {
+  findWatchAnomalies,
+  type WatchedChange,
+} from '../../src/checker/isolation/watch-anomalies.js';
 import { historyOf } from './written-history.js';
 
 const namesOf = (anomalies: readonly { name: AnomalyName }[]) => anomalies.map(({ name }) => name);
@@ -56,14 +59,14 @@ test('a moving list is under one key after each append, and torn without the del
 
 const put = { kind: 'call', call: 'put', process: 1, id: 0, invokedAt: 0, torn: [] } as const;
 const steps = [{ f: 'append', key: 'x', value: 1 }] as const;
-const begun: Observation = { ...put, steps, outcome: 'unknown', returnedAt: null };
-const emptyScan: Observation = {
+const begun: ClientRecord = { ...put, steps, outcome: 'unknown', returnedAt: null };
+const emptyScan: ClientRecord = {
   ...{ ...put, call: 'scan', process: 2, invokedAt: 2, returnedAt: 3, outcome: 'committed' },
   steps: [{ f: 'read', key: 'x', list: [] }],
 };
 
 // biome-ignore format: a table
-const observed: readonly (readonly [string, readonly Observation[], readonly AnomalyName[]])[] = [
+const observed: readonly (readonly [string, readonly ClientRecord[], readonly AnomalyName[]])[] = [
   ['a put whose client was killed need not be seen', [begun, emptyScan], []],
   ['an acknowledged one must',
     [begun, { ...begun, outcome: 'committed', returnedAt: 1 }, emptyScan], ['G-single-realtime']],

@@ -4,17 +4,21 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { findAnomalies } from '../../src/checker/isolation/check.js';
+import {
+  describeTransaction,
+  type ListStep,
+  type RecordedTransaction,
+} from '../../src/checker/isolation/transactions.js';
 import { type RandomStream, seededRandom } from '../../src/io/index.js';
-import { findAnomalies } from './check.js';
-import { describeTransaction, type Step, type Transaction } from './transactions.js';
 
 const keys = ['x', 'y'];
 
 /** Reads give the beginning of one order of all appends to a key: often a possible one. */
-function randomHistory(random: RandomStream): Transaction[] {
+function randomHistory(random: RandomStream): RecordedTransaction[] {
   const orders = new Map(keys.map((key) => [key, [] as number[]]));
   const plans = Array.from({ length: 2 + random.below(3) }, () =>
-    Array.from({ length: 1 + random.below(3) }, (): Step => {
+    Array.from({ length: 1 + random.below(3) }, (): ListStep => {
       const key = keys[random.below(keys.length)] ?? '';
       if (random.below(2) === 0) return { f: 'read', key, list: null };
       const order = orders.get(key) ?? [];
@@ -37,7 +41,7 @@ function randomHistory(random: RandomStream): Transaction[] {
 
 /** Is there an order, of real time if it is asked for, in which every read is right? */
 function hasOrder(
-  left: readonly Transaction[],
+  left: readonly RecordedTransaction[],
   isRealtime: boolean,
   state: ReadonlyMap<string, readonly number[]> = new Map(),
 ): boolean {
@@ -51,7 +55,7 @@ function hasOrder(
 }
 
 function replay(
-  { steps }: Transaction,
+  { steps }: RecordedTransaction,
   state: ReadonlyMap<string, readonly number[]>,
 ): Map<string, readonly number[]> | null {
   const after = new Map(state);

@@ -1,10 +1,10 @@
 /** Transactions over several shards in one process: what snapshot isolation allows, and no more. */
 import { test } from 'uvu';
+import { mustBeClean } from '../../src/checker/isolation/check.js';
 import { holdProcess, seededRandom } from '../../src/io/index.js';
 import type { RoutedStore } from '../../src/router/index.js';
 import type { Attempt, ProtocolName } from '../../src/transaction/index.js';
 import { bytes, clusterOptions, newDisk, openOnDisk } from '../engine/cluster-world.js';
-import { mustBeClean } from './check.js';
 import type { WorkloadDatabase, WorkloadTransaction } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from './list-workloads.js';

@@ -1,9 +1,9 @@
 /** Transactions of a store on real files are strictly serializable under every workload. */
 import { test } from 'uvu';
+import { mustBeClean } from '../../src/checker/isolation/check.js';
 import { open } from '../../src/engine/index.js';
 import { seededRandom } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { mustBeClean } from './check.js';
 import type { WorkloadDatabase } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from './list-workloads.js';

@@ -1,9 +1,9 @@
 /** Each workload finds what it is for in databases that are not isolated, and nothing in others. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import type { Anomaly, AnomalyName } from '../../src/checker/isolation/anomaly.js';
+import { mustBeClean } from '../../src/checker/isolation/check.js';
 import { seededRandom } from '../../src/io/index.js';
-import type { Anomaly, AnomalyName } from './anomaly.js';
-import { mustBeClean } from './check.js';
 import type { Load, WorkloadDatabase } from './database.js';
 import { bank, cycle } from './invariant-workloads.js';
 import { listAppend, longFork, writeSkew } from './list-workloads.js';

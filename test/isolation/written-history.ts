@@ -3,11 +3,11 @@
  * and returned, then its process; without them, all are at once and each is a process of its own.
  */
 import { must } from '../../src/base/index.js';
-import type { Step, Transaction } from './transactions.js';
+import type { ListStep, RecordedTransaction } from '../../src/checker/isolation/transactions.js';
 
 const line = /^(?:(\d+)(?:-(\d+))? )?(?:p(\d+) )?(.*?)(?: (aborted|unknown))?$/;
 
-export function historyOf(lines: readonly string[]): Transaction[] {
+export function historyOf(lines: readonly string[]): RecordedTransaction[] {
   return lines.map((text, at) => {
     const [, invoked = '0', returned, process, steps = '', end] = must(line.exec(text), text);
     const outcome = end === 'aborted' || end === 'unknown' ? end : 'committed';
@@ -22,7 +22,7 @@ export function historyOf(lines: readonly string[]): Transaction[] {
   });
 }
 
-function stepOf([, key = '', value, list = '']: RegExpExecArray): Step {
+function stepOf([, key = '', value, list = '']: RegExpExecArray): ListStep {
   if (value !== undefined) return { f: 'append', key, value: Number(value) };
   return { f: 'read', key, list: list.split(' ').filter(Boolean).map(Number) };
 }

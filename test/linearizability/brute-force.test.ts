@@ -4,17 +4,24 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { checkLinearizability } from '../../src/checker/linearizability/check.js';
+import type {
+  OperationOutcome,
+  RecordedOperation,
+} from '../../src/checker/linearizability/history.js';
+import {
+  type KeyValueInput,
+  type KeyValueOutput,
+  keyValueModel,
+} from '../../src/checker/linearizability/key-value-model.js';
 import { type RandomStream, seededRandom, systemRandom } from '../../src/io/index.js';
 import { isLinearizableByDefinition } from './brute-force.js';
-import { checkLinearizability } from './check.js';
-import type { Operation, Outcome } from './history.js';
-import { type KeyValueInput, type KeyValueOutput, keyValueModel } from './key-value-model.js';
 import { assertExplains } from './replay.js';
 
 const seed = Number(process.env['THEMIS_TEST_SEED'] ?? systemRandom().stream('seed').u32());
 console.log(`seed ${seed} (repeat with THEMIS_TEST_SEED=${seed})`);
 
-type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
+type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 interface Done {
   readonly input: KeyValueInput;
@@ -33,7 +40,7 @@ const doneWith = (key: string): readonly Done[] => [
 
 interface Act {
   readonly input: KeyValueInput;
-  readonly outcome: Outcome<KeyValueOutput>;
+  readonly outcome: OperationOutcome<KeyValueOutput>;
 }
 
 const actsOn = (key: string): readonly Act[] =>

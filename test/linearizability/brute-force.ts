@@ -2,11 +2,14 @@
  * The definition itself, for tiny histories: every order of the answered operations and of any
  * of the open ones is tried, one real-time rule and a plain store decide.
  */
-import type { Operation } from './history.js';
-import type { KeyValueInput, KeyValueOutput } from './key-value-model.js';
+import type { RecordedOperation } from '../../src/checker/linearizability/history.js';
+import type {
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import { PlainStore } from './plain-store.js';
 
-type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
+type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 export function isLinearizableByDefinition(operations: readonly KeyValueOperation[]): boolean {
   return someOrder(new PlainStore(), operations);

@@ -1,14 +1,21 @@
 /** Verdicts: what they contain, and that a limit gives neither a pass nor an accusation. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import {
+  checkLinearizability,
+  mustBeLinearizable,
+} from '../../src/checker/linearizability/check.js';
+import { operationsOf, type RecordedOperation } from '../../src/checker/linearizability/history.js';
+import {
+  type KeyValueInput,
+  type KeyValueOutput,
+  keyValueModel,
+} from '../../src/checker/linearizability/key-value-model.js';
 import { type Clock, seededRandom } from '../../src/io/index.js';
 import { ManualClock } from '../doubles/index.js';
-import { checkLinearizability, mustBeLinearizable } from './check.js';
-import { type Operation, operationsOf } from './history.js';
-import { type KeyValueInput, type KeyValueOutput, keyValueModel } from './key-value-model.js';
 import { RandomHistory } from './random-history.js';
 
-type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
+type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 /** `output` absent: never answered. */
 function operation(

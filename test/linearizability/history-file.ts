@@ -8,8 +8,12 @@
  * such an operation is left out; here it is read back as the answer that it was.
  */
 import { assert, must } from '../../src/base/index.js';
-import type { History, HistoryEvent } from './history.js';
-import type { KeyValue, KeyValueInput, KeyValueOutput } from './key-value-model.js';
+import type { History, HistoryEvent } from '../../src/checker/linearizability/history.js';
+import type {
+  KeyValue,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import type { RegisterInput, RegisterOutput, RegisterValue } from './register-model.js';
 
 /** How the operations of one model are written. */

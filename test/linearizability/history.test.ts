@@ -1,8 +1,17 @@
 /** Recording, joining, merging and writing out histories. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import {
+  type HistoryEvent,
+  mergedOperationsOf,
+  operationsOf,
+} from '../../src/checker/linearizability/history.js';
+import { HistoryRecorder } from '../../src/checker/linearizability/history-recorder.js';
+import type {
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import { seededRandom } from '../../src/io/index.js';
-import { type HistoryEvent, mergedOperationsOf, operationsOf } from './history.js';
 import {
   type HistoryCodec,
   historyFromLines,
@@ -10,8 +19,6 @@ import {
   keyValueCodec,
   registerCodec,
 } from './history-file.js';
-import { HistoryRecorder } from './history-recorder.js';
-import type { KeyValueInput, KeyValueOutput } from './key-value-model.js';
 import { RandomHistory } from './random-history.js';
 import type { RegisterInput, RegisterOutput } from './register-model.js';
 

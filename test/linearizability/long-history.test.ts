@@ -1,10 +1,14 @@
 /** Long histories are checked in the time that their length asks for, and the rate is printed. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { checkLinearizability } from '../../src/checker/linearizability/check.js';
+import { operationsOf, type RecordedOperation } from '../../src/checker/linearizability/history.js';
+import {
+  type KeyValueInput,
+  type KeyValueOutput,
+  keyValueModel,
+} from '../../src/checker/linearizability/key-value-model.js';
 import { nodeClock, seededRandom } from '../../src/io/index.js';
-import { checkLinearizability } from './check.js';
-import { type Operation, operationsOf } from './history.js';
-import { type KeyValueInput, type KeyValueOutput, keyValueModel } from './key-value-model.js';
 import { type HistoryShape, RandomHistory } from './random-history.js';
 import { assertExplains } from './replay.js';
 
@@ -16,7 +20,10 @@ function history(shape: Omit<HistoryShape, 'failed' | 'mix'>) {
   return operationsOf(new RandomHistory(random, { ...shape, failed: 0.01, mix }).run());
 }
 
-function check(name: string, operations: readonly Operation<KeyValueInput, KeyValueOutput>[]) {
+function check(
+  name: string,
+  operations: readonly RecordedOperation<KeyValueInput, KeyValueOutput>[],
+) {
   const begin = clock.monotonicMs();
   const verdict = checkLinearizability(keyValueModel, operations);
   const seconds = (clock.monotonicMs() - begin) / 1000;
@@ -47,7 +54,7 @@ for (const { name, ...shape } of shapes) {
       ({ input, outcome }) => input.f === 'get' && outcome.kind === 'answered',
     );
     const wrong = operations.with(at, {
-      ...(operations[at] as Operation<KeyValueInput, KeyValueOutput>),
+      ...(operations[at] as RecordedOperation<KeyValueInput, KeyValueOutput>),
       outcome: { kind: 'answered', output: 'never written' },
     });
     const verdict = check(`${name}, one wrong`, wrong);

@@ -1,15 +1,15 @@
 /** Checks the histories that each model accepts, and that its hashes agree with its equality. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import type { Outcome } from './history.js';
+import type { OperationOutcome } from '../../src/checker/linearizability/history.js';
 import {
   emptyKeyValueModel,
   type KeyValue,
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
-} from './key-value-model.js';
-import { refused } from './model.js';
+} from '../../src/checker/linearizability/key-value-model.js';
+import { refused } from '../../src/checker/linearizability/model.js';
 import {
   type RegisterInput,
   type RegisterOutput,
@@ -18,10 +18,10 @@ import {
 } from './register-model.js';
 
 const open = { kind: 'open' } as const;
-const told = <Output>(output: Output): Outcome<Output> => ({ kind: 'answered', output });
+const told = <Output>(output: Output): OperationOutcome<Output> => ({ kind: 'answered', output });
 const key = 'k';
 
-type RegisterCase = [RegisterValue, RegisterInput, Outcome<RegisterOutput>, unknown];
+type RegisterCase = [RegisterValue, RegisterInput, OperationOutcome<RegisterOutput>, unknown];
 
 const registerCases: readonly RegisterCase[] = [
   [null, { f: 'read' }, told(null), null],
@@ -39,7 +39,7 @@ const registerCases: readonly RegisterCase[] = [
   [3, { f: 'cas', from: 3, to: 5 }, open, 5],
 ];
 
-type KeyValueCase = [KeyValue, KeyValueInput, Outcome<KeyValueOutput>, unknown];
+type KeyValueCase = [KeyValue, KeyValueInput, OperationOutcome<KeyValueOutput>, unknown];
 
 const keyValueCases: readonly KeyValueCase[] = [
   [null, { f: 'get', key }, told(null), null],
@@ -92,7 +92,7 @@ test('an observation leaves every state as it is, and only what does is called o
   }
 });
 
-function isFalse(outcome: Outcome<unknown>): boolean {
+function isFalse(outcome: OperationOutcome<unknown>): boolean {
   return outcome.kind === 'answered' && outcome.output === false;
 }
 

@@ -2,7 +2,11 @@
  * A store that changes in place, written apart from the models: what generated histories come
  * from, and what orders of operations are replayed against.
  */
-import type { KeyValue, KeyValueInput, KeyValueOutput } from './key-value-model.js';
+import type {
+  KeyValue,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 
 export class PlainStore {
   readonly #values: Map<string, string>;

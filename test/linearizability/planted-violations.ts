@@ -3,12 +3,17 @@
  * changes what a read answered, or adds reads of a new process, where the history itself proves
  * that the answer is impossible: values are written once, so a value names its write.
  */
+
+import { operationsOf, type RecordedOperation } from '../../src/checker/linearizability/history.js';
+import type {
+  KeyValue,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import type { RandomStream } from '../../src/io/index.js';
-import { type Operation, operationsOf } from './history.js';
-import type { KeyValue, KeyValueInput, KeyValueOutput } from './key-value-model.js';
 import type { KeyValueEvent } from './random-history.js';
 
-type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
+type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 type Events = readonly KeyValueEvent[];
 
 /** Null where the history offers no place for it. */

@@ -1,7 +1,7 @@
 /** The readers of published histories; `npm run test:histories` checks the histories themselves. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { operationsOf } from './history.js';
+import { operationsOf } from '../../src/checker/linearizability/history.js';
 import { checkPublished, parseKeyValueEdn, parseRegisterLog } from './published-histories.js';
 
 const lines = (...texts: readonly string[]): string =>

@@ -6,9 +6,16 @@
  *   {:process 4, :type :ok, :f :get, :key "1", :value "x 4 0 y"}
  */
 import { assert, must } from '../../src/base/index.js';
-import { checkLinearizability, type Verdict } from './check.js';
-import { type HistoryEvent, operationsOf } from './history.js';
-import { emptyKeyValueModel, type KeyValueInput, type KeyValueOutput } from './key-value-model.js';
+import {
+  checkLinearizability,
+  type LinearizabilityVerdict,
+} from '../../src/checker/linearizability/check.js';
+import { type HistoryEvent, operationsOf } from '../../src/checker/linearizability/history.js';
+import {
+  emptyKeyValueModel,
+  type KeyValueInput,
+  type KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import {
   type RegisterInput,
   type RegisterOutput,
@@ -17,7 +24,10 @@ import {
 } from './register-model.js';
 
 /** Files below `etcd/` are register logs, all others EDN. */
-export function checkPublished(file: string, text: string): Verdict<unknown, unknown> {
+export function checkPublished(
+  file: string,
+  text: string,
+): LinearizabilityVerdict<unknown, unknown> {
   return file.startsWith('etcd/')
     ? checkLinearizability(registerModel, operationsOf(parseRegisterLog(text)))
     : checkLinearizability(emptyKeyValueModel, operationsOf(parseKeyValueEdn(text)));

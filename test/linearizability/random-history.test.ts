@@ -4,10 +4,13 @@
  */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import {
+  checkLinearizability,
+  mustBeLinearizable,
+} from '../../src/checker/linearizability/check.js';
+import { operationsOf } from '../../src/checker/linearizability/history.js';
+import { keyValueModel } from '../../src/checker/linearizability/key-value-model.js';
 import { type RandomStream, seededRandom, systemRandom } from '../../src/io/index.js';
-import { checkLinearizability, mustBeLinearizable } from './check.js';
-import { operationsOf } from './history.js';
-import { keyValueModel } from './key-value-model.js';
 import { plants } from './planted-violations.js';
 import { type HistoryShape, RandomHistory } from './random-history.js';
 import { assertExplains } from './replay.js';

@@ -3,10 +3,15 @@
  * schedule decides when each call starts, when it takes effect, and when its client hears of it.
  * Some clients never hear of it, and then it takes effect at any later time, or never.
  */
+
+import type { HistoryEvent } from '../../src/checker/linearizability/history.js';
+import { HistoryRecorder } from '../../src/checker/linearizability/history-recorder.js';
+import type {
+  KeyValue,
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import type { RandomStream } from '../../src/io/index.js';
-import type { HistoryEvent } from './history.js';
-import { HistoryRecorder } from './history-recorder.js';
-import type { KeyValue, KeyValueInput, KeyValueOutput } from './key-value-model.js';
 import { PlainStore } from './plain-store.js';
 
 export type KeyValueEvent = HistoryEvent<KeyValueInput, KeyValueOutput>;

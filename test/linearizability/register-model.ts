@@ -1,6 +1,6 @@
 /** A register with compare-and-set; its value is nil or an integer. */
-import type { Outcome } from './history.js';
-import { type Model, type Refused, refused } from './model.js';
+import type { OperationOutcome } from '../../src/checker/linearizability/history.js';
+import { type Model, type RefusedStep, refused } from '../../src/checker/linearizability/model.js';
 
 export type RegisterValue = number | null;
 
@@ -15,8 +15,8 @@ export type RegisterOutput = RegisterValue | boolean;
 function step(
   state: RegisterValue,
   input: RegisterInput,
-  outcome: Outcome<RegisterOutput>,
-): RegisterValue | Refused {
+  outcome: OperationOutcome<RegisterOutput>,
+): RegisterValue | RefusedStep {
   switch (input.f) {
     case 'read':
       return outcome.kind === 'open' || outcome.output === state ? state : refused;
@@ -30,7 +30,7 @@ function step(
   }
 }
 
-function describe(input: RegisterInput, outcome: Outcome<RegisterOutput>): string {
+function describe(input: RegisterInput, outcome: OperationOutcome<RegisterOutput>): string {
   const answer = outcome.kind === 'open' ? '?' : shown(outcome.output);
   switch (input.f) {
     case 'read':

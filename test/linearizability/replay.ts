@@ -1,10 +1,13 @@
 /** Proves an order: it is complete, keeps real time, and a plain store answers the same. */
 import { assert } from '../../src/base/index.js';
-import type { Operation } from './history.js';
-import type { KeyValueInput, KeyValueOutput } from './key-value-model.js';
+import type { RecordedOperation } from '../../src/checker/linearizability/history.js';
+import type {
+  KeyValueInput,
+  KeyValueOutput,
+} from '../../src/checker/linearizability/key-value-model.js';
 import { PlainStore } from './plain-store.js';
 
-type KeyValueOperation = Operation<KeyValueInput, KeyValueOutput>;
+type KeyValueOperation = RecordedOperation<KeyValueInput, KeyValueOutput>;
 
 export function assertExplains(
   order: readonly KeyValueOperation[],

@@ -10,17 +10,18 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
-import { type RandomStream, seededRandom } from '../../src/io/index.js';
-import { program } from '../admin/cli/spawn-cli.js';
-import { NodeProcesses } from '../crash/node-processes.js';
-import { checkLinearizability } from '../linearizability/check.js';
-import { type History, operationsOf } from '../linearizability/history.js';
-import { historyToLines, keyValueCodec } from '../linearizability/history-file.js';
 import {
+  checkLinearizability,
+  type History,
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
-} from '../linearizability/key-value-model.js';
+  operationsOf,
+} from '../../src/checker/index.js';
+import { type RandomStream, seededRandom } from '../../src/io/index.js';
+import { program } from '../admin/cli/spawn-cli.js';
+import { NodeProcesses } from '../crash/node-processes.js';
+import { historyToLines, keyValueCodec } from '../linearizability/history-file.js';
 import { Hosts } from './hosts.js';
 import { NetworkClients } from './network-clients.js';
 

@@ -1,12 +1,12 @@
 /** Checks that the history of a simulation's clients is linearizable. */
-import { checkLinearizability } from '../linearizability/check.js';
-import { operationsOf } from '../linearizability/history.js';
-import type { HistoryRecorder } from '../linearizability/history-recorder.js';
 import {
+  checkLinearizability,
+  type HistoryRecorder,
   type KeyValueInput,
   type KeyValueOutput,
   keyValueModel,
-} from '../linearizability/key-value-model.js';
+  operationsOf,
+} from '../../src/checker/index.js';
 
 const checkSteps = 300_000;
 

@@ -3,10 +3,10 @@
  * its time is over. Writes go through a session, so that a retry is applied once; what was not
  * answered in time may have taken effect, and its client goes on as another one.
  */
+
+import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../src/checker/index.js';
 import { entryKinds } from '../../src/consensus/index.js';
 import type { RandomStream } from '../../src/io/index.js';
-import type { HistoryRecorder } from '../linearizability/history-recorder.js';
-import type { KeyValueInput, KeyValueOutput } from '../linearizability/key-value-model.js';
 import type { Command } from './kv-machine.js';
 import type { Oracles } from './oracles.js';
 import type { Happening, Scheduler } from './scheduler.js';

@@ -3,10 +3,14 @@
  * happen and nothing may be broken, then one in which all is healed and everything must recover
  * (TigerBeetle's VOPR: safety, then liveness). docs/SIMULATION.md says what is and is not real.
  */
+
+import {
+  HistoryRecorder,
+  type KeyValueInput,
+  type KeyValueOutput,
+} from '../../src/checker/index.js';
 import type { RandomStream } from '../../src/io/index.js';
 import { type Kernel, type LoadedKernel, loadKernel } from '../../src/kernel/index.js';
-import { HistoryRecorder } from '../linearizability/history-recorder.js';
-import type { KeyValueInput, KeyValueOutput } from '../linearizability/key-value-model.js';
 import { checkHistory } from './check-history.js';
 import { Cluster } from './cluster.js';
 import { withoutMachine } from './determinism-guard.js';

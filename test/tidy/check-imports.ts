@@ -101,7 +101,8 @@ export function checkThroughIndex(tree: Tree): string[] {
  */
 export function checkDeadFiles(tree: Tree): string[] {
   const paths = typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/').map((f) => f.path);
-  const product = reach(tree, ['src/index.ts', 'src/admin/cli/main.ts', ...below('workers/')]);
+  const entries = ['src/index.ts', 'src/admin/cli/main.ts', 'src/chaos/workloads/api-client.ts'];
+  const product = reach(tree, [...entries, ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
     'bench/cluster/overload.ts',

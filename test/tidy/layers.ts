@@ -20,6 +20,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'frames', what: 'calls over a connection that carries frames' },
     { folder: 'resilience', what: 'deadline, retry budget, breaker, limit of load' },
     { folder: 'security', what: 'certificates, identities of peers, who may do what' },
+    { folder: 'checker', what: 'checkers of histories: linearizability, isolation, watches' },
     { folder: 'pool', what: 'threads, and the typed protocol with their workers' },
   ],
   [
@@ -59,6 +60,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'client', what: 'connect: the store of a cluster of nodes' },
     { folder: 'server', what: 'the process of a node: sockets, certificates, handlers' },
   ],
+  [{ folder: 'chaos', what: 'workloads and faults on a cluster of processes' }],
   [{ folder: 'admin', what: 'command line, HTTP API' }],
 ];
 

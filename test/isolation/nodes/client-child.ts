@@ -1,10 +1,10 @@
 /** A client process of a fault run: makes calls or watches until its standard input ends. */
 import { openSync, writeSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
+import { ApiClient } from '../../../src/chaos/workloads/api-client.js';
+import { allLists } from '../../../src/checker/isolation/stored-lists.js';
 import { connect, type Themis } from '../../../src/index.js';
 import { seededRandom } from '../../../src/io/index.js';
-import { ApiClient } from '../api-client.js';
-import { allLists } from '../stored-lists.js';
 import {
   type ClientJob,
   type ClientTask,

@@ -1,7 +1,7 @@
 /** The task of a client process, and the files in which it keeps its observations. */
 import { existsSync, readFileSync } from 'node:fs';
+import type { WatchedChange } from '../../../src/checker/isolation/watch-anomalies.js';
 import type { ProtocolName } from '../../../src/transaction/index.js';
-import type { WatchedChange } from '../watch-anomalies.js';
 
 export type ClientTask =
   | {

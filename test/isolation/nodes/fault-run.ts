@@ -8,22 +8,22 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { assert } from '../../../src/base/index.js';
-import { seededRandom } from '../../../src/io/index.js';
-import type { ProtocolName } from '../../../src/transaction/index.js';
-import { type Client, inTime, NodeProcesses, whole } from '../../crash/node-processes.js';
-import { freeAddresses } from '../../server/free-ports.js';
-import { type Anomaly, anomaly } from '../anomaly.js';
-import { ApiClient } from '../api-client.js';
-import { mustBeClean } from '../check.js';
+import { ApiClient } from '../../../src/chaos/workloads/api-client.js';
 import {
+  type ClientRecord,
   callsOf,
   expectedCalls,
   isolationOf,
   judge,
-  type Observation,
   tallyOf,
-} from '../observations.js';
-import { findWatchAnomalies } from '../watch-anomalies.js';
+} from '../../../src/chaos/workloads/observations.js';
+import { findWatchAnomalies } from '../../../src/checker/index.js';
+import { type Anomaly, anomaly } from '../../../src/checker/isolation/anomaly.js';
+import { mustBeClean } from '../../../src/checker/isolation/check.js';
+import { seededRandom } from '../../../src/io/index.js';
+import type { ProtocolName } from '../../../src/transaction/index.js';
+import { type Client, inTime, NodeProcesses, whole } from '../../crash/node-processes.js';
+import { freeAddresses } from '../../server/free-ports.js';
 import { type ClientTask, generationSince, machineMs, type WatchedCommit } from './client-job.js';
 import { ClientProcess } from './client-process.js';
 import { clientFaults, firstShards, nodeFaults, nodes } from './faults.js';
@@ -99,7 +99,7 @@ class FaultRun {
     await whole(db);
     await Promise.all(this.#callers.map((client) => client.end()));
     await until('no transaction is left', async () => (await db.transactions.list()).length === 0);
-    const observations = this.#callers.flatMap((client) => client.lines<Observation>());
+    const observations = this.#callers.flatMap((client) => client.lines<ClientRecord>());
     await this.#readAll(db, observations);
     const anomalies = [...judge(observations), ...(await this.#judgeWatch(observations))];
     await this.#watcher.end();
@@ -139,7 +139,7 @@ class FaultRun {
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
   }
 
-  #readAll(db: Client, observations: Observation[]): Promise<void> {
+  #readAll(db: Client, observations: ClientRecord[]): Promise<void> {
     const { protocol, seed } = this.#options;
     const generation = () => generationSince(this.#startMs);
     const reader = new ApiClient({
@@ -151,7 +151,7 @@ class FaultRun {
     return reader.readAll(generation());
   }
 
-  async #judgeWatch(observations: readonly Observation[]): Promise<Anomaly[]> {
+  async #judgeWatch(observations: readonly ClientRecord[]): Promise<Anomaly[]> {
     const calls = callsOf(observations);
     for (const endMs = machineMs() + catchUpMs; ; await delay(1_000)) {
       const changes = this.#watcher.lines<WatchedCommit>().flatMap((commit) => commit.changes);

@@ -4,10 +4,10 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { must } from '../../../src/base/index.js';
+import { shuffled } from '../../../src/chaos/workloads/reads.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { NodeProcesses } from '../../crash/node-processes.js';
 import { change } from '../../crash/node-scenarios.js';
-import { shuffled } from '../reads.js';
 import type { ClientProcess } from './client-process.js';
 import type { LoopbackLinks } from './loopback-links.js';
 

@@ -3,11 +3,10 @@
  * recorded key by key. Two keys, the twins, are only ever written together.
  */
 import { codeOf, messageOf } from '../../../src/base/index.js';
+import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../../src/checker/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';
 import type { Attempt, ProtocolName } from '../../../src/transaction/index.js';
-import type { HistoryRecorder } from '../../linearizability/history-recorder.js';
-import type { KeyValueInput, KeyValueOutput } from '../../linearizability/key-value-model.js';
 import type { Scheduler } from '../scheduler.js';
 
 export interface EngineClientAround {

@@ -1,12 +1,16 @@
 /** Clients of the public API in a simulated process (isolation/api-client.ts), and their verdict. */
 
+import { ApiClient } from '../../../src/chaos/workloads/api-client.js';
+import {
+  type ClientRecord,
+  isolationOf,
+  judge,
+} from '../../../src/chaos/workloads/observations.js';
+import { mustBeClean } from '../../../src/checker/index.js';
 import type { ClientStore } from '../../../src/client/client-store.js';
 import { RemoteThemis, type Themis } from '../../../src/engine/index.js';
 import type { Random } from '../../../src/io/index.js';
 import type { ProtocolName } from '../../../src/transaction/index.js';
-import { ApiClient } from '../../isolation/api-client.js';
-import { mustBeClean } from '../../isolation/check.js';
-import { isolationOf, judge, type Observation } from '../../isolation/observations.js';
 import type { Scheduler } from '../scheduler.js';
 import { SimClock } from '../sim-clock.js';
 
@@ -37,7 +41,7 @@ export async function publicStoreOf(store: ClientStore, scheduler: Scheduler): P
 /** The history that the users of all processes share. */
 export class IsolationHistory {
   readonly deps: IsolationDeps;
-  readonly observations: Observation[] = [];
+  readonly observations: ClientRecord[] = [];
   #clients = 0;
   /** Orders events that happen at one virtual time. */
   #ticks = 0;

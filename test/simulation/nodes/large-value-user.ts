@@ -3,10 +3,9 @@
  * it opens, and never reads to their end, must cost nobody else anything.
  */
 import { codeOf, KiB, MiB, messageOf } from '../../../src/base/index.js';
+import type { HistoryRecorder, KeyValueInput, KeyValueOutput } from '../../../src/checker/index.js';
 import type { RandomStream } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';
-import type { HistoryRecorder } from '../../linearizability/history-recorder.js';
-import type { KeyValueInput, KeyValueOutput } from '../../linearizability/key-value-model.js';
 import { isDoubt, isRefusal } from '../engine/engine-client.js';
 import type { Scheduler } from '../scheduler.js';
 

@@ -4,11 +4,14 @@
  * Only sockets, disks, threads and time are simulated. engine/ has a whole cluster in one process.
  */
 import { codeOf } from '../../../src/base/index.js';
+import {
+  HistoryRecorder,
+  type KeyValueInput,
+  type KeyValueOutput,
+} from '../../../src/checker/index.js';
 import { limits } from '../../../src/config/index.js';
 import { seededRandom } from '../../../src/io/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
-import { HistoryRecorder } from '../../linearizability/history-recorder.js';
-import type { KeyValueInput, KeyValueOutput } from '../../linearizability/key-value-model.js';
 import { checkHistory } from '../check-history.js';
 import { checkTwins, scanned, twins } from '../engine/engine-client.js';
 import { location } from '../engine/engine-disk.js';

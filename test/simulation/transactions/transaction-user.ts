@@ -4,11 +4,10 @@
  * marks in three shards, too, which are equal in the end. Then no shard has a lock or record left.
  */
 import { ThemisError } from '../../../src/base/index.js';
+import { type Anomaly, mustBeClean } from '../../../src/checker/index.js';
 import type { Random, RandomStream } from '../../../src/io/index.js';
 import type { RoutedStore } from '../../../src/router/index.js';
 import type { Attempt, ProtocolName } from '../../../src/transaction/index.js';
-import type { Anomaly } from '../../isolation/anomaly.js';
-import { mustBeClean } from '../../isolation/check.js';
 import type { WorkloadDatabase, WorkloadTransaction } from '../../isolation/database.js';
 import { listAppend } from '../../isolation/list-workloads.js';
 import type { Scheduler } from '../scheduler.js';

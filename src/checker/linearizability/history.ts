@@ -2,7 +2,7 @@
  * The calls and results of clients, in the order of real time. The recorder stores a list of
  * events; an operation is its invocation joined with its completion, if it has one.
  */
-import { assert, must } from '../../src/base/index.js';
+import { assert, must } from '../../base/index.js';
 
 interface EventPlace {
   readonly process: number;
@@ -21,14 +21,14 @@ export type HistoryEvent<Input, Output> = EventPlace &
 export type History<Input, Output> = readonly HistoryEvent<Input, Output>[];
 
 /** `open`: it was never answered, and may take effect at any time after its invocation. */
-export type Outcome<Output> =
+export type OperationOutcome<Output> =
   | { readonly kind: 'answered'; readonly output: Output }
   | { readonly kind: 'open' };
 
-export interface Operation<Input, Output> {
+export interface RecordedOperation<Input, Output> {
   readonly process: number;
   readonly input: Input;
-  readonly outcome: Outcome<Output>;
+  readonly outcome: OperationOutcome<Output>;
   /** Position of its invocation among all events. */
   readonly invoked: number;
   /** Position of its completion; infinity for an open one. */
@@ -38,8 +38,8 @@ export interface Operation<Input, Output> {
 /** Operations by invocation; those that certainly had no effect are left out. */
 export function operationsOf<Input, Output>(
   history: History<Input, Output>,
-): Operation<Input, Output>[] {
-  const operations = new Map<number, Operation<Input, Output>>();
+): RecordedOperation<Input, Output>[] {
+  const operations = new Map<number, RecordedOperation<Input, Output>>();
   const running = new Map<number, number>();
   const retired = new Set<number>();
   history.forEach((event, at) => {
@@ -68,7 +68,7 @@ export function operationsOf<Input, Output>(
   return [...operations.values()];
 }
 
-interface End {
+interface OperationEnd {
   readonly operation: number;
   readonly time: number;
   readonly isReturn: boolean;
@@ -80,9 +80,9 @@ interface End {
  */
 export function mergedOperationsOf<Input, Output>(
   histories: readonly History<Input, Output>[],
-): Operation<Input, Output>[] {
-  const operations: Operation<Input, Output>[] = [];
-  const ends: End[] = [];
+): RecordedOperation<Input, Output>[] {
+  const operations: RecordedOperation<Input, Output>[] = [];
+  const ends: OperationEnd[] = [];
   for (const history of histories) {
     const timeAt = (position: number): number => must(history[position], 'an event').time;
     for (const own of operationsOf(history)) {

@@ -2,16 +2,16 @@
  * Cycles of dependencies, named by the worst one of each knot (a strongly connected component).
  * One pass finds the knots; only they are looked at again, so a history without any is cheap.
  */
-import { must } from '../../src/base/index.js';
+import { must } from '../../base/index.js';
 import type { Anomaly, CycleName } from './anomaly.js';
 import { edgeKinds } from './dependencies.js';
 import { type Edge, Graph } from './graph.js';
-import { describeTransaction, type Transaction } from './transactions.js';
+import { describeTransaction, type RecordedTransaction } from './transactions.js';
 
 const { ww, wr, rw, process, realtime } = edgeKinds;
 const allKinds = ww | wr | rw | process | realtime;
 
-interface Pattern {
+interface CyclePattern {
   readonly name: CycleName;
   /** Kinds of the cycle's edges beside those of order. */
   readonly along: number;
@@ -22,7 +22,7 @@ interface Pattern {
 }
 
 /** The worst first. */
-const patterns: readonly Pattern[] = [
+const patterns: readonly CyclePattern[] = [
   { name: 'G0', along: ww, through: ww },
   { name: 'G1c', along: ww | wr, through: wr },
   { name: 'G-single', along: ww | wr, through: rw },
@@ -43,7 +43,7 @@ const triesMax = 100;
 export function findCycles(
   graph: Graph,
   orderKinds: number,
-  transactions: readonly Transaction[],
+  transactions: readonly RecordedTransaction[],
   keyOf: (label: number) => string,
 ): Anomaly[] {
   return knotsOf(graph, ww | wr | rw | orderKinds).map((knot) => {
@@ -97,7 +97,7 @@ function knotsOf(graph: Graph, kinds: number): Knot[] {
 
 function findCycle(
   graph: Graph,
-  { along, through, isApart = false }: Omit<Pattern, 'name'>,
+  { along, through, isApart = false }: Omit<CyclePattern, 'name'>,
   order: number,
 ): readonly Edge[] | null {
   if (isApart) return findCycleApart(graph, order);
@@ -141,7 +141,7 @@ const reasons = new Map<number, (key: string) => string>([
 function describeCycle(
   cycle: readonly Edge[],
   nodes: readonly number[],
-  transactions: readonly Transaction[],
+  transactions: readonly RecordedTransaction[],
   keyOf: (label: number) => string,
 ): string {
   const first = nodes.findIndex((node) => node < transactions.length);

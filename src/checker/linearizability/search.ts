@@ -10,30 +10,30 @@
  */
 import { BitSet } from './bit-set.js';
 import { EntryList } from './entry-list.js';
-import type { Operation } from './history.js';
-import { type Model, type Refused, refused } from './model.js';
+import type { RecordedOperation } from './history.js';
+import { type Model, type RefusedStep, refused } from './model.js';
 import { Visited } from './visited.js';
 
 /** Asked before each step; names what ran out. */
-export type Budget = () => 'steps' | 'time' | null;
+export type SearchBudget = () => 'steps' | 'time' | null;
 
 export type SearchResult<Input, Output> =
-  | { readonly kind: 'found'; readonly order: readonly Operation<Input, Output>[] }
-  | { readonly kind: 'impossible'; readonly longest: readonly Operation<Input, Output>[] }
+  | { readonly kind: 'found'; readonly order: readonly RecordedOperation<Input, Output>[] }
+  | { readonly kind: 'impossible'; readonly longest: readonly RecordedOperation<Input, Output>[] }
   | {
       readonly kind: 'given-up';
       readonly limit: 'steps' | 'time';
-      readonly longest: readonly Operation<Input, Output>[];
+      readonly longest: readonly RecordedOperation<Input, Output>[];
     };
 
 /** Operations of one partition in the order of their invocations. */
 export function search<State, Input, Output>(
   model: Model<State, Input, Output>,
-  operations: readonly Operation<Input, Output>[],
-  budget: Budget,
+  operations: readonly RecordedOperation<Input, Output>[],
+  budget: SearchBudget,
 ): SearchResult<Input, Output> {
   const list = new EntryList(operations);
-  const path = new Path(model, list);
+  const path = new SearchPath(model, list);
   const orderOf = (entries: readonly number[]) => entries.map((entry) => list.operationOf(entry));
   path.observe();
   let entry = list.first();
@@ -52,7 +52,7 @@ export function search<State, Input, Output>(
 }
 
 /** The operations placed so far, and the longest such sequence. */
-class Path<State, Input, Output> {
+class SearchPath<State, Input, Output> {
   readonly #model: Model<State, Input, Output>;
   readonly #list: EntryList<Input, Output>;
   readonly #visited: Visited<State>;
@@ -129,7 +129,7 @@ class Path<State, Input, Output> {
     return this.#model.isObservation(input, outcome);
   }
 
-  #step(entry: number): State | Refused {
+  #step(entry: number): State | RefusedStep {
     const { input, outcome } = this.#list.operationOf(entry);
     return this.#model.step(this.#state, input, outcome);
   }

@@ -5,11 +5,11 @@
  *
  * Entry 0 heads the answered ones, the entry after the last return heads the open ones.
  */
-import type { Operation } from './history.js';
+import type { RecordedOperation } from './history.js';
 
 export class EntryList<Input, Output> {
-  readonly answered: readonly Operation<Input, Output>[];
-  readonly open: readonly Operation<Input, Output>[];
+  readonly answered: readonly RecordedOperation<Input, Output>[];
+  readonly open: readonly RecordedOperation<Input, Output>[];
   readonly #openHead: number;
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
@@ -20,7 +20,7 @@ export class EntryList<Input, Output> {
   readonly #position: Float64Array;
 
   /** Operations are in the order of their invocations. */
-  constructor(operations: readonly Operation<Input, Output>[]) {
+  constructor(operations: readonly RecordedOperation<Input, Output>[]) {
     this.answered = operations.filter(({ outcome }) => outcome.kind === 'answered');
     this.open = operations.filter(({ outcome }) => outcome.kind === 'open');
     this.#openHead = 2 * this.answered.length + 1;
@@ -80,9 +80,9 @@ export class EntryList<Input, Output> {
     return this.#index[entry] as number;
   }
 
-  operationOf(entry: number): Operation<Input, Output> {
+  operationOf(entry: number): RecordedOperation<Input, Output> {
     const list = this.isOpen(entry) ? this.open : this.answered;
-    return list[this.indexOf(entry)] as Operation<Input, Output>;
+    return list[this.indexOf(entry)] as RecordedOperation<Input, Output>;
   }
 
   lift(entry: number): void {

@@ -2,22 +2,22 @@
  * Transactions that append numbers to lists and read them: what a history of them says. A list
  * shows every write before it and their order, so dependencies are found without a search.
  */
-import { assert, must } from '../../src/base/index.js';
+import { assert, must } from '../../base/index.js';
 import type { History, HistoryEvent } from '../linearizability/history.js';
 
-export type Step =
+export type ListStep =
   | { readonly f: 'append'; readonly key: string; readonly value: number }
   /** Null until the answer arrives. */
   | { readonly f: 'read'; readonly key: string; readonly list: readonly number[] | null };
 
-export type Steps = readonly Step[];
+export type ListSteps = readonly ListStep[];
 
 /** Invoked with what it is going to do; the answer repeats that with the lists that were read. */
-export type TransactionEvent = HistoryEvent<Steps, Steps>;
+export type TransactionEvent = HistoryEvent<ListSteps, ListSteps>;
 
-export interface Transaction {
+export interface RecordedTransaction {
   readonly process: number;
-  readonly steps: Steps;
+  readonly steps: ListSteps;
   /** The call of the API, such as `scan`, for messages. */
   readonly call?: string;
   /** `unknown`: it may have happened at any time after its invocation, or never. */
@@ -28,8 +28,10 @@ export interface Transaction {
 }
 
 /** Recordings of one run share a source of time, and each process is in one of them. */
-export function transactionsOf(...histories: readonly History<Steps, Steps>[]): Transaction[] {
-  const transactions: Transaction[] = [];
+export function transactionsOf(
+  ...histories: readonly History<ListSteps, ListSteps>[]
+): RecordedTransaction[] {
+  const transactions: RecordedTransaction[] = [];
   for (const history of histories) {
     const running = new Map<number, number>();
     for (const event of history) {
@@ -55,7 +57,12 @@ export function transactionsOf(...histories: readonly History<Steps, Steps>[]): 
   return transactions;
 }
 
-export function describeTransaction({ process, steps, outcome, call }: Transaction): string {
+export function describeTransaction({
+  process,
+  steps,
+  outcome,
+  call,
+}: RecordedTransaction): string {
   const parts = steps.map((step) =>
     step.f === 'append'
       ? `${step.key}+${step.value}`

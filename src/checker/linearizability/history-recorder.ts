@@ -2,7 +2,7 @@
  * Writes down what clients do while they do it. A client is a process, which does one thing at a
  * time; after an unknown outcome it goes on as another one, with a number of its own.
  */
-import { assert, must } from '../../src/base/index.js';
+import { assert, must } from '../../base/index.js';
 import type { HistoryEvent } from './history.js';
 
 export class HistoryRecorder<Input, Output> {

@@ -1,5 +1,5 @@
 /** Names of what can be wrong with a history, as Adya's thesis and Jepsen's Elle use them. */
-import { describeTransaction, type Transaction } from './transactions.js';
+import { describeTransaction, type RecordedTransaction } from './transactions.js';
 
 /**
  * A cycle of dependencies, named by its edges: writes over writes (G0), also reads of writes
@@ -41,7 +41,7 @@ export interface Anomaly {
 export function anomaly(
   name: AnomalyName,
   what: string,
-  transactions: readonly Transaction[],
+  transactions: readonly RecordedTransaction[],
 ): Anomaly {
   const lines = transactions.map((transaction) => `  ${describeTransaction(transaction)}`);
   return { name, text: [`${name}: ${what}`, ...lines].join('\n') };

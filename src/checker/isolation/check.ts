@@ -13,13 +13,13 @@
  * api-client.ts mixes transactions with all other calls of the API; observations.ts judges that.
  * Histories that were recorded elsewhere: `findAnomalies(transactionsOf(history))`.
  */
-import { assert } from '../../src/base/index.js';
+import { assert } from '../../base/index.js';
 import { type Anomaly, anomaly } from './anomaly.js';
 import { findCycles } from './cycles.js';
 import { dependenciesOf, edgeKinds } from './dependencies.js';
 import { findInKey, leavesOrderOpen } from './key-anomalies.js';
-import { type KeyHistory, keyHistoriesOf } from './key-history.js';
-import type { Transaction } from './transactions.js';
+import { keyHistoriesOf, type ListHistory } from './key-history.js';
+import type { RecordedTransaction } from './transactions.js';
 
 /** Which order the transactions have to keep beside that of their reads. */
 export type KeptOrder = 'none' | 'process' | 'realtime';
@@ -31,14 +31,14 @@ const kindsOf: Readonly<Record<KeptOrder, number>> = {
 };
 
 export function findAnomalies(
-  transactions: readonly Transaction[],
+  transactions: readonly RecordedTransaction[],
   order: KeptOrder = 'realtime',
 ): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const keys = keyHistoriesOf(transactions, (key, transaction) => {
     anomalies.push(anomaly('internal', `its reads of ${key} contradict each other`, [transaction]));
   });
-  const certain: KeyHistory[] = [];
+  const certain: ListHistory[] = [];
   for (const key of keys) {
     const found = findInKey(key, transactions);
     anomalies.push(...found);
@@ -49,7 +49,7 @@ export function findAnomalies(
   return [...anomalies, ...findCycles(graph, kindsOf[order], transactions, keyOf)];
 }
 
-export type Isolation = 'serializable' | 'snapshot';
+export type CheckedIsolation = 'serializable' | 'snapshot';
 
 /** How many anomalies are shown. */
 const shownMax = 5;
@@ -57,7 +57,7 @@ const shownMax = 5;
 /** Throws what was found, unless the level of isolation allows it. */
 export function mustBeClean(
   anomalies: readonly Anomaly[],
-  isolation: Isolation = 'serializable',
+  isolation: CheckedIsolation = 'serializable',
 ): void {
   const bad = anomalies.filter(
     ({ name }) => isolation === 'serializable' || !name.startsWith('G2'),

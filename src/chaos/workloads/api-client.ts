@@ -5,23 +5,25 @@
  * Two workloads run side by side: list-append (stored-lists.ts), and a bank whose balances add up
  * to zero. An account whose balance is zero is deleted.
  */
-import { codeOf, must } from '../../src/base/index.js';
-import type { Themis } from '../../src/index.js';
-import type { ProtocolName } from '../../src/transaction/index.js';
-import { isAbort } from './database.js';
-import type { Observation } from './observations.js';
-import { type ReadDeps, readSomehow, shuffled, storeReads, type Wanted } from './reads.js';
+
+import { codeOf, must } from '../../base/index.js';
 import {
-  type Entries,
+  type FoundEntries,
+  isAbort,
   isMoving,
   keysOf,
+  type ListStep,
+  type ListSteps,
+  type ListWrite,
   listsOf,
   rangeOf,
   readOf,
-  type Write,
   writesOf,
-} from './stored-lists.js';
-import type { Step, Steps } from './transactions.js';
+} from '../../checker/index.js';
+import type { Themis } from '../../engine/index.js';
+import type { ProtocolName } from '../../transaction/index.js';
+import type { ClientRecord } from './observations.js';
+import { type ReadDeps, readSomehow, shuffled, storeReads, type WantedKeys } from './reads.js';
 
 export interface ApiClientDeps extends ReadDeps {
   readonly db: Themis;
@@ -34,16 +36,16 @@ export interface ApiClientDeps extends ReadDeps {
   readonly now: () => number;
   readonly generation: () => number;
   /** Must keep the observation even if the process is killed next. */
-  readonly record: (observation: Observation) => void;
+  readonly record: (observation: ClientRecord) => void;
 }
 
 /** The steps of a call, and the lists that it found under both of their keys. */
 interface Performed {
-  readonly steps: Step[];
+  readonly steps: ListStep[];
   readonly torn: string[];
 }
 
-const accounts: Wanted = {
+const accounts: WantedKeys = {
   keys: Array.from({ length: 6 }, (_, at) => `bank/${at}`),
   range: rangeOf('bank/'),
 };
@@ -92,7 +94,7 @@ export class ApiClient {
   async #transaction(): Promise<void> {
     const { random, db, protocol } = this.#deps;
     const { all, shared } = this.#lists();
-    const plan = Array.from({ length: 1 + random.below(4) }, (): Step => {
+    const plan = Array.from({ length: 1 + random.below(4) }, (): ListStep => {
       if (random.chance(0.4)) return this.#append(this.#pick(shared));
       return { f: 'read', key: this.#pick(all), list: null };
     });
@@ -142,7 +144,7 @@ export class ApiClient {
       .map((list) => this.#append(list));
     const call = appends.length === 1 ? 'conditional put' : 'conditional batch';
     await this.#perform(call, appends, async () => {
-      const steps: Step[] = [];
+      const steps: ListStep[] = [];
       const puts = [];
       for (const append of appends) {
         const { key } = append;
@@ -189,7 +191,7 @@ export class ApiClient {
       await db.transaction(
         async (tx) => {
           const balances = await tx.getMany(pair);
-          const writes = pair.map((key, at): Write => {
+          const writes = pair.map((key, at): ListWrite => {
             const balance = Number(balances[at] ?? 0) + (at === 0 ? -1 : 1);
             return balance === 0 ? { type: 'del', key } : { type: 'put', key, value: `${balance}` };
           });
@@ -217,7 +219,7 @@ export class ApiClient {
   }
 
   /** Records a call that writes before it begins, and again with its outcome. */
-  async #perform(call: string, appends: Steps, work: () => Promise<Performed>) {
+  async #perform(call: string, appends: ListSteps, work: () => Promise<Performed>) {
     const { number: process, now, record } = this.#deps;
     const begun = { kind: 'call', process, id: this.#calls++, call, invokedAt: now() } as const;
     const writes = appends.length > 0;
@@ -244,7 +246,7 @@ export class ApiClient {
 
   #append(key: string) {
     const value = this.#deps.number * valuesOfClient + ++this.#values;
-    return { f: 'append', key, value } satisfies Step;
+    return { f: 'append', key, value } satisfies ListStep;
   }
 
   #lists() {
@@ -256,7 +258,7 @@ export class ApiClient {
   }
 }
 
-function readsOf(lists: readonly string[], entries: Entries): Performed {
+function readsOf(lists: readonly string[], entries: FoundEntries): Performed {
   const reads = lists.map((list) => readOf(list, entries));
   const torn = reads.filter(({ isTorn }) => isTorn).map(({ step }) => step.key);
   return { steps: reads.map(({ step }) => step), torn };

@@ -1,11 +1,16 @@
 /** The records of clients (api-client.ts) and of watches, as plain JSON, and the verdict on them. */
-import type { ProtocolName } from '../../src/transaction/index.js';
-import { type Anomaly, anomaly } from './anomaly.js';
-import { findAnomalies, type Isolation } from './check.js';
-import type { Transaction } from './transactions.js';
+
+import {
+  type Anomaly,
+  anomaly,
+  type CheckedIsolation,
+  findAnomalies,
+  type RecordedTransaction,
+} from '../../checker/index.js';
+import type { ProtocolName } from '../../transaction/index.js';
 
 /** A later record with the same `process` and `id` replaces this one. */
-interface Call extends Omit<Transaction, 'returnedAt'> {
+interface ListCall extends Omit<RecordedTransaction, 'returnedAt'> {
   readonly kind: 'call';
   readonly id: number;
   readonly call: string;
@@ -14,8 +19,8 @@ interface Call extends Omit<Transaction, 'returnedAt'> {
   readonly torn: readonly string[];
 }
 
-export type Observation =
-  | Call
+export type ClientRecord =
+  | ListCall
   | { readonly kind: 'transfer' }
   | {
       readonly kind: 'audit';
@@ -29,12 +34,12 @@ export type Observation =
       readonly text: string;
     };
 
-export function isolationOf(protocol: ProtocolName): Isolation {
+export function isolationOf(protocol: ProtocolName): CheckedIsolation {
   return protocol === 'percolator' ? 'snapshot' : 'serializable';
 }
 
-export function callsOf(observations: readonly Observation[]) {
-  const calls = new Map<string, Omit<Call, 'returnedAt'> & Transaction>();
+export function callsOf(observations: readonly ClientRecord[]) {
+  const calls = new Map<string, Omit<ListCall, 'returnedAt'> & RecordedTransaction>();
   for (const one of observations) {
     if (one.kind !== 'call') continue;
     const returnedAt = one.returnedAt ?? Number.POSITIVE_INFINITY;
@@ -44,7 +49,7 @@ export function callsOf(observations: readonly Observation[]) {
 }
 
 /** Anomalies against strict serializability; `mustBeClean` drops those that a level allows. */
-export function judge(observations: readonly Observation[]): Anomaly[] {
+export function judge(observations: readonly ClientRecord[]): Anomaly[] {
   const calls = callsOf(observations);
   const torn = calls.flatMap((call) => {
     return call.torn.map((list) => anomaly('torn', `${list} is under both of its keys`, [call]));
@@ -52,7 +57,7 @@ export function judge(observations: readonly Observation[]): Anomaly[] {
   return [...torn, ...findAnomalies(calls), ...observations.flatMap(judgeOne)];
 }
 
-function judgeOne(one: Observation): Anomaly[] {
+function judgeOne(one: ClientRecord): Anomaly[] {
   if (one.kind === 'failure' && (one.code === null || one.code === 'THEMIS_ASSERTION')) {
     return [anomaly('error', `${one.call} failed with ${one.text}`, [])];
   }
@@ -63,7 +68,7 @@ function judgeOne(one: Observation): Anomaly[] {
 }
 
 /** Successes by call, and failures by code. */
-export function tallyOf(observations: readonly Observation[]) {
+export function tallyOf(observations: readonly ClientRecord[]) {
   const done = new Map<string, number>();
   const failed = new Map<string, number>();
   const count = (map: Map<string, number>, name: string) => map.set(name, 1 + (map.get(name) ?? 0));

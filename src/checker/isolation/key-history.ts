@@ -2,10 +2,10 @@
  * The history of one key: which transaction appended each value, and which lists were read. The
  * longest list is the order of the versions; every other one must be a prefix of it.
  */
-import { assert } from '../../src/base/index.js';
-import type { Step, Steps, Transaction } from './transactions.js';
+import { assert } from '../../base/index.js';
+import type { ListStep, ListSteps, RecordedTransaction } from './transactions.js';
 
-export interface Writer {
+export interface ListWriter {
   readonly transaction: number;
   /** The transaction's previous append to the key. */
   readonly before: number | undefined;
@@ -13,7 +13,7 @@ export interface Writer {
   isLast: boolean;
 }
 
-export interface Read {
+export interface ListRead {
   readonly transaction: number;
   readonly list: readonly number[];
   /** Length of the list without what the reader itself had appended: the version that it saw. */
@@ -22,13 +22,13 @@ export interface Read {
   readonly isUpdate: boolean;
 }
 
-export class KeyHistory {
+export class ListHistory {
   readonly key: string;
-  readonly writers = new Map<number, Writer>();
+  readonly writers = new Map<number, ListWriter>();
   /** Those of committed transactions. */
-  readonly reads: Read[] = [];
+  readonly reads: ListRead[] = [];
   order: readonly number[] = [];
-  #lastAppend: (Writer & { readonly value: number }) | null = null;
+  #lastAppend: (ListWriter & { readonly value: number }) | null = null;
 
   constructor(key: string) {
     this.key = key;
@@ -43,7 +43,7 @@ export class KeyHistory {
   }
 
   /** Takes the steps of a transaction on this key. False if they contradict each other. */
-  addReads(steps: Steps, transaction: number): boolean {
+  addReads(steps: ListSteps, transaction: number): boolean {
     const appended: number[] = [];
     const lastAppend = steps.findLastIndex(({ f }) => f === 'append');
     let known: readonly number[] | null = null;
@@ -69,14 +69,14 @@ export class KeyHistory {
   }
 
   /** The transaction whose append made this version, unless it is unknown or did not commit. */
-  writerOf(version: number, transactions: readonly Transaction[]): Writer | undefined {
+  writerOf(version: number, transactions: readonly RecordedTransaction[]): ListWriter | undefined {
     const writer = this.writers.get(this.order[version - 1] ?? Number.NaN);
     if (writer === undefined) return undefined;
     return transactions[writer.transaction]?.outcome === 'aborted' ? undefined : writer;
   }
 }
 
-function listOf({ key, list }: Extract<Step, { f: 'read' }>): readonly number[] {
+function listOf({ key, list }: Extract<ListStep, { f: 'read' }>): readonly number[] {
   assert(list !== null, `an answered read of ${key} has its list`);
   return list;
 }
@@ -87,17 +87,17 @@ function isEqual(a: readonly number[], b: readonly number[]): boolean {
 
 /** By key, over all transactions; `contradict` gets each one whose reads of a key do. */
 export function keyHistoriesOf(
-  transactions: readonly Transaction[],
-  contradict: (key: string, transaction: Transaction) => void,
-): KeyHistory[] {
-  const histories = new Map<string, KeyHistory>();
-  const historyOf = (key: string): KeyHistory => {
-    const known = histories.get(key) ?? new KeyHistory(key);
+  transactions: readonly RecordedTransaction[],
+  contradict: (key: string, transaction: RecordedTransaction) => void,
+): ListHistory[] {
+  const histories = new Map<string, ListHistory>();
+  const historyOf = (key: string): ListHistory => {
+    const known = histories.get(key) ?? new ListHistory(key);
     histories.set(key, known);
     return known;
   };
   transactions.forEach((transaction, at) => {
-    const byKey = new Map<string, Step[]>();
+    const byKey = new Map<string, ListStep[]>();
     for (const step of transaction.steps) {
       if (step.f === 'append') historyOf(step.key).addAppend(step.value, at);
       const own = byKey.get(step.key);

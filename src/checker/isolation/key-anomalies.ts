@@ -1,8 +1,8 @@
 /** Anomalies that the reads of one key prove without the other keys. */
-import { must } from '../../src/base/index.js';
+import { must } from '../../base/index.js';
 import { type Anomaly, type AnomalyName, anomaly } from './anomaly.js';
-import type { KeyHistory, Read } from './key-history.js';
-import type { Transaction } from './transactions.js';
+import type { ListHistory, ListRead } from './key-history.js';
+import type { RecordedTransaction } from './transactions.js';
 
 /** After one of these, the order of the key's versions is not certain. */
 export const leavesOrderOpen: ReadonlySet<AnomalyName> = new Set([
@@ -11,11 +11,11 @@ export const leavesOrderOpen: ReadonlySet<AnomalyName> = new Set([
 ]);
 
 export function findInKey(
-  history: KeyHistory,
-  transactions: readonly Transaction[],
+  history: ListHistory,
+  transactions: readonly RecordedTransaction[],
 ): readonly Anomaly[] {
   const { key, order, reads } = history;
-  const at = (index: number): Transaction => must(transactions[index], 'a transaction');
+  const at = (index: number): RecordedTransaction => must(transactions[index], 'a transaction');
   const anomalies: Anomaly[] = [];
   const longest = reads.find(({ list }) => list === order);
   if (longest !== undefined) anomalies.push(...findInList(history, longest, at));
@@ -41,9 +41,9 @@ function isBeginning(list: readonly number[], order: readonly number[]): boolean
 }
 
 function findInList(
-  { key, writers }: KeyHistory,
-  { list, transaction }: Read,
-  at: (index: number) => Transaction,
+  { key, writers }: ListHistory,
+  { list, transaction }: ListRead,
+  at: (index: number) => RecordedTransaction,
 ): Anomaly[] {
   const anomalies: Anomaly[] = [];
   const reader = at(transaction);
@@ -68,8 +68,8 @@ function findInList(
 }
 
 function findLostUpdates(
-  { key, reads }: KeyHistory,
-  at: (index: number) => Transaction,
+  { key, reads }: ListHistory,
+  at: (index: number) => RecordedTransaction,
 ): Anomaly[] {
   const updates = new Map<string, Set<number>>();
   for (const { list, version, transaction, isUpdate } of reads) {

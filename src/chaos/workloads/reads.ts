@@ -1,12 +1,13 @@
 /** Every way of the public API to read several keys at one moment. */
-import type { Themis, Transaction } from '../../src/index.js';
-import type { RandomStream } from '../../src/io/index.js';
-import type { Entries, KeyRange } from './stored-lists.js';
+
+import type { FoundEntries, PrefixRange } from '../../checker/index.js';
+import type { Themis, Transaction } from '../../engine/index.js';
+import type { RandomStream } from '../../io/index.js';
 
 /** `range` holds the `keys`, and no others. */
-export interface Wanted {
+export interface WantedKeys {
   readonly keys: readonly string[];
-  readonly range: KeyRange;
+  readonly range: PrefixRange;
 }
 
 export interface ReadDeps {
@@ -15,23 +16,23 @@ export interface ReadDeps {
   readonly pause: () => Promise<void>;
 }
 
-interface Pages {
+interface EntryPages {
   nextv(size: number): Promise<[string, string][]>;
   close(): Promise<void>;
 }
 
-interface Reader {
+interface KeysReader {
   get(key: string): Promise<string | undefined>;
   getMany(keys: string[]): Promise<(string | undefined)[]>;
-  iterator(range: KeyRange & { readonly reverse: boolean }): Pages;
+  iterator(range: PrefixRange & { readonly reverse: boolean }): EntryPages;
 }
 
 export const storeReads = {
-  getMany: (db: Themis, wanted: Wanted) => atOnce(db, wanted),
-  scan: (db: Themis, wanted: Wanted, deps: ReadDeps) => byRange(db, wanted, deps),
-  snapshot: async (db: Themis, wanted: Wanted, deps: ReadDeps) => {
+  getMany: (db: Themis, wanted: WantedKeys) => atOnce(db, wanted),
+  scan: (db: Themis, wanted: WantedKeys, deps: ReadDeps) => byRange(db, wanted, deps),
+  snapshot: async (db: Themis, wanted: WantedKeys, deps: ReadDeps) => {
     const snapshot = db.snapshot();
-    const reader: Reader = {
+    const reader: KeysReader = {
       get: (key) => db.get(key, { snapshot }),
       getMany: (keys) => db.getMany(keys, { snapshot }),
       iterator: (range) => db.iterator({ ...range, snapshot }),
@@ -46,10 +47,10 @@ export const storeReads = {
 
 /** Key by key, by `getMany` or by a range, in a transaction or a snapshot. */
 export function readSomehow(
-  reader: Reader | Transaction<string, string>,
-  wanted: Wanted,
+  reader: KeysReader | Transaction<string, string>,
+  wanted: WantedKeys,
   deps: ReadDeps,
-): Promise<Entries> {
+): Promise<FoundEntries> {
   const way = deps.random.below(4);
   if (way === 0) return atOnce(reader, wanted);
   return way === 1 ? byRange(reader, wanted, deps) : keyByKey(reader, wanted, deps);
@@ -60,7 +61,11 @@ export function shuffled<T>(items: readonly T[], random: RandomStream): T[] {
   return ranked.sort((a, b) => a.rank - b.rank).map(({ item }) => item);
 }
 
-async function keyByKey(reader: Reader, { keys }: Wanted, deps: ReadDeps): Promise<Entries> {
+async function keyByKey(
+  reader: KeysReader,
+  { keys }: WantedKeys,
+  deps: ReadDeps,
+): Promise<FoundEntries> {
   const entries = new Map<string, string>();
   for (const key of shuffled(keys, deps.random)) {
     const value = await reader.get(key);
@@ -70,7 +75,7 @@ async function keyByKey(reader: Reader, { keys }: Wanted, deps: ReadDeps): Promi
   return entries;
 }
 
-async function atOnce(reader: Reader, { keys }: Wanted): Promise<Entries> {
+async function atOnce(reader: KeysReader, { keys }: WantedKeys): Promise<FoundEntries> {
   const values = await reader.getMany([...keys]);
   const entries = new Map<string, string>();
   for (const [at, key] of keys.entries()) {
@@ -80,7 +85,11 @@ async function atOnce(reader: Reader, { keys }: Wanted): Promise<Entries> {
   return entries;
 }
 
-async function byRange(reader: Reader, { range }: Wanted, deps: ReadDeps): Promise<Entries> {
+async function byRange(
+  reader: KeysReader,
+  { range }: WantedKeys,
+  deps: ReadDeps,
+): Promise<FoundEntries> {
   const { random, pause } = deps;
   const pages = reader.iterator({ ...range, reverse: random.chance(0.3) });
   const size = random.chance(0.5) ? 2 : 100;

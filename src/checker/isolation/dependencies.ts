@@ -4,8 +4,8 @@
  * are transactions, instead of one for each pair.
  */
 import { Graph } from './graph.js';
-import type { KeyHistory, Read } from './key-history.js';
-import type { Transaction } from './transactions.js';
+import type { ListHistory, ListRead } from './key-history.js';
+import type { RecordedTransaction } from './transactions.js';
 
 export const edgeKinds = {
   /** Wrote the version before. */
@@ -25,8 +25,8 @@ const lastReadersMax = 16;
 
 /** Labels of edges are positions in `keys`. */
 export function dependenciesOf(
-  transactions: readonly Transaction[],
-  keys: readonly KeyHistory[],
+  transactions: readonly RecordedTransaction[],
+  keys: readonly ListHistory[],
 ): Graph {
   const moments = momentsOf(transactions);
   const graph = new Graph(transactions.length + moments.count);
@@ -41,7 +41,7 @@ export function dependenciesOf(
 }
 
 /** Somebody read what they wrote, so they committed, whatever their client was told. */
-function observedWriters(keys: readonly KeyHistory[]): Set<number> {
+function observedWriters(keys: readonly ListHistory[]): Set<number> {
   const observed = new Set<number>();
   for (const { order, writers } of keys) {
     for (const value of order) {
@@ -54,8 +54,8 @@ function observedWriters(keys: readonly KeyHistory[]): Set<number> {
 
 function addVersions(
   graph: Graph,
-  transactions: readonly Transaction[],
-  key: KeyHistory,
+  transactions: readonly RecordedTransaction[],
+  key: ListHistory,
   label: number,
 ): void {
   const writers = key.order.map((_, at) => key.writerOf(at + 1, transactions)?.transaction);
@@ -74,8 +74,8 @@ function addVersions(
 /** A committed append that the longest list lacks comes after it. */
 function addUnread(
   graph: Graph,
-  transactions: readonly Transaction[],
-  key: KeyHistory,
+  transactions: readonly RecordedTransaction[],
+  key: ListHistory,
   label: number,
   observed: ReadonlySet<number>,
 ): void {
@@ -86,7 +86,8 @@ function addUnread(
       (transactions[transaction]?.outcome === 'committed' || observed.has(transaction)),
   );
   if (unread.length === 0) return;
-  const invokedAt = ({ transaction }: Read): number => transactions[transaction]?.invokedAt ?? 0;
+  const invokedAt = ({ transaction }: ListRead): number =>
+    transactions[transaction]?.invokedAt ?? 0;
   const lastReaders = key.reads
     .filter(({ version }) => version === key.order.length)
     .sort((a, b) => invokedAt(b) - invokedAt(a))
@@ -99,7 +100,7 @@ function addUnread(
   }
 }
 
-function addProcesses(graph: Graph, transactions: readonly Transaction[]): void {
+function addProcesses(graph: Graph, transactions: readonly RecordedTransaction[]): void {
   const last = new Map<number, number>();
   transactions.forEach(({ process: own, outcome }, at) => {
     if (outcome === 'aborted') return;
@@ -115,7 +116,7 @@ interface Moments {
   addTo(graph: Graph): void;
 }
 
-function momentsOf(transactions: readonly Transaction[]): Moments {
+function momentsOf(transactions: readonly RecordedTransaction[]): Moments {
   const ends = transactions.flatMap(({ outcome, invokedAt, returnedAt }, at) => {
     if (outcome === 'aborted') return [];
     const invocation = { time: invokedAt, at, isReturn: false };

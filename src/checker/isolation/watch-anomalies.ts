@@ -1,15 +1,15 @@
 /** Checks that a watch of all lists showed every committed version of each, once and in order. */
 import { type Anomaly, anomaly } from './anomaly.js';
-import { type KeyHistory, keyHistoriesOf } from './key-history.js';
+import { keyHistoriesOf, type ListHistory } from './key-history.js';
 import { keysOf, listOfKey, parseList } from './stored-lists.js';
-import type { Transaction } from './transactions.js';
+import type { RecordedTransaction } from './transactions.js';
 
 /** A null value is a deletion. */
 export type WatchedChange = readonly [key: string, value: string | null];
 
 /** `transactions` end with a read of every list, and the watch began before the first write. */
 export function findWatchAnomalies(
-  transactions: readonly Transaction[],
+  transactions: readonly RecordedTransaction[],
   changes: readonly WatchedChange[],
 ): Anomaly[] {
   const lists = new Map(keyHistoriesOf(transactions, () => undefined).map((l) => [l.key, l]));
@@ -39,7 +39,7 @@ export function findWatchAnomalies(
 }
 
 function gapsOf(
-  { key, order, writers }: KeyHistory,
+  { key, order, writers }: ListHistory,
   seen: ReadonlySet<string>,
   present: ReadonlySet<string>,
 ): Anomaly[] {

@@ -2,12 +2,12 @@
  * Is a history linearizable? Each partition is searched on its own, and the orders that were found
  * are joined into one. A search that reaches a limit is unknown, never a pass.
  */
-import { assert } from '../../src/base/index.js';
-import type { Clock } from '../../src/io/index.js';
+import { assert } from '../../base/index.js';
+import type { Clock } from '../../io/index.js';
 import { explainStuck, stuckAfter } from './explain.js';
-import type { Operation } from './history.js';
+import type { RecordedOperation } from './history.js';
 import type { Model } from './model.js';
-import { type Budget, type SearchResult, search } from './search.js';
+import { type SearchBudget, type SearchResult, search } from './search.js';
 
 export interface CheckLimit {
   /** Operations tried in one partition; alone, the verdict is the same on every machine. */
@@ -16,19 +16,19 @@ export interface CheckLimit {
   readonly time?: { readonly clock: Clock; readonly ms: number };
 }
 
-export type Verdict<Input, Output> =
+export type LinearizabilityVerdict<Input, Output> =
   | {
       readonly kind: 'linearizable';
       /** All that was answered, and what else must have happened. */
-      readonly order: readonly Operation<Input, Output>[];
+      readonly order: readonly RecordedOperation<Input, Output>[];
       readonly steps: number;
     }
   | {
       readonly kind: 'not-linearizable';
       readonly partition: string;
-      readonly longest: readonly Operation<Input, Output>[];
+      readonly longest: readonly RecordedOperation<Input, Output>[];
       /** One of them had to come next, and none could. */
-      readonly stuck: readonly Operation<Input, Output>[];
+      readonly stuck: readonly RecordedOperation<Input, Output>[];
       readonly text: string;
       readonly steps: number;
     }
@@ -46,12 +46,12 @@ const stepsBetweenLooks = 256;
 
 export function checkLinearizability<State, Input, Output>(
   model: Model<State, Input, Output>,
-  operations: readonly Operation<Input, Output>[],
+  operations: readonly RecordedOperation<Input, Output>[],
   limit: CheckLimit = usualLimit,
-): Verdict<Input, Output> {
+): LinearizabilityVerdict<Input, Output> {
   const meter = new StepMeter(limit);
-  const orders: (readonly Operation<Input, Output>[])[] = [];
-  let unknown: Verdict<Input, Output> | null = null;
+  const orders: (readonly RecordedOperation<Input, Output>[])[] = [];
+  let unknown: LinearizabilityVerdict<Input, Output> | null = null;
   for (const [partition, own] of partitionsOf(model, operations)) {
     const result = search(model, own, meter.newBudget());
     if (result.kind === 'found') {
@@ -68,9 +68,9 @@ export function checkLinearizability<State, Input, Output>(
 /** Throws what a person needs to see unless the history is linearizable. Returns the order. */
 export function mustBeLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,
-  operations: readonly Operation<Input, Output>[],
+  operations: readonly RecordedOperation<Input, Output>[],
   limit?: CheckLimit,
-): readonly Operation<Input, Output>[] {
+): readonly RecordedOperation<Input, Output>[] {
   const verdict = checkLinearizability(model, operations, limit);
   if (verdict.kind === 'linearizable') return verdict.order;
   assert(false, verdict.text);
@@ -88,7 +88,7 @@ class StepMeter {
       time === undefined ? Number.POSITIVE_INFINITY : time.clock.monotonicMs() + time.ms;
   }
 
-  newBudget(): Budget {
+  newBudget(): SearchBudget {
     let left = this.#limit.steps;
     return () => {
       if (left-- <= 0) return 'steps';
@@ -101,9 +101,9 @@ class StepMeter {
 
 function partitionsOf<State, Input, Output>(
   model: Model<State, Input, Output>,
-  operations: readonly Operation<Input, Output>[],
-): Map<string, Operation<Input, Output>[]> {
-  const partitions = new Map<string, Operation<Input, Output>[]>();
+  operations: readonly RecordedOperation<Input, Output>[],
+): Map<string, RecordedOperation<Input, Output>[]> {
+  const partitions = new Map<string, RecordedOperation<Input, Output>[]>();
   for (const operation of [...operations].sort((a, b) => a.invoked - b.invoked)) {
     const { input, outcome, invoked, returned } = operation;
     assert(invoked < returned, 'an operation returns after its invocation');
@@ -120,10 +120,10 @@ function partitionsOf<State, Input, Output>(
 function notLinearizable<State, Input, Output>(
   model: Model<State, Input, Output>,
   partition: string,
-  operations: readonly Operation<Input, Output>[],
-  longest: readonly Operation<Input, Output>[],
+  operations: readonly RecordedOperation<Input, Output>[],
+  longest: readonly RecordedOperation<Input, Output>[],
   steps: number,
-): Verdict<Input, Output> {
+): LinearizabilityVerdict<Input, Output> {
   const stuck = stuckAfter(operations, longest);
   const text = explainStuck(model, partition, operations, longest, stuck);
   return { kind: 'not-linearizable', partition, longest, stuck, text, steps };
@@ -134,7 +134,7 @@ function givenUp<Input, Output>(
   count: number,
   result: Extract<SearchResult<Input, Output>, { kind: 'given-up' }>,
   steps: number,
-): Verdict<Input, Output> {
+): LinearizabilityVerdict<Input, Output> {
   const { limit, longest } = result;
   const text =
     `unknown whether partition ${JSON.stringify(partition)} is linearizable: out of ${limit} ` +
@@ -148,8 +148,8 @@ function givenUp<Input, Output>(
  * partition keeps its order, and real time is kept between them.
  */
 function joined<Input, Output>(
-  orders: readonly (readonly Operation<Input, Output>[])[],
-): Operation<Input, Output>[] {
+  orders: readonly (readonly RecordedOperation<Input, Output>[])[],
+): RecordedOperation<Input, Output>[] {
   const placed = orders.flatMap((order) => {
     let moment = Number.NEGATIVE_INFINITY;
     return order.map((operation) => {

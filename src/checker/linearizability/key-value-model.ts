@@ -3,8 +3,8 @@
  * absent key; an append to one starts from the empty string. Partitioned by key, so a state is
  * the value of one key.
  */
-import type { Outcome } from './history.js';
-import { hashText, type Model, type Refused, refused } from './model.js';
+import type { OperationOutcome } from './history.js';
+import { hashText, type Model, type RefusedStep, refused } from './model.js';
 
 export type KeyValue = string | null;
 
@@ -21,8 +21,8 @@ export type KeyValueOutput = KeyValue | boolean;
 function step(
   state: KeyValue,
   input: KeyValueInput,
-  outcome: Outcome<KeyValueOutput>,
-): KeyValue | Refused {
+  outcome: OperationOutcome<KeyValueOutput>,
+): KeyValue | RefusedStep {
   switch (input.f) {
     case 'get':
       return outcome.kind === 'open' || outcome.output === state ? state : refused;
@@ -40,7 +40,7 @@ function step(
   }
 }
 
-function describe(input: KeyValueInput, outcome: Outcome<KeyValueOutput>): string {
+function describe(input: KeyValueInput, outcome: OperationOutcome<KeyValueOutput>): string {
   const answer = outcome.kind === 'open' ? '?' : shown(outcome.output);
   const { f, key } = input;
   switch (f) {

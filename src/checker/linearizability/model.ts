@@ -3,24 +3,28 @@
  * partition: by locality (Herlihy and Wing 1990) a history is linearizable exactly when the part of
  * each partition is.
  */
-import type { Outcome } from './history.js';
+import type { OperationOutcome } from './history.js';
 
 /** The result of `step` for an answer that the object could not have given. */
 export const refused: unique symbol = Symbol('refused');
-export type Refused = typeof refused;
+export type RefusedStep = typeof refused;
 
 export interface Model<State, Input, Output> {
   readonly initial: State;
   /** The state after the operation. One that was never answered fits every state. */
-  readonly step: (state: State, input: Input, outcome: Outcome<Output>) => State | Refused;
+  readonly step: (
+    state: State,
+    input: Input,
+    outcome: OperationOutcome<Output>,
+  ) => State | RefusedStep;
   readonly equal: (a: State, b: State) => boolean;
   /** 32 bits; equal states have equal hashes. */
   readonly hash: (state: State) => number;
   /** Operations with different answers touch different objects. */
   readonly partition: (input: Input) => string;
   /** It changes no state that it fits: a read, or a compare-and-set that did not find its value. */
-  readonly isObservation: (input: Input, outcome: Outcome<Output>) => boolean;
-  readonly describe: (input: Input, outcome: Outcome<Output>) => string;
+  readonly isObservation: (input: Input, outcome: OperationOutcome<Output>) => boolean;
+  readonly describe: (input: Input, outcome: OperationOutcome<Output>) => string;
   readonly describeState: (state: State) => string;
 }
 

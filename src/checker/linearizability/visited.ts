@@ -6,16 +6,16 @@
 import type { BitSet, BitSetCopy } from './bit-set.js';
 import type { Model } from './model.js';
 
-interface Place<State> {
+interface VisitedPlace<State> {
   readonly answered: BitSetCopy;
   readonly open: BitSetCopy;
   readonly state: State;
-  readonly next: Place<State> | undefined;
+  readonly next: VisitedPlace<State> | undefined;
 }
 
 export class Visited<State> {
   readonly #model: Pick<Model<State, never, never>, 'equal' | 'hash'>;
-  readonly #places = new Map<number, Place<State>>();
+  readonly #places = new Map<number, VisitedPlace<State>>();
 
   constructor(model: Pick<Model<State, never, never>, 'equal' | 'hash'>) {
     this.#model = model;

@@ -1,16 +1,16 @@
 /** Why a history is not linearizable, in words for the person who has to find the defect. */
-import { must } from '../../src/base/index.js';
-import type { Operation } from './history.js';
-import { type Model, type Refused, refused } from './model.js';
+import { must } from '../../base/index.js';
+import type { RecordedOperation } from './history.js';
+import { type Model, type RefusedStep, refused } from './model.js';
 
 /** How many of the placed operations are shown. */
 const shownMax = 12;
 
 /** The answered operations that real time allows after the placed ones. */
 export function stuckAfter<Input, Output>(
-  operations: readonly Operation<Input, Output>[],
-  placed: readonly Operation<Input, Output>[],
-): Operation<Input, Output>[] {
+  operations: readonly RecordedOperation<Input, Output>[],
+  placed: readonly RecordedOperation<Input, Output>[],
+): RecordedOperation<Input, Output>[] {
   const done = new Set(placed);
   const left = operations.filter(
     (operation) => operation.outcome.kind === 'answered' && !done.has(operation),
@@ -22,11 +22,11 @@ export function stuckAfter<Input, Output>(
 export function explainStuck<State, Input, Output>(
   model: Model<State, Input, Output>,
   partition: string,
-  operations: readonly Operation<Input, Output>[],
-  placed: readonly Operation<Input, Output>[],
-  stuck: readonly Operation<Input, Output>[],
+  operations: readonly RecordedOperation<Input, Output>[],
+  placed: readonly RecordedOperation<Input, Output>[],
+  stuck: readonly RecordedOperation<Input, Output>[],
 ): string {
-  const line = ({ process, input, outcome, invoked, returned }: Operation<Input, Output>) =>
+  const line = ({ process, input, outcome, invoked, returned }: RecordedOperation<Input, Output>) =>
     `  process ${process}: ${model.describe(input, outcome)}  [${invoked}, ${
       outcome.kind === 'open' ? 'never' : returned
     }]`;
@@ -45,10 +45,10 @@ export function explainStuck<State, Input, Output>(
 
 function stateAfter<State, Input, Output>(
   model: Model<State, Input, Output>,
-  order: readonly Operation<Input, Output>[],
+  order: readonly RecordedOperation<Input, Output>[],
 ): State {
   return order.reduce<State>((state, { input, outcome }) => {
-    const next: State | Refused = model.step(state, input, outcome);
+    const next: State | RefusedStep = model.step(state, input, outcome);
     return must(next === refused ? null : { next }, 'the model accepts the order').next;
   }, model.initial);
 }

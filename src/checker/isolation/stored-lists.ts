@@ -5,16 +5,16 @@
  * All clients use the lists of one generation, then those of the next: lists stay short, and their
  * keys fall into other shards.
  */
-import type { Step } from './transactions.js';
+import type { ListStep } from './transactions.js';
 
-export interface KeyRange {
+export interface PrefixRange {
   readonly gte: string;
   readonly lt: string;
 }
 
-export type Entries = ReadonlyMap<string, string>;
+export type FoundEntries = ReadonlyMap<string, string>;
 
-export type Write =
+export type ListWrite =
   | { readonly type: 'put'; readonly key: string; readonly value: string }
   | { readonly type: 'del'; readonly key: string };
 
@@ -30,7 +30,7 @@ export function listsOf(generation: number) {
   return { shared, owned, all: [...shared, ...owned], range: rangeOf(prefix) };
 }
 
-export function rangeOf(prefix: string): KeyRange {
+export function rangeOf(prefix: string): PrefixRange {
   return { gte: prefix, lt: `${prefix}~` };
 }
 
@@ -51,16 +51,16 @@ export function parseList(text: string): number[] {
 }
 
 /** The read of a list among entries; `isTorn` if both of its keys are there. */
-export function readOf(list: string, entries: Entries) {
+export function readOf(list: string, entries: FoundEntries) {
   const found = keysOf(list).flatMap((key) => entries.get(key) ?? []);
   const [longest = []] = found.map(parseList).sort((a, b) => b.length - a.length);
-  const step = { f: 'read', key: list, list: longest } satisfies Step;
+  const step = { f: 'read', key: list, list: longest } satisfies ListStep;
   return { step, isTorn: found.length > 1 };
 }
 
-export function writesOf(list: string, before: readonly number[], appended: number): Write[] {
+export function writesOf(list: string, before: readonly number[], appended: number): ListWrite[] {
   const value = [...before, appended].join(' ');
   if (!isMoving(list)) return [{ type: 'put', key: list, value }];
-  const put: Write = { type: 'put', key: `${list}.${(before.length + 1) % 2}`, value };
+  const put: ListWrite = { type: 'put', key: `${list}.${(before.length + 1) % 2}`, value };
   return before.length === 0 ? [put] : [{ type: 'del', key: `${list}.${before.length % 2}` }, put];
 }

@@ -1,0 +1,33 @@
+/**
+ * checker: judges histories: linearizability of registers, isolation of transactions, watches.
+ * Invariants: a verdict depends on the history alone; a search that reaches a limit is no pass.
+ */
+export { isAbort } from './isolation/abort.js';
+export { type Anomaly, anomaly } from './isolation/anomaly.js';
+export { type CheckedIsolation, findAnomalies, mustBeClean } from './isolation/check.js';
+export {
+  type FoundEntries,
+  isMoving,
+  keysOf,
+  type ListWrite,
+  listsOf,
+  type PrefixRange,
+  rangeOf,
+  readOf,
+  writesOf,
+} from './isolation/stored-lists.js';
+export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.js';
+export { findWatchAnomalies } from './isolation/watch-anomalies.js';
+export { checkLinearizability, mustBeLinearizable } from './linearizability/check.js';
+export {
+  type History,
+  mergedOperationsOf,
+  operationsOf,
+  type RecordedOperation,
+} from './linearizability/history.js';
+export { HistoryRecorder } from './linearizability/history-recorder.js';
+export {
+  type KeyValueInput,
+  type KeyValueOutput,
+  keyValueModel,
+} from './linearizability/key-value-model.js';
