@@ -24,6 +24,7 @@ export {
   type ValueEntry,
   type WriteConditions,
 } from './engine/index.js';
+export type { EventLevel, EventQuery, ThemisEvent } from './events/index.js';
 export type { BackupOptions, BackupProgress, BackupReport } from './recovery/index.js';
 export type {
   CompensationContext,

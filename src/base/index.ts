@@ -24,6 +24,7 @@ export {
   type StatusName,
   ThemisError,
 } from './errors.js';
+export { escapedCharacter, escapedLine, steeringCharacters } from './escaped-line.js';
 export { decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
 export { inLanes } from './in-lanes.js';

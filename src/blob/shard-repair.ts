@@ -8,8 +8,10 @@
  * A survey compares the catalog with the indexes of the places and reads no fragment. Repair keeps
  * no durable state: after a restart or a change of leader, the first survey finds what is left.
  */
+
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import type { EventRecorder } from '../events/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { BlobEntry } from '../state/index.js';
@@ -17,6 +19,7 @@ import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
 import type { CatalogValue, FragmentPlaces } from './fragment-places.js';
 import { decodeManifest, type Manifest } from './manifest.js';
+import { RepairEvents } from './repair-events.js';
 import type { RepairMetrics } from './repair-metrics.js';
 import { RepairPace, stoppedError } from './repair-pace.js';
 import type { BlobListing, RepairBlobs } from './repair-ports.js';
@@ -37,6 +40,7 @@ export interface ShardRepairDeps {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly metrics: RepairMetrics;
+  readonly events?: EventRecorder;
   /** True while the foreground has work that repair should not compete with. */
   readonly isBusy: () => boolean;
   readonly listener: RepairListener;
@@ -66,6 +70,7 @@ export class ShardRepair {
   readonly #deps: ShardRepairDeps;
   readonly #queue = new RepairQueue();
   readonly #tally: RepairTally;
+  readonly #events: RepairEvents;
   readonly #lookup: CatalogLookup;
   readonly #running = new Map<number, Promise<void>>();
   /** Values that were reported again during their repair, which may have missed the cause. */
@@ -84,6 +89,7 @@ export class ShardRepair {
     this.#deps = deps;
     this.#tally = new RepairTally(deps.clock, deps.metrics);
     this.pace = new RepairPace(deps);
+    this.#events = new RepairEvents(deps.events, deps.shardId);
     this.#lookup = new CatalogLookup(deps.catalog);
   }
 
@@ -267,6 +273,7 @@ export class ShardRepair {
     this.#counts = counts;
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
     if (isWhole) this.#tally.allIsWhole();
+    if (isWhole) this.#events.whole();
     ended?.(isWhole);
     return counts;
   }
@@ -299,6 +306,7 @@ export class ShardRepair {
   #record({ blob, parity }: Manifest, spare: number): boolean {
     if (spare < parity) this.#incomplete.set(blob, spare);
     else this.#incomplete.delete(blob);
+    if (spare < parity) this.#events.incomplete();
     return spare < parity;
   }
 
@@ -364,7 +372,9 @@ export class ShardRepair {
     };
     const stripes = plans.map(({ stripe }) => stripe);
     await repairStripes({ places, pace: () => this.pace.admit(), rebuilt }, value, stripes);
-    if (isIncomplete) this.#tally.succeeded(this.#now - beganMs);
+    if (!isIncomplete) return;
+    this.#tally.succeeded(this.#now - beganMs);
+    this.#events.repaired();
   }
 
   /** `changes`: the count of changes of places when the attempt began. */
@@ -372,6 +382,7 @@ export class ShardRepair {
     const isIncomplete = this.#incomplete.has(blob);
     if (isIncomplete) this.#tally.failed(error);
     else this.note(error);
+    if (isIncomplete && this.#isRunning) this.#events.failed(error);
     this.#deps.listener.failed?.(error);
     // No busy loop: each immediate retry needs another change.
     if (!this.#isRunning || changes !== this.#placeChanges) {

@@ -1,18 +1,19 @@
 /** The store of a cluster whose nodes are all behind connections. */
-import { isThemisError } from '../base/index.js';
+
 import { limits } from '../config/index.js';
+import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
 import { defineSagaMetrics } from '../saga/index.js';
-import type { RemoteNode, RemoteShard } from '../session/index.js';
-import type { Health, StoreStatus } from '../shard/index.js';
+import { askEvents, askReport, type RemoteShard } from '../session/index.js';
+import type { Health, NodeAnswer, StoreStatus } from '../shard/index.js';
 import type { StoreCursor } from '../state/index.js';
 import { arenaText } from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { CallTimeout } from './call-timeout.js';
-import { healthOf, type NodeAnswer, statusOf } from './cluster-report.js';
+import { healthOf, statusOf } from './cluster-report.js';
 import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
 import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
@@ -148,6 +149,11 @@ export class ClientStore extends RoutedStore {
     return healthOf(await this.#reports());
   }
 
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    await this.#deps.view.update();
+    return (await askEvents(this.#nodes.all(), query)).events;
+  }
+
   metrics(): Promise<string> {
     this.#nodes.countConnections();
     return arenaText(this.#deps.arena);
@@ -171,18 +177,8 @@ export class ClientStore extends RoutedStore {
 
   /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
   async #reports(): Promise<NodeAnswer[]> {
-    const asked = new Map(this.#nodes.all().map((node) => [node, answerOf(node)]));
+    const asked = new Map(this.#nodes.all().map((node) => [node, askReport(node)]));
     await this.#deps.view.update();
-    return Promise.all(this.#nodes.all().map((node) => asked.get(node) ?? answerOf(node)));
-  }
-}
-
-/** An unreachable node is reported with its error. */
-async function answerOf(node: RemoteNode): Promise<NodeAnswer> {
-  try {
-    return { node: node.number, report: await node.report() };
-  } catch (error) {
-    if (!isThemisError(error)) throw error;
-    return { node: node.number, report: null, why: error.message };
+    return Promise.all(this.#nodes.all().map((node) => asked.get(node) ?? askReport(node)));
   }
 }

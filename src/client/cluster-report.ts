@@ -4,14 +4,10 @@ import {
   caveatsOf,
   type GroupStatus,
   type Health,
-  type NodeReport,
+  type NodeAnswer,
   type OldestSnapshot,
   type StoreStatus,
 } from '../shard/index.js';
-
-export type NodeAnswer =
-  | { readonly node: number; readonly report: NodeReport }
-  | { readonly node: number; readonly report: null; readonly why: string };
 
 export function healthOf(answers: readonly NodeAnswer[]): Health {
   const findings = answers.flatMap((answer) => {

@@ -11,5 +11,7 @@
  * nodes refuse outdated calls. Nothing is sent on a session before its node has named the client's
  * cluster. May import: everything below it (base to rpc).
  */
+
+export { ClusterObserver } from './cluster-observer.js';
 export { connect, connectWithin } from './connect.js';
 export type { ConnectOptions } from './connect-options.js';

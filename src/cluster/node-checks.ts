@@ -18,15 +18,23 @@ export interface CheckedNode {
   readonly security: readonly string[];
 }
 
+/** The nodes that are expected to answer gossip, and do not. */
+export function awayNodes({
+  self,
+  nodes,
+  reachable,
+}: Pick<CheckedNode, 'self' | 'nodes' | 'reachable'>): NodeRecord[] {
+  return nodes.filter(({ node, state }) => {
+    return (state === 'ACTIVE' || state === 'DRAINING') && node !== self && !reachable.has(node);
+  });
+}
+
 export function nodeChecks(node: CheckedNode): NodeCheck[] {
-  const { phase, waitsFor, self, nodes, groups, reachable, findings, security } = node;
+  const { phase, waitsFor, groups, findings, security } = node;
   const used = groups.filter(({ role }) => role !== 'none');
   const leaderless = used.filter(({ leader }) => leader === null).map(({ group }) => group);
   const learning = used.filter(({ role }) => role === 'learner').map(({ group }) => group);
-  const away = nodes.filter((record) => {
-    const isExpected = record.state === 'ACTIVE' || record.state === 'DRAINING';
-    return isExpected && record.node !== self && !reachable.has(record.node);
-  });
+  const away = awayNodes(node);
   return [
     check('serving', phase === 'ready' ? '' : phase === 'starting' ? waitsFor : `it is ${phase}`),
     check('leaders', sentence('no leader of shard', leaderless)),

@@ -1,5 +1,6 @@
 /** The dependencies of a node: its links to other nodes, its machine and its clocks. */
 
+import type { EventLog } from '../events/index.js';
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
 import type { MetadataCalls, MetadataHandlers, NodePlaces } from '../metadata/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../node/index.js';
@@ -56,6 +57,9 @@ export interface NodeEnvironment {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
+  readonly events: EventLog;
+  /** Whether the node keeps its events in its folder, too. */
+  readonly storesEvents?: boolean;
   /** See limits.nodeLostMs. */
   readonly nodeLostMs: number;
   /** Absent for a node that is a process of its own. */

@@ -67,6 +67,7 @@ const optionNames: readonly (keyof NodeOptions)[] = [
   'shards',
   'engine',
   'callFailed',
+  'onEvent',
 ];
 const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'syncMode',
@@ -82,14 +83,15 @@ const engineNames: readonly (keyof NodeStoreOptions)[] = [
 /** Checks the types at runtime, for JavaScript callers. */
 function checkShape(options: NodeOptions): void {
   checkNames('options', options, optionNames);
-  const { certificates, engine = {}, callFailed, zone } = options;
+  const { certificates, engine = {}, zone } = options;
   checkNames('engine', engine, engineNames);
   validateOptions('node', engine);
   if (certificates !== null && (typeof certificates !== 'string' || certificates === '')) {
     throw invalid('certificates is missing: give their folder, or null for plaintext on loopback.');
   }
-  if (callFailed !== undefined && typeof callFailed !== 'function') {
-    throw invalid('callFailed must be a function.');
+  for (const name of ['callFailed', 'onEvent'] as const) {
+    if (options[name] === undefined || typeof options[name] === 'function') continue;
+    throw invalid(`${name} must be a function.`);
   }
   if (zone !== undefined && typeof zone !== 'string') throw invalid('zone must be a string.');
 }

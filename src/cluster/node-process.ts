@@ -1,6 +1,8 @@
 /** A running node and its phases, from listening to stopped. */
+
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import type { EventFile } from '../events/index.js';
 import { type FramePort, type Network, packageVersion, type TimerHandle } from '../io/index.js';
 import type {
   FoundingPlan,
@@ -44,12 +46,12 @@ import type {
   NodeStatus,
   RunningNode,
 } from './node.js';
-import { nodeChecks } from './node-checks.js';
 import { nodeFailure } from './node-failure.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from './node-links.js';
+import { NodeObserver } from './node-observer.js';
 import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
-import { replicaStatuses, reportOf } from './replica-statuses.js';
+import { replicaStatuses } from './replica-statuses.js';
 import { TopologyWatch } from './topology-watch.js';
 
 export interface NodeProcessDeps {
@@ -58,6 +60,7 @@ export interface NodeProcessDeps {
   readonly folder: NodeFolder;
   readonly membership: NodeMembership | null;
   readonly environment: NodeEnvironment;
+  readonly eventFile: EventFile | null;
 }
 
 export class NodeProcess implements RunningNode {
@@ -68,6 +71,7 @@ export class NodeProcess implements RunningNode {
   readonly #duties: LeaderDuties;
   readonly #slots: NodeSlots;
   readonly #watch: TopologyWatch;
+  readonly #observer: NodeObserver;
   readonly #ready = new Deferred<void>();
   readonly #stopped = new Deferred<NodeFailure | null>();
   readonly #calls: ServedNode;
@@ -112,10 +116,8 @@ export class NodeProcess implements RunningNode {
       serviceOf: (group) => this.#engine?.serviceOf(group),
       engine: () => this.#opened(),
       coordinator: () => this.#routed().coordinator,
-      report: () => {
-        const waitsFor = this.#phase === 'starting' ? this.#waitsFor : null;
-        return reportOf(this.status(), this.#engine, waitsFor);
-      },
+      report: () => this.#observer.report(),
+      events: environment.events,
       openPeer: (node) => this.#peers.open(node),
     });
     this.#gossip = new Gossip({
@@ -141,6 +143,15 @@ export class NodeProcess implements RunningNode {
     this.#slots = new NodeSlots({ record, engine, store, failed });
     const [directory, gossip] = [this.#directory, this.#gossip];
     this.#duties = new LeaderDuties({ directory, gossip, engine, introductions, failed });
+    const state = () => {
+      return {
+        address: this.#address,
+        phase: this.#phase,
+        waitsFor: this.#waitsFor,
+        engine: this.#engine,
+      };
+    };
+    this.#observer = new NodeObserver({ environment, record, gossip, slots: this.#slots, state });
   }
 
   get address(): string {
@@ -173,31 +184,11 @@ export class NodeProcess implements RunningNode {
   }
 
   checks(): readonly NodeCheck[] {
-    const introduced = [...this.#gossip.answers.values()];
-    return nodeChecks({
-      phase: this.#phase,
-      waitsFor: this.#waitsFor,
-      self: this.#record.current?.self.node ?? null,
-      nodes: this.#record.current?.nodes ?? [],
-      groups: this.#groups(),
-      reachable: new Set(introduced.flatMap(({ membership }) => membership?.self.node ?? [])),
-      findings: [...(this.#engine?.findings() ?? []), ...this.#slots.findings()],
-      security: this.#deps.environment.links.findings(),
-    });
+    return this.#observer.checks();
   }
 
   status(): NodeStatus {
-    const { current } = this.#record;
-    return {
-      clusterId: current?.clusterId ?? null,
-      node: current?.self.node ?? null,
-      incarnation: current?.self.incarnation ?? null,
-      address: this.#address,
-      phase: this.#phase,
-      nodes: current?.nodes ?? [],
-      shards: current?.shards ?? [],
-      groups: this.#groups(),
-    };
+    return this.#observer.status();
   }
 
   async metrics(): Promise<string> {
@@ -259,6 +250,7 @@ export class NodeProcess implements RunningNode {
       this.#poll();
       // Resumes membership changes that a leadership transfer postponed.
       this.#reconcileMembers();
+      this.#observer.poll();
       // Leaders in one process share its event loop, so balancing them gains nothing.
       if (environment.owner === undefined) this.#duties.spreadLeaders();
     });
@@ -276,6 +268,7 @@ export class NodeProcess implements RunningNode {
       options: engine,
       membership,
       network,
+      events: this.#deps.environment.events,
       others: () => this.#peers.all(),
       wanted: (group) => wantedMembers(this.#record.membership, group),
       peerOf: (shard) => this.#routed().peerOf(shard),
@@ -400,6 +393,7 @@ export class NodeProcess implements RunningNode {
   /** Called when the membership record has changed. */
   #learned(): void {
     const { current } = this.#record;
+    this.#observer.directoryChanged();
     if (this.#engine !== null && current !== null && isReplaced(current)) {
       this.#fail(replaced(current));
       return;
@@ -415,6 +409,7 @@ export class NodeProcess implements RunningNode {
   }
 
   #changed(group: number): void {
+    this.#observer.groupsChanged();
     if (group === 0) this.#poll();
     this.#settle();
   }
@@ -465,6 +460,7 @@ export class NodeProcess implements RunningNode {
   async #close(why: NodeFailure | null): Promise<void> {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
+    this.#observer.close(why);
     this.#pollTimer?.cancel();
     if (why === null) await environment.links.finishCalls(limits.rpcFinishMs);
     else void environment.links.finishCalls(0);
@@ -477,6 +473,7 @@ export class NodeProcess implements RunningNode {
     this.#store?.close().catch(() => undefined);
     const ended = await Promise.allSettled([this.#stopEngine(), environment.links.close()]);
     await this.#record.settled();
+    await this.#deps.eventFile?.close();
     await folder.close();
     const failure = ended.find((result) => result.status === 'rejected');
     this.#stopped.resolve(why ?? (failure ? nodeFailure(failure.reason) : null));

@@ -1,5 +1,7 @@
 /** The process of a node as its owner sees it: the command line, an embedder, tests. */
+
 import type { ThemisOptions } from '../config/index.js';
+import type { ThemisEvent } from '../events/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type { NodeRecord, ShardRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
@@ -44,6 +46,8 @@ export interface NodeOptions {
   readonly engine?: NodeStoreOptions | undefined;
   /** Called for calls that failed because of this node, or were denied; at most ten a second. */
   readonly callFailed?: ((failure: CallFailure) => void) | undefined;
+  /** Called for each event of this node: elections, joins, certificates, clears, repairs. */
+  readonly onEvent?: ((event: ThemisEvent) => void) | undefined;
 }
 
 export type NodePhase = 'starting' | 'ready' | 'draining' | 'stopped';

@@ -7,8 +7,10 @@
  *   engine     participates in the groups, and reconciles their members
  *   gossip     spreads the newest starts and the directory, which the metadata leader updates
  */
+
 import { resolve } from 'node:path';
 import { hostPortOf, isWildcard, ThemisError } from '../base/index.js';
+import { EventFile } from '../events/index.js';
 import { NodeFolder } from '../node/index.js';
 import type { NodeOptions, RunningNode } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
@@ -34,12 +36,16 @@ export async function startNodeOn(
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
+    const { events: log, machine, timers, storesEvents = false } = environment;
+    const deps = { log, files: machine.files, timers };
+    const eventFile = storesEvents ? await EventFile.open(directory, deps) : null;
     const node = new NodeProcess({
       options,
       zone: options.zone ?? known?.zone ?? 'default',
       folder,
       membership,
       environment,
+      eventFile,
     });
     await node.begin(listen, advertised);
     return node;

@@ -1,8 +1,10 @@
 /** The public database class: the methods that Themis adds to abstract-level's. */
+
 import { Readable } from 'node:stream';
 import type { AbstractLevel, AbstractSublevel, AbstractSublevelOptions } from 'abstract-level';
 import type { RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
+import { checkEventQuery, type EventQuery, type ThemisEvent } from '../events/index.js';
 import {
   type Clock,
   folderBytes,
@@ -111,6 +113,11 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   /** A verdict, findings in sentences, and the status of devices and shards. */
   health(options?: SignalOptions): Promise<Health> {
     return this.#call(options, surveyedHealth);
+  }
+
+  /** Recent events, oldest first: elections, joins, clears, repairs. */
+  events(options?: EventQuery & SignalOptions): Promise<ThemisEvent[]> {
+    return this.#call(options, (store) => store.events(checkEventQuery(options ?? {})));
   }
 
   /** Kernel, durability, positions, queues and the report of the last recovery. */

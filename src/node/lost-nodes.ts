@@ -1,12 +1,14 @@
 /** Unusable node folders: finds the reason, and moves their files aside. */
+
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { eventFileName } from '../events/index.js';
 import { isIgnoredName, readDamaged, systemFailure } from '../io/index.js';
 import { lostName, nodeFileName } from '../store/index.js';
 import { readSuperblock, superblockPath } from '../wal/index.js';
 import type { ClusterPorts } from './sealed-file.js';
 
-const staying: ReadonlySet<string> = new Set([lostName, 'lock', nodeFileName]);
+const staying: ReadonlySet<string> = new Set([lostName, 'lock', nodeFileName, eventFileName]);
 
 /** A node that does not participate with its previous data. */
 export interface MissingNode {

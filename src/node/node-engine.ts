@@ -2,6 +2,7 @@
  * The engine of a node: its folder, its groups and their members. It reaches other nodes through
  * the network only.
  */
+
 import type { ThemisError } from '../base/index.js';
 import type { ShardHealthReport } from '../blob/index.js';
 import { limits, type ThemisOptions } from '../config/index.js';
@@ -12,6 +13,7 @@ import {
   type MemberName,
   type Membership,
 } from '../consensus/index.js';
+import type { EventLog } from '../events/index.js';
 import { type Network, systemFailure } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import {
@@ -60,6 +62,8 @@ export interface NodeEngineDeps {
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
+  /** Absent: nobody reads the events of this engine. */
+  readonly events?: EventLog;
   /** Default: consensusTiming. */
   readonly timing?: ConsensusTiming;
   /** Absent: the node has its own. */
@@ -118,7 +122,7 @@ export class NodeEngine {
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
-        backend: withoutLock(machine.member()),
+        backend: { ...withoutLock(machine.member()), events: options.events ?? machine.own.events },
         options: machine.options,
         self: { node: self.node, incarnation: self.incarnation },
         directory,

@@ -64,7 +64,7 @@ export interface RoutedStoreDeps extends RouteDeps {
 }
 
 /** The stores built on this one get the remaining methods from their nodes. */
-type Routed = Omit<PublicStore, 'status' | 'health' | 'metrics' | 'takeSnapshot'>;
+type Routed = Omit<PublicStore, 'status' | 'health' | 'events' | 'metrics' | 'takeSnapshot'>;
 
 export class RoutedStore implements Routed {
   readonly #deps: RoutedStoreDeps;

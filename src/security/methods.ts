@@ -61,6 +61,8 @@ const sessionRights: Readonly<Record<string, Right>> = {
   confirm: ['read'],
   close: 'peer',
   report: 'peer',
+  // Those of clears show keys.
+  events: ['read'],
   openRelay: 'peer',
   sendRelayed: 'peer',
   nextRelayed: 'peer',

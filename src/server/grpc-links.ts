@@ -2,6 +2,7 @@
 
 import { hostPortOf, must } from '../base/index.js';
 import type { NodeHandlers, NodeLinks } from '../cluster/index.js';
+import type { EventRecorder } from '../events/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type {
   BackgroundFiles,
@@ -44,6 +45,7 @@ export interface GrpcLinksOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly files: BackgroundFiles;
+  readonly events?: EventRecorder;
   /** Default: sockets of this machine. */
   readonly dial?: Dial;
   readonly serve?: ServeBytes;
@@ -92,6 +94,7 @@ export class GrpcLinks implements NodeLinks {
     );
     const { timers, clock, files, auditPath } = options;
     this.#audit = new AuditLog({ path: auditPath, files, clock });
+    if (certificates !== null && options.events) recordCertificates(certificates, options.events);
     const places = (): NodePlaces => must(this.#places, 'a node that is called has a network');
     this.#network = new GrpcNetwork({ client, timers, places });
   }
@@ -175,4 +178,23 @@ export class GrpcLinks implements NodeLinks {
     this.#certificates?.close();
     await this.#audit.flush();
   }
+}
+
+/** Records each change of the folder that the node adopts. */
+function recordCertificates(certificates: CertificateFolder, events: EventRecorder): void {
+  let inUse = certificates.material;
+  certificates.onChange(() => {
+    const before = inUse;
+    inUse = certificates.material;
+    const { path, chain, expiresMs } = inUse;
+    const serial = chain[0]?.serialNumber ?? '';
+    if (serial === before.chain[0]?.serialNumber) {
+      const message = `The CAs, identities or revocations beside ${path} have changed.`;
+      events.record('info', 'trust changed', message, { path });
+      return;
+    }
+    const expires = new Date(expiresMs).toISOString();
+    const message = `The certificate ${path} was replaced; ${serial} is valid until ${expires}.`;
+    events.record('info', 'certificate replaced', message, { path, serial, expires });
+  });
 }

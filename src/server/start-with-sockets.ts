@@ -1,4 +1,5 @@
 /** Starts a node on real files, sockets and clocks. */
+
 import { join, resolve } from 'node:path';
 import { hostPortOf } from '../base/index.js';
 import {
@@ -9,6 +10,7 @@ import {
 } from '../cluster/index.js';
 import { limits } from '../config/index.js';
 import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../discovery/index.js';
+import { EventLog } from '../events/index.js';
 import {
   holdProcess,
   nodeClock,
@@ -36,11 +38,21 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   if (host !== undefined) {
     await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
   }
-  const links = await GrpcLinks.open({ auditPath, certificates, callFailed, clock, timers, files });
+  const events = new EventLog(clock);
+  if (options.onEvent !== undefined) events.subscribe(options.onEvent);
+  const links = await GrpcLinks.open({
+    auditPath,
+    certificates,
+    callFailed,
+    clock,
+    timers,
+    files,
+    events,
+  });
   const { nodeLostMs } = limits;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const node = await startNodeOn(options, environment);
+    const node = await startNodeOn(options, { ...environment, events, storesEvents: true });
     if (etcd === null) return node;
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     return new AnnouncedNode(node, options.zone, etcd, deps);

@@ -138,6 +138,9 @@ export const methods = {
   wakeChanges: 141,
   history: 142,
   origin: 143,
+
+  /** Recent events of a node. */
+  events: 190,
 } as const;
 
 /** The shards of a `commit` come first, so that a relay can check them. */

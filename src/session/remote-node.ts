@@ -2,8 +2,10 @@
  * A remote node. The connection is made on demand, and closed when idle: an open one would keep the
  * process alive.
  */
+
 import type { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { Caller } from '../frames/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
 import type { NodeReport } from '../shard/index.js';
@@ -59,6 +61,13 @@ export class RemoteNode {
     const caller = this.caller();
     caller.begin(methods.report);
     return caller.read((answer) => answer?.json() as NodeReport);
+  }
+
+  /** Throws THEMIS_CALL_UNKNOWN for a node of version 0.1. */
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    const caller = this.caller();
+    caller.begin(methods.events).rest(Buffer.from(JSON.stringify(query)));
+    return caller.read((answer) => answer?.json() as ThemisEvent[]);
   }
 
   async takeSnapshot(): Promise<void> {

@@ -1,6 +1,8 @@
 /** A whole store behind a connection: `Themis` uses it like one of its own. */
+
 import { ThemisError } from '../base/index.js';
 import type { ByteRange, RepairJob } from '../blob/index.js';
+import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { Caller } from '../frames/index.js';
 import { holdProcess, nodeClock, nodeTimers } from '../io/index.js';
 import { silentSagaMeter } from '../saga/index.js';
@@ -219,6 +221,10 @@ export class RemoteStore implements PublicStore {
     const health = await ask(this.#caller, 'health', {});
     // Earlier releases send none.
     return { ...health, caveats: health.caveats ?? [] };
+  }
+
+  events(query: EventQuery): Promise<ThemisEvent[]> {
+    return ask(this.#caller, 'events', query);
   }
 
   metrics(): Promise<string> {

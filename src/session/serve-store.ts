@@ -1,6 +1,8 @@
 /** Answers the calls of another process with the store that this one has open. */
+
 import { ThemisError, Waiters } from '../base/index.js';
 import type { RepairJob } from '../blob/index.js';
+import { checkEventQuery } from '../events/index.js';
 import { Answerer, type Handlers, jsonBody, type Resource } from '../frames/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
@@ -87,6 +89,7 @@ const questions: {
   rest: (_, { ms }, port) => restCaller(port, ms),
   status: async (store) => store.status(),
   health: async (store) => store.health(),
+  events: (store, query) => store.events(checkEventQuery(query)),
   metrics: (store) => store.metrics(),
   takeSnapshot: async (store) => {
     await store.takeSnapshot();

@@ -1,6 +1,8 @@
 /** Answers the calls of routers to the shards of this node. */
+
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { checkEventQuery, type EventLog, selectEvents } from '../events/index.js';
 import { Answerer, type Handlers, jsonBody } from '../frames/index.js';
 import { type FramePort, memoryFramePorts, packageVersion, type Timers } from '../io/index.js';
 import type {
@@ -40,6 +42,7 @@ export interface ServedNodeDeps {
   /** Throws like `engine`. */
   readonly coordinator: () => NodeCoordinator;
   readonly report: () => NodeReport;
+  readonly events?: EventLog;
   /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for a non-member. */
   readonly openPeer: (node: number) => FramePort;
 }
@@ -151,6 +154,10 @@ export class ServedNode {
       ...commitHandlers((group) => servedAt(group).service.commits),
       ...shardHandlers((group) => servedAt(group).service),
       [methods.report]: async () => jsonBody(this.#deps.report()),
+      [methods.events]: async (body) => {
+        const query = checkEventQuery({ ...(body.json() as object) });
+        return jsonBody(selectEvents(this.#deps.events?.all ?? [], query));
+      },
       [methods.takeSnapshot]: async () => {
         try {
           await this.#deps.engine().takeSnapshot();

@@ -1,5 +1,6 @@
 /** Calls about a whole store that are rare: their arguments and answers are JSON. */
 
+import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { DeviceStatus, Health, StoreStatus } from '../shard/index.js';
 import type { TransactionOutcome, TransactionStatus } from '../transaction/index.js';
 
@@ -29,6 +30,7 @@ export interface StoreQuestions {
   rest: Question<{ readonly ms: number }, null>;
   status: Question<Nothing, StoreStatus>;
   health: Question<Nothing, Health>;
+  events: Question<EventQuery, ThemisEvent[]>;
   metrics: Question<Nothing, string>;
   takeSnapshot: Question<Nothing, null>;
   blobs: Question<Nothing, BlobsAnswer>;

@@ -38,9 +38,10 @@ export type {
   SealedRoom,
   ServedFragments,
 } from './fragment-node.js';
+export { groupName } from './health/words.js';
 export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
-export type { NodeReport } from './node-report.js';
+export type { NodeAnswer, NodeReport } from './node-report.js';
 export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
 export type { OpenStore, PublicStore, StoreUse } from './public-store.js';

@@ -16,3 +16,7 @@ export interface NodeReport {
   /** The oldest lease of the node's callers. Earlier releases leave it out. */
   readonly oldestSnapshot?: OldestSnapshot | null;
 }
+
+export type NodeAnswer =
+  | { readonly node: number; readonly report: NodeReport }
+  | { readonly node: number; readonly report: null; readonly why: string };

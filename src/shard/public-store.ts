@@ -1,6 +1,8 @@
 /** The store behind `Themis`: one log, a cluster, or a connection to another process. */
+
 import type { ByteRange } from '../blob/index.js';
 import type { ValidatedOptions } from '../config/index.js';
+import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { SagaMeter } from '../saga/index.js';
 import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
@@ -62,6 +64,8 @@ export interface PublicStore {
   readonly sagaMeter: SagaMeter;
   status(): StoreStatus | Promise<StoreStatus>;
   health(): Health | Promise<Health>;
+  /** Recent events, oldest first. Takes a checked query. */
+  events(query: EventQuery): Promise<ThemisEvent[]>;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
   /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */

@@ -307,6 +307,7 @@ export class BlobLayer implements BlobSource, BlobSink {
       clock: backend.clock,
       timers: backend.timers,
       random: backend.random.stream('repair'),
+      events: backend.events,
       directory,
       clusterId: identity.clusterId,
       metrics,

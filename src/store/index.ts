@@ -37,6 +37,7 @@ export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';
 export { blobFindings } from './blob-findings.js';
 export { Checkpoint, type CheckpointResult } from './checkpoint.js';
+export { recordedClear } from './clear-event.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
 export { absolute, databaseOptions } from './database-options.js';

@@ -29,7 +29,7 @@ export interface StoreDeps {
   readonly space: StoreSpace;
   readonly observation: Pick<Observation, 'status' | 'metricsText'>;
   readonly metrics: EngineMetrics;
-  readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock'>;
+  readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock' | 'events'>;
   /** Resolves when this replica has confirmed its leadership. */
   readonly confirm: () => Promise<unknown>;
   readonly readChanges: ReadChanges;

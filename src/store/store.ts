@@ -5,9 +5,11 @@
  * Invariants: a read without a version sees every acknowledged write; a cursor sees exactly the
  * writes committed when it was created; the ring is freed only up to the applied position.
  */
+
 import { inLanes, must, type ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
+import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
 import {
   type BlobSource,
   type ChangeFeed,
@@ -36,6 +38,7 @@ import {
 } from '../transaction/index.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
+import { recordedClear } from './clear-event.js';
 import type { Committer } from './committer.js';
 import { StoreChanges } from './store-changes.js';
 import type { StoreDeps } from './store-deps.js';
@@ -177,10 +180,11 @@ export class Store {
   clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     this.#count.clear.inc();
     return this.#deps.writer.clear(range, limit, (marked) => {
-      const cleared = this.#clear(range, limit, version);
+      const clear = () => this.#clear(range, limit, version);
+      const cleared = recordedClear(this.#deps.backend, { shard: null, what: range }, clear);
       // The committer has queued the mark, and keeps later writes after it.
       marked();
-      return cleared;
+      return cleared.then(() => undefined);
     });
   }
 
@@ -334,6 +338,10 @@ export class Store {
     return this.#deps.observation.metricsText();
   }
 
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    return selectEvents(this.#deps.backend.events.all, query);
+  }
+
   health(): Health {
     return healthOf(this.#deps, this.#failure);
   }
@@ -358,10 +366,10 @@ export class Store {
     }
   }
 
-  async #clear(range: KeyRange, limit: number, version?: number): Promise<void> {
+  async #clear(range: KeyRange, limit: number, version?: number): Promise<number> {
     const markedAt = await this.mark();
     const cursor = this.#versions.cursor(range, version ?? this.committedIndex);
-    await clearEntries(this.#deps, cursor, markedAt, limit);
+    return clearEntries(this.#deps, cursor, markedAt, limit);
   }
 
   /** Counts an error in the metrics and returns it. */

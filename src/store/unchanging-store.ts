@@ -47,6 +47,7 @@ export function unchangingStore(
     sagaMeter: store.sagaMeter,
     metrics: () => store.metrics(),
     health: () => store.health(),
+    events: (query) => store.events(query),
     status: async () => ({ ...(await store.status()), location }),
     close,
   };

@@ -6,6 +6,7 @@ import { isThemisError, must } from '../../src/base/index.js';
 import type { NodeOptions, RunningNode } from '../../src/cluster/index.js';
 import type { NodeOwner } from '../../src/cluster/node-links.js';
 import { startNodeOn } from '../../src/cluster/start-node-on.js';
+import { EventLog } from '../../src/events/index.js';
 import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../src/io/index.js';
 import type { ClusterChange } from '../../src/metadata/index.js';
 import { nodeMachine } from '../../src/node/index.js';
@@ -59,6 +60,7 @@ export class NodeWorld {
         timers: nodeTimers(),
         random: systemRandom(),
         nodeLostMs: this.nodeLostMs,
+        events: new EventLog(clock),
         ...(this.owner && { owner: this.owner }),
       },
     );

@@ -21,6 +21,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'resilience', what: 'deadline, retry budget, breaker, limit of load' },
     { folder: 'security', what: 'certificates, identities of peers, who may do what' },
     { folder: 'checker', what: 'checkers of histories: linearizability, isolation, watches' },
+    { folder: 'events', what: 'rare things that happened, for logs and operators' },
     { folder: 'pool', what: 'threads, and the typed protocol with their workers' },
   ],
   [

@@ -1,5 +1,7 @@
 /** The store of a cluster whose nodes are all in this process. */
+
 import type { ValidatedOptions } from '../../config/index.js';
+import { type EventQuery, selectEvents, type ThemisEvent } from '../../events/index.js';
 import type { SlotMap } from '../../metadata/index.js';
 import type { ShardReplica } from '../../node/index.js';
 import { RoutedStore } from '../../router/index.js';
@@ -17,7 +19,7 @@ import type { Cluster } from './cluster.js';
 
 export interface ClusterStoreDeps {
   readonly options: ValidatedOptions;
-  readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel'>;
+  readonly backend: Pick<Backend, 'clock' | 'timers' | 'hold' | 'kernel' | 'events'>;
   readonly cluster: Cluster;
   /** Hexadecimal. */
   readonly clusterId: string;
@@ -88,6 +90,10 @@ export class ClusterStore extends RoutedStore {
       recovery,
       groups: cluster.groups(),
     };
+  }
+
+  async events(query: EventQuery): Promise<ThemisEvent[]> {
+    return selectEvents(this.#deps.backend.events.all, query);
   }
 
   metrics(): Promise<string> {

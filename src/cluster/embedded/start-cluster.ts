@@ -6,8 +6,10 @@
  *   2  recover  only if they cannot elect a leader of every group; then step 1 again
  *   3  admit    they announce their starts and participate; lost nodes join as new incarnations
  */
+
 import { messageOf, Waiters } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
+import { EventLog } from '../../events/index.js';
 import { type Network, RunDeadline } from '../../io/index.js';
 import type { NodeMembership } from '../../metadata/index.js';
 import {
@@ -162,10 +164,12 @@ export class ClusterStart {
     const { clock, timers, random } = backend;
     // There is no spare node to move a lost node's replicas to.
     const nodeLostMs = Number.POSITIVE_INFINITY;
+    const events = new EventLog(clock);
+    events.subscribe((event) => backend.events.add(event));
     const node = new LocalNode(number, {
       location: options.location,
       nodes: this.#manifest.nodes,
-      environment: { links: links.add(), machine, clock, timers, random, nodeLostMs },
+      environment: { links: links.add(), machine, clock, timers, random, events, nodeLostMs },
       shared: { telemetry, others: () => cluster.fragmentsBeside(number) },
       admitted: admitted.promise,
       changed: () => this.#changes.wake(),

@@ -17,7 +17,7 @@ import {
   type SnapshotProgress,
 } from '../../consensus/index.js';
 import type { Kernel } from '../../kernel/index.js';
-import { firstRecord } from '../../store/index.js';
+import { type Backend, firstRecord } from '../../store/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './group-listener.js';
 import type { ReplicaHostOptions } from './replica-host-options.js';
@@ -61,6 +61,10 @@ export class ReplicaHost implements GroupListener {
 
   get group(): number {
     return this.#options.group;
+  }
+
+  get backend(): Backend {
+    return this.#options.backend;
   }
 
   get values(): ClusterValues {

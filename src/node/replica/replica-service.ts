@@ -30,7 +30,7 @@ import {
   type StoreCursor,
   transactionKeysStart,
 } from '../../state/index.js';
-import type { Store } from '../../store/index.js';
+import { recordedClear, type Store } from '../../store/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
@@ -177,7 +177,10 @@ export class ReplicaService implements ShardService {
   }
 
   clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number> {
-    return this.#readOwned((store) => store.clearUpTo(what, upTo));
+    const { backend, group: shard } = this.#host;
+    return this.#readOwned((store) => {
+      return recordedClear(backend, { shard, what }, () => store.clearUpTo(what, upTo));
+    });
   }
 
   stat(key: Uint8Array): Promise<ValueStat | undefined> {

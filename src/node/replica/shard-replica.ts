@@ -366,6 +366,7 @@ export class ShardReplica {
       fence: () => ({ group, ballot: this.log.ballot }),
       clock: backend.clock,
       timers: backend.timers,
+      events: backend.events,
       metrics: metrics.repair,
     });
   }

@@ -2,6 +2,7 @@
  * Repair in a cluster: the leader of a shard runs a ShardRepair over the nodes, a new one for each
  * leadership, and serves the steps of requested jobs with it.
  */
+
 import {
   decodeManifest,
   deviceBytes,
@@ -11,6 +12,7 @@ import {
   stripeCount,
 } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
+import type { EventRecorder } from '../../events/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import {
@@ -38,6 +40,7 @@ export interface ValueRepairDeps {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly metrics: RepairMetrics;
+  readonly events: EventRecorder;
 }
 
 interface RepairTerm {

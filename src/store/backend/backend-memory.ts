@@ -6,10 +6,12 @@
  * No timer drives the log: `tick` does the idle work of its thread (marks, spare segments, checks
  * for space on a full disk).
  */
+
 import { KiB, ThemisError } from '../../base/index.js';
 import { type BlobCompute, inlineCompute, TaskContext } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import { type DeviceTasks, deviceTaskDeps, runDeviceTaskOn } from '../../device/index.js';
+import { EventLog } from '../../events/index.js';
 import {
   alignedBytes,
   type Clock,
@@ -85,6 +87,7 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     fileSystem,
     clock,
     expiryClock: clock,
+    events: new EventLog(clock),
     timers: options.timers,
     random,
     kernel: options.kernel,

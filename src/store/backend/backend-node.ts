@@ -1,6 +1,8 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
+
 import { limits } from '../../config/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
+import { EventLog } from '../../events/index.js';
 import {
   atEndOfTick,
   type BackgroundFiles,
@@ -91,6 +93,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     clock: nodeClock(),
     expiryClock: options.keepsExpired === true ? beforeAllExpiries : nodeClock(),
     timers: nodeTimers(),
+    events: new EventLog(nodeClock()),
     random: systemRandom(),
     kernel: loadKernel({ force: kernel }),
     ...blobDepsOf(options, compute, devices),

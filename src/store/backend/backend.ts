@@ -6,6 +6,7 @@
 import type { ThemisError } from '../../base/index.js';
 import type { BlobCompute } from '../../blob/index.js';
 import type { DeviceThreads } from '../../device/index.js';
+import type { EventLog } from '../../events/index.js';
 import type { Clock, FileSystem, Random, Timers } from '../../io/index.js';
 import type { FragmentReads, LoadedCodingKernel, LoadedKernel } from '../../kernel/index.js';
 import type { KeyValueStore, LiveSnapshots, StateControl } from '../../state/index.js';
@@ -24,6 +25,8 @@ export interface Backend {
   readonly expiryClock: Clock;
   readonly timers: Timers;
   readonly random: Random;
+  /** Of the store, or of the node that the backend belongs to. */
+  readonly events: EventLog;
   readonly kernel: LoadedKernel;
   /** Loaded at the first call: only large values need it. */
   coding(): LoadedCodingKernel;

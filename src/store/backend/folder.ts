@@ -32,6 +32,7 @@
  *   data, but no identity                     refused: with another identity, data is foreign
  *   other files, but no identity              refused: not a Themis folder
  */
+
 import {
   bufferOf,
   codeOf,
@@ -43,6 +44,7 @@ import {
   writeU64,
 } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
+import { eventFileName } from '../../events/index.js';
 import {
   type FileSystem,
   isIgnoredName,
@@ -152,6 +154,8 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
     `${nodeFileName}.partial`,
     'superblock',
     lostName,
+    eventFileName,
+    `${eventFileName}.partial`,
   ];
   const isKnown = (name: string): boolean =>
     known.includes(name) || isIgnoredName(name) || name.startsWith(settingsName);

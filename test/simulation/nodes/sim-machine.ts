@@ -3,6 +3,7 @@
 import type { RunningNode } from '../../../src/cluster/index.js';
 import { startNodeOn } from '../../../src/cluster/start-node-on.js';
 import { validateOptions } from '../../../src/config/index.js';
+import { EventLog } from '../../../src/events/index.js';
 import { backgroundFilesOver, type Random, seededRandom } from '../../../src/io/index.js';
 import type { NodeMachine } from '../../../src/node/index.js';
 import { GrpcLinks } from '../../../src/server/grpc-links.js';
@@ -160,7 +161,15 @@ export class SimMachine {
         certificates: null,
         shards: swarm.shards,
       },
-      { links, machine, clock, timers, random, nodeLostMs: swarm.nodeLostMs },
+      {
+        links,
+        machine,
+        clock,
+        timers,
+        random,
+        events: new EventLog(clock),
+        nodeLostMs: swarm.nodeLostMs,
+      },
     );
     running.node = node;
     node.whenReady().then(

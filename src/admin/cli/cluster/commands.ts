@@ -1,4 +1,5 @@
 /** The commands `themis cluster ...` as data. */
+import { eventLevels } from '../../../events/index.js';
 import type { Command, CommandArgument } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
 import { connectionFlags } from '../common/shared-flags.js';
@@ -25,6 +26,48 @@ const status: Command = {
   exits: [ok, failure, usage, unhealthy],
   isOfNode: true,
   load: async () => (await import('./status.js')).run,
+};
+
+const events: Command = {
+  path: ['cluster', 'events'],
+  summary: 'list recent events: elections, joins, certificates, clears, repairs',
+  about:
+    'Asks every node, and needs no majority. Each node keeps up to 1,000 events, also over a ' +
+    'restart. An event that several nodes saw is listed once.',
+  arguments: [],
+  flags: [
+    ...connectionFlags,
+    {
+      key: 'since',
+      kind: 'text',
+      placeholder: 'age|time',
+      description: 'from then on: 30m, 2d, 2026-06-01T12:00Z',
+    },
+    {
+      key: 'level',
+      kind: 'choice',
+      choices: eventLevels,
+      default: 'info',
+      description: 'this level and above',
+    },
+    {
+      key: 'limit',
+      kind: 'number',
+      placeholder: 'n',
+      isWhole: true,
+      min: 1,
+      max: 1_000_000,
+      default: 100,
+      description: 'at most so many, the newest',
+    },
+  ],
+  examples: [
+    { line: 'themis cluster events --dir ./n1', what: 'on the machine of a node' },
+    { line: 'themis cluster events --dir ./n1 --since 1h --level warn', what: 'recent trouble' },
+  ],
+  exits: [ok, failure, usage],
+  isOfNode: true,
+  load: async () => (await import('./events.js')).run,
 };
 
 const nodeArgument: CommandArgument = {
@@ -138,6 +181,7 @@ const split = change(
 
 export const clusterCommands: readonly Command[] = [
   status,
+  events,
   leave,
   stay,
   drain,

@@ -9,6 +9,7 @@ import {
   messageOf,
   ThemisError,
 } from '../../../base/index.js';
+import { ClusterObserver } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
 import { backgroundFilesOver, pause } from '../../../io/index.js';
 import type { ClusterChange } from '../../../metadata/index.js';
@@ -24,6 +25,7 @@ import {
 import { CertificateFolder } from '../../../security/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
+import { untilAborted } from '../common/with-store.js';
 import type { ClusterOverview, NodeView } from './verdict.js';
 
 interface ReachedCluster {
@@ -47,6 +49,22 @@ async function withCluster<T>(
     client.close();
     certificates?.close();
   }
+}
+
+/** Needs one node that answers, and no majority. */
+export function withObserver<T>(
+  context: CommandContext,
+  use: (observer: ClusterObserver) => Promise<T>,
+): Promise<T> {
+  const observed = withCluster(context, async ({ cluster, channelTo }) => {
+    const observer = new ClusterObserver({
+      timers: context.environment.timers,
+      describe: async () => cluster,
+      openSession: (address) => channelTo(address).openSession(),
+    });
+    return use(observer).finally(() => observer.close());
+  });
+  return untilAborted(context.signal, observed);
 }
 
 export function readCluster(context: CommandContext): Promise<ClusterOverview> {

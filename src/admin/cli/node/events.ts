@@ -1,19 +1,26 @@
 /** Output of a running node: lines for people, or one JSON object a line (`--log json`). */
+import { type EventLevel, isAtLeast, type ThemisEvent } from '../../../events/index.js';
 import type { CommandContext } from '../common/command.js';
 import { PipeClosed } from '../text/terminal.js';
 
 export interface ReportedEvent {
   /** Stable, for programs. */
   readonly event: string;
+  /** Default: `info`. */
+  readonly level?: EventLevel;
   readonly [detail: string]: unknown;
 }
 
 export type Report = (event: ReportedEvent, text: string) => Promise<void>;
 
-export function reporter({ terminal, isJson, environment }: CommandContext): Report {
-  return async (event, text) => {
+export function reporter({ terminal, isJson, environment, settings }: CommandContext): Report {
+  const least = settings.text('logLevel') as EventLevel;
+  return async ({ level = 'info', ...event }, text) => {
+    if (!isAtLeast(level, least)) return;
     const time = new Date(environment.clock.wallMs()).toISOString();
-    const line = isJson ? JSON.stringify({ time, ...event }) : `${time.slice(0, 19)}Z ${text}`;
+    const line = isJson
+      ? JSON.stringify({ time, level, ...event })
+      : `${time.slice(0, 19)}Z ${text}`;
     try {
       await terminal.write(`${line}\n`);
     } catch (error) {
@@ -21,4 +28,11 @@ export function reporter({ terminal, isJson, environment }: CommandContext): Rep
       if (!(error instanceof PipeClosed)) throw error;
     }
   };
+}
+
+const prefixes = { debug: 'debug: ', info: '', warn: 'warning: ', error: 'error: ' } as const;
+
+export function reportEvent(report: Report, recorded: ThemisEvent): Promise<void> {
+  const { level, event, node, message, details } = recorded;
+  return report({ event, level, node, message, ...details }, prefixes[level] + message);
 }

@@ -1,5 +1,7 @@
 /** Flags of a node; those of the engine that a cluster leaves to each node are among them. */
+
 import { limits } from '../../../config/index.js';
+import { eventLevels } from '../../../events/index.js';
 import { engineFlags } from '../common/engine-flags.js';
 import type { Flag } from '../common/flag.js';
 import { insecureFlag } from '../common/shared-flags.js';
@@ -92,6 +94,13 @@ export const nodeFlags: readonly Flag[] = [
     choices: ['text', 'json'],
     default: 'text',
     description: 'how events are printed',
+  },
+  {
+    key: 'logLevel',
+    kind: 'choice',
+    choices: eventLevels,
+    default: 'info',
+    description: 'the least level of printed events',
   },
   ...nodeEngineFlags,
 ];

@@ -6,16 +6,18 @@
  * The first signal lets the node transfer its leaderships, within a limit; the second exits the
  * process at once, which is as safe as any crash.
  */
+
 import { hostPortOf, must } from '../../../base/index.js';
 import type { NodeOptions, RunningNode } from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
+import type { ThemisEvent } from '../../../events/index.js';
 import type { CallFailure } from '../../../frames/index.js';
 import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
 import { nodePages, readinessOf } from '../../../server/index.js';
 import type { CommandContext } from '../common/command.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
-import { type Report, reporter } from './events.js';
+import { type Report, reportEvent, reporter } from './events.js';
 import { keepSettings } from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
 import { ServiceManager } from './service-manager.js';
@@ -29,9 +31,10 @@ export async function run(context: CommandContext): Promise<void> {
   const { environment, settings } = context;
   const report = reporter(context);
   const callFailed = (failure: CallFailure): void => {
-    void report({ event: 'call failed', ...failure }, failureText(failure));
+    void report({ event: 'call failed', level: 'warn', ...failure }, failureText(failure));
   };
-  const options = { ...nodeOptions(context), callFailed };
+  const onEvent = (event: ThemisEvent): void => void reportEvent(report, event);
+  const options = { ...nodeOptions(context), callFailed, onEvent };
   const address = httpAddress(context);
   const drainMs = must(settings.number('drainSeconds'), '--drain-seconds has a default') * 1000;
   const asked = firstSignal(context, drainMs + 2 * limits.nodeStopMs);
@@ -137,7 +140,8 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     if (text === reported) return;
     reported = text;
     manager.notify(`STATUS=${text}`);
-    void report({ event: isReady ? 'ready' : 'not ready', reasons, notes }, text);
+    const level = isReady || node.phase !== 'ready' ? 'info' : 'warn';
+    void report({ event: isReady ? 'ready' : 'not ready', level, reasons, notes }, text);
   };
   const timer = timers.every(limits.nodeWatchMs, look);
   // A failure ends the command elsewhere.
@@ -166,5 +170,9 @@ async function drain(
       .finally(() => timer.cancel());
   });
   if (isDone) await report({ event: 'drained' }, 'Drained.');
-  else await report({ event: 'drain ended' }, 'Not everything was handed over in time.');
+  else
+    await report(
+      { event: 'drain ended', level: 'warn' },
+      'Not everything was handed over in time.',
+    );
 }

@@ -65,7 +65,11 @@ test('calls that fail at the node are lines of its output', async () => {
   stop();
   const events = (await outcome).out.trimEnd().split('\n');
   const { time: _, ...reported } = events.map((line) => JSON.parse(line))[2];
-  assert.equal(reported, { event: 'call failed', ...JSON.parse(JSON.stringify(failure)) });
+  assert.equal(reported, {
+    event: 'call failed',
+    level: 'warn',
+    ...JSON.parse(JSON.stringify(failure)),
+  });
 });
 
 test('a signal before a node is ready stops it without a drain', async () => {

@@ -1,0 +1,125 @@
+/** Records the changes that a node observes: of leaders, the directory, its peers, its security. */
+import type { EventRecorder } from '../events/index.js';
+import type { NodeMembership, NodeRecord, NodeState } from '../metadata/index.js';
+import type { ReplicaSummary } from '../node/index.js';
+import { groupName } from '../shard/index.js';
+
+const stateTexts: Readonly<Record<NodeState, string>> = {
+  JOINING: 'is joining',
+  ACTIVE: 'is active',
+  DRAINING: 'is leaving; its replicas move to other nodes',
+  LOST: 'is given up as lost; its replicas move to other nodes',
+  LEFT: 'has left the cluster',
+};
+
+export class NodeEvents {
+  readonly #events: EventRecorder;
+  readonly #leaders = new Map<number, number | null>();
+  readonly #away = new Set<number>();
+  #directory: NodeMembership | null;
+  #problems: readonly string[] = [];
+
+  /** `directory`: as the node's folder has it. */
+  constructor(events: EventRecorder, directory: NodeMembership | null) {
+    this.#events = events;
+    this.#directory = directory;
+  }
+
+  leaders(groups: readonly ReplicaSummary[]): void {
+    for (const { group: shard, role, leader } of groups) {
+      const before = this.#leaders.get(shard) ?? null;
+      this.#leaders.set(shard, role === 'none' ? null : leader);
+      if (role === 'none' || leader === before) continue;
+      const name = groupName(shard);
+      if (leader === null) {
+        const message = `Node ${before} no longer leads ${name}.`;
+        this.#events.record('info', 'leader lost', message, { shard, leader: before });
+      } else {
+        const message = `Node ${leader} leads ${name}.`;
+        this.#events.record('info', 'leader elected', message, { shard, leader });
+      }
+    }
+  }
+
+  directory(next: NodeMembership): void {
+    const before = this.#directory;
+    if (next.revision === 0 || next.revision === before?.revision) return;
+    this.#directory = next;
+    // A node that reads the directory for the first time has not seen the others join.
+    const isFirst = before === null || before.revision === 0;
+    for (const record of next.nodes) {
+      const known = isFirst ? undefined : before.nodes.find(({ node }) => node === record.node);
+      if (!isFirst || record.node === next.self.node) this.#node(known, record);
+    }
+    if (isFirst) return;
+    for (const { shard, members } of next.shards) {
+      const known = before.shards.find((one) => one.shard === shard)?.members;
+      if (known === undefined || known.join() === members.join()) continue;
+      const [from, to] = [known.join(', '), members.join(', ')];
+      const message = `The replicas of ${groupName(shard)} move from nodes ${from} to ${to}.`;
+      this.#events.record('info', 'replicas changed', message, { shard, from, to });
+    }
+    this.#split(before, next);
+  }
+
+  /** `away`: the nodes that are expected to answer and do not. */
+  peers(away: readonly NodeRecord[], nodes: readonly NodeRecord[]): void {
+    for (const { node: peer, address, state } of nodes) {
+      const isAway = away.some(({ node }) => node === peer);
+      if (isAway === this.#away.has(peer)) continue;
+      const subject = `Node ${peer} (${address})`;
+      if (isAway) {
+        this.#away.add(peer);
+        this.#events.record('warn', 'node unreachable', `${subject} does not answer.`, { peer });
+      } else if (state !== 'LOST' && state !== 'LEFT') {
+        this.#away.delete(peer);
+        this.#events.record('info', 'node reachable', `${subject} answers again.`, { peer });
+      }
+    }
+  }
+
+  /** `problems`: findings about certificates and the audit log. */
+  security(problems: readonly string[]): void {
+    for (const problem of problems) {
+      if (!this.#problems.includes(problem))
+        this.#events.record('warn', 'security problem', problem);
+    }
+    this.#problems = problems;
+  }
+
+  #node(before: NodeRecord | undefined, record: NodeRecord): void {
+    const { node: peer, address, zone, state, incarnation } = record;
+    const details = { peer, address, zone, state, incarnation };
+    if (before === undefined) {
+      const message = `Node ${peer} joined at ${address}, in zone ${zone}.`;
+      this.#events.record('info', 'node joined', message, details);
+      return;
+    }
+    if (incarnation > before.incarnation) {
+      const message = `Node ${peer} joined again without its data, as incarnation ${incarnation}.`;
+      this.#events.record('warn', 'node joined', message, details);
+    }
+    if (address !== before.address) {
+      const message = `Node ${peer} moved from ${before.address} to ${address}.`;
+      this.#events.record('info', 'node moved', message, details);
+    }
+    if (state === before.state) return;
+    const event = state === 'LEFT' ? 'node left' : 'node state changed';
+    const level = state === 'LOST' ? 'warn' : 'info';
+    this.#events.record(level, event, `Node ${peer} ${stateTexts[state]}.`, details);
+  }
+
+  #split({ move: before }: NodeMembership, { move }: NodeMembership): void {
+    if (move === undefined) return;
+    const { from: shard, to, phase } = move;
+    const isNew = before?.to !== to;
+    if (isNew) {
+      const message = `Half of the keys of shard ${shard} move to the new shard ${to}.`;
+      this.#events.record('info', 'split started', message, { shard, to });
+    }
+    if (phase === 'done' && (isNew || before?.phase !== 'done')) {
+      const message = `Shard ${to} has taken over half of the keys of shard ${shard}.`;
+      this.#events.record('info', 'split ended', message, { shard, to });
+    }
+  }
+}

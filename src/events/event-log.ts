@@ -1,0 +1,78 @@
+/** The recent events of a node or an embedded store, in memory. */
+import { escapedLine, groupBy, messageOf } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
+import type { EventDetails, EventLevel, EventRecorder, ThemisEvent } from './event.js';
+
+type EventListener = (event: ThemisEvent) => void;
+
+export class EventLog implements EventRecorder {
+  /** Stamped on the events that are recorded from now on. */
+  node: number | null = null;
+  readonly #clock: Pick<Clock, 'wallMs'>;
+  readonly #listeners = new Set<EventListener>();
+  #kept: ThemisEvent[] = [];
+
+  constructor(clock: Pick<Clock, 'wallMs'>) {
+    this.#clock = clock;
+  }
+
+  /** In the order in which they were recorded. */
+  get all(): readonly ThemisEvent[] {
+    return this.#kept;
+  }
+
+  record(level: EventLevel, event: string, message: string, details: EventDetails = {}): void {
+    const entries = Object.entries(details).map(([name, value]) => {
+      return [name, typeof value === 'string' ? asText(value) : value] as const;
+    });
+    this.add({
+      timeMs: Math.floor(this.#clock.wallMs()),
+      level,
+      event,
+      message: asText(message),
+      node: this.node,
+      details: Object.fromEntries(entries),
+    });
+  }
+
+  /** Takes an event that another log has recorded. */
+  add(event: ThemisEvent): void {
+    this.#kept.push(event);
+    this.#trim();
+    for (const listener of this.#listeners) {
+      try {
+        listener(event);
+      } catch (error) {
+        // A failing logger must not fail the election or the write that is being logged.
+        process.emitWarning(`A listener of events failed: ${messageOf(error)}`);
+      }
+    }
+  }
+
+  /** Puts the events of an earlier run before the others, without calling the listeners. */
+  restore(earlier: readonly ThemisEvent[]): void {
+    this.#kept = [...earlier, ...this.#kept];
+    this.#trim();
+  }
+
+  /** Returns a function that unsubscribes. */
+  subscribe(listener: EventListener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Drops the oldest of the most frequent kind, so that a flood does not displace rare events. */
+  #trim(): void {
+    while (this.#kept.length > limits.eventsKeptMax) {
+      const kinds = [...groupBy(this.#kept, ({ event }) => event).values()];
+      const most = kinds.reduce((a, b) => (b.length > a.length ? b : a));
+      const dropped = new Set(most.slice(0, Math.ceil(most.length / 10)));
+      this.#kept = this.#kept.filter((event) => !dropped.has(event));
+    }
+  }
+}
+
+function asText(text: string): string {
+  return escapedLine(text.slice(0, limits.eventTextMax)).slice(0, limits.eventTextMax);
+}

@@ -1,0 +1,42 @@
+/** Selects events, of one node or of several. */
+import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { type EventQuery, eventLevels, isAtLeast, type ThemisEvent } from './event.js';
+
+/** Returns the query's own fields. Throws THEMIS_CONFIG_INVALID. */
+export function checkEventQuery({ sinceMs, level, limit }: EventQuery): EventQuery {
+  if (sinceMs !== undefined && !Number.isFinite(sinceMs)) {
+    throw invalid('sinceMs must be a number of milliseconds since 1970.');
+  }
+  if (level !== undefined && !eventLevels.includes(level)) {
+    throw invalid(`level must be one of ${eventLevels.join(', ')}.`);
+  }
+  if (limit !== undefined && !(Number.isSafeInteger(limit) && limit >= 1)) {
+    throw invalid('limit must be a whole number from 1 on.');
+  }
+  return { sinceMs, level, limit };
+}
+
+/** Oldest first. An event that several nodes observed appears once, as the first recorded it. */
+export function selectEvents(events: readonly ThemisEvent[], query: EventQuery): ThemisEvent[] {
+  const { sinceMs = Number.NEGATIVE_INFINITY, level = 'info', limit } = query;
+  const shown = new Map<string, { timeMs: number; nodes: Set<number | null> }>();
+  const isFirst = ({ message, timeMs, node }: ThemisEvent): boolean => {
+    const first = shown.get(message);
+    const isNear = first !== undefined && timeMs - first.timeMs <= limits.eventsAlikeMs;
+    const isEcho = isNear && !first.nodes.has(node);
+    if (isEcho) first.nodes.add(node);
+    else shown.set(message, { timeMs, nodes: new Set([node]) });
+    return !isEcho;
+  };
+  const selected = events
+    .filter((event) => isAtLeast(event.level, level))
+    .sort((a, b) => a.timeMs - b.timeMs)
+    .filter(isFirst)
+    .filter(({ timeMs }) => timeMs >= sinceMs);
+  return limit === undefined ? selected : selected.slice(-limit);
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}
