@@ -8,8 +8,8 @@
  * took longest last time first. The last line of the output is the verdict and nothing else.
  *
  * Most tests wait a part of their time, for timers, processes and the disk. With more than one job,
- * one more lane uses that time for the files below `simulation/`, at the lowest priority: their
- * time is virtual. The other lanes take the simulations that are left when they have nothing else.
+ * one more lane uses that time for the files whose time is virtual, at the lowest priority. The
+ * other lanes take those that are left when they have nothing else.
  *
  * A file that fails has failed, unless it has a line `// real-time: <cause>`: beside other tests a
  * machine can be too busy for elections and deadlines. Such a file runs once more, alone, when the
@@ -61,11 +61,15 @@ function readOptions(): Options {
 /** A busy machine does not explain more failures than these. */
 const secondRunsMax = 3;
 
+/** Files that only compute, on clocks of their own, so that no deadline passes while they wait. */
+const virtualTime =
+  /^(simulation\/|consensus\/|kernel\/coder|blob\/blob-crash|crash\/(engine|device|repair|wal)-)/;
+
 async function runAll(options: Options): Promise<Totals> {
   const times = loadTimes();
   const files = findTestFiles(options.root).filter((file) => file.name.includes(options.filter));
   const ordered = longestFirst(files, times);
-  const simulations = ordered.filter(({ name }) => name.startsWith('simulation/'));
+  const simulations = ordered.filter((file) => file.realTime === null && virtualTime.test(file.name));
   const others = ordered.filter((file) => !simulations.includes(file));
   const totals = { passed: 0, failed: 0, skipped: 0 };
   const failing: FileResult[] = [];

@@ -27,6 +27,57 @@ test('consensus runs one voter, three replicas, and three with one dead or slow'
   assert.ok(checks.some((check) => check.includes('20 idle groups')));
 });
 
+test('cost opens stores of Themis and of classic-level, and judges what they take', async () => {
+  const report = await runBench({ ...tiny, suite: 'cost' });
+  const workloads = ['create', 'reopen', 'processes', 'keep'];
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    workloads.flatMap((name) => [
+      [name, 'themis'],
+      [name, 'classic-level'],
+    ]),
+  );
+  const disk = report.verdicts.find(({ check }) => check === 'disk for one record');
+  assert.is(disk?.grade, 'PASS');
+});
+
+test('rpc loads a server, alone and beside the library’s', async () => {
+  const report = await runBench({ ...tiny, suite: 'rpc' });
+  const measured = report.rows.map((row) => [row.workload, row.contestant]);
+  // Machines without h2load measure sessions alone, and say so.
+  const unary = report.notes.some((note) => note.includes('h2load'))
+    ? []
+    : [
+        ['unary', 'themis'],
+        ['unary', 'grpc-js'],
+      ];
+  assert.equal(measured, [...unary, ['session', 'themis']]);
+});
+
+test('cluster moves money between shards, and scans beside writers', async () => {
+  const workload = ['transfer', 'mixed'];
+  const report = await runBench({
+    ...tiny,
+    suite: 'cluster',
+    workload,
+    writers: [4],
+    seconds: 0.3,
+  });
+  assert.equal(
+    report.rows.map((row) => [row.workload, row.contestant]),
+    [
+      ['transfer', 'themis client'],
+      ['transfer', 'themis puts'],
+      ['mixed', 'themis client'],
+      ['scanners', 'themis client'],
+    ],
+  );
+  assert.equal(
+    report.verdicts.map(({ check }) => check),
+    ['transfers, 4 in flight, against our puts'],
+  );
+});
+
 test('cluster loads three nodes, and one beside a store of the client', async () => {
   const report = await runBench({
     ...tiny,

@@ -1,5 +1,4 @@
 /** Suites run from their entry with tiny inputs and no peers; long-suites.ts has the slow ones. */
-// real-time: node processes must elect leaders before their clients' deadlines
 import fs from 'node:fs';
 import path from 'node:path';
 import { test } from 'uvu';
@@ -43,57 +42,6 @@ test('kv runs Themis in processes of its own', async () => {
     assert.match(row.durability, 'sync');
   }
   assert.ok(lines.length >= 2);
-});
-
-test('cost opens stores of Themis and of classic-level, and judges what they take', async () => {
-  const report = await runBench({ ...tiny, suite: 'cost' });
-  const workloads = ['create', 'reopen', 'processes', 'keep'];
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant]),
-    workloads.flatMap((name) => [
-      [name, 'themis'],
-      [name, 'classic-level'],
-    ]),
-  );
-  const disk = report.verdicts.find(({ check }) => check === 'disk for one record');
-  assert.is(disk?.grade, 'PASS');
-});
-
-test('rpc loads a server, alone and beside the library’s', async () => {
-  const report = await runBench({ ...tiny, suite: 'rpc' });
-  const measured = report.rows.map((row) => [row.workload, row.contestant]);
-  // Machines without h2load measure sessions alone, and say so.
-  const unary = report.notes.some((note) => note.includes('h2load'))
-    ? []
-    : [
-        ['unary', 'themis'],
-        ['unary', 'grpc-js'],
-      ];
-  assert.equal(measured, [...unary, ['session', 'themis']]);
-});
-
-test('cluster moves money between shards, and scans beside writers', async () => {
-  const workload = ['transfer', 'mixed'];
-  const report = await runBench({
-    ...tiny,
-    suite: 'cluster',
-    workload,
-    writers: [4],
-    seconds: 0.3,
-  });
-  assert.equal(
-    report.rows.map((row) => [row.workload, row.contestant]),
-    [
-      ['transfer', 'themis client'],
-      ['transfer', 'themis puts'],
-      ['mixed', 'themis client'],
-      ['scanners', 'themis client'],
-    ],
-  );
-  assert.equal(
-    report.verdicts.map(({ check }) => check),
-    ['transfers, 4 in flight, against our puts'],
-  );
 });
 
 test('micro runs every entry of the registry', async () => {

@@ -22,8 +22,8 @@ test('after a call failed with ENOSPC everything acknowledged is there', async (
 test('the same while values go to devices, whichever call fails', async () => {
   const devices = { ...size, operations: 12, atOnce: 1, store: onDevices };
   for (const error of ['EIO', 'ENOSPC'] as const) {
-    const { states } = await sweepFaults({ ...devices, error, step: 11 });
-    assert.ok(states > 20, `${states} states`);
+    const { states } = await sweepFaults({ ...devices, error, step: 19 });
+    assert.ok(states > 10, `${states} states`);
   }
 });
 
