@@ -69,7 +69,9 @@ async function runAll(options: Options): Promise<Totals> {
   const times = loadTimes();
   const files = findTestFiles(options.root).filter((file) => file.name.includes(options.filter));
   const ordered = longestFirst(files, times);
-  const simulations = ordered.filter((file) => file.realTime === null && virtualTime.test(file.name));
+  const simulations = ordered.filter(
+    (file) => file.realTime === null && virtualTime.test(file.name),
+  );
   const others = ordered.filter((file) => !simulations.includes(file));
   const totals = { passed: 0, failed: 0, skipped: 0 };
   const failing: FileResult[] = [];
