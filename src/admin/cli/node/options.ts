@@ -20,7 +20,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     announce: settings.text('announce') || undefined,
     peers: peers.length === 0 ? undefined : peers,
     certificates: certificatesOf(context),
-    zone: settings.text('zone') ?? undefined,
+    zone: settings.text('zone') || undefined,
     shards: settings.number('shards') ?? undefined,
     engine,
   };

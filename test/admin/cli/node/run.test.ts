@@ -180,6 +180,12 @@ test('advertise is remembered until listen changes, and announce until emptied',
   }
 });
 
+test('an empty zone, as Kubernetes passes a missing label, is no zone', async () => {
+  const words = ['node', '--dir', 'd', '--insecure', '--listen', '127.0.0.1:1'];
+  const { options, err } = await runOnce(machineWithFolder(), words, { env: { THEMIS_ZONE: '' } });
+  assert.equal([err, options?.listen, options?.zone], ['', '127.0.0.1:1', undefined]);
+});
+
 test('settings come from a file as editors save it, the environment and flags', async () => {
   const machine = machineWithFolder();
   const values = { '//': 'why', dir: 'd', insecure: true, peers: ['a:1', 'b:2'], listen: 'x:1' };

@@ -1,0 +1,16 @@
+# Build beside a tarball of `npm run release`:
+#   docker build -f deploy/Dockerfile -t themis:0.1.0 .
+ARG BASE=node:22-slim
+FROM ${BASE}
+COPY themis-engine-*.tgz /tmp/themis.tgz
+RUN npm install --global --ignore-scripts /tmp/themis.tgz \
+  && npm cache clean --force \
+  && rm /tmp/themis.tgz \
+  && install -d -o 1000 -g 1000 /data
+# Young objects outlive their calls: with more room V8 copies fewer of them.
+ENV NODE_OPTIONS=--max-semi-space-size=64
+USER 1000:1000
+VOLUME /data
+EXPOSE 7101 9101
+ENTRYPOINT ["themis"]
+CMD ["--help"]

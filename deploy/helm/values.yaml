@@ -1,0 +1,46 @@
+# Built from deploy/Dockerfile.
+image: themis:0.1.0
+
+# The first three found the cluster, and the others join it.
+# Before you lower this, take the last nodes out by `themis cluster leave`.
+nodes: 3
+
+# Shards at the founding; `themis shard split` makes more.
+shards: 4
+
+storage:
+  size: 20Gi
+  # Empty: the default class.
+  className: ''
+
+resources:
+  requests: { cpu: '1', memory: 1Gi }
+  limits: { memory: 2Gi }
+
+spread:
+  # No two nodes share a machine.
+  machines: true
+  # Nodes are spread evenly over the zones of the machines. "required" leaves a pod pending instead.
+  zones: preferred
+
+certificates:
+  # An issuer of cert-manager that writes ca.crt, such as { name: company-ca, kind: ClusterIssuer }.
+  # Without one, make the secrets <release>-node and <release>-client yourself.
+  issuer: {}
+  # A ConfigMap with the files `revoked` or `identities`.
+  accessConfigMap: ''
+
+archive:
+  # s3://bucket/prefix; empty: no archive.
+  url: ''
+  # A secret with AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION and, if needed, AWS_ENDPOINT_URL.
+  credentialsSecret: ''
+  # A secret whose entry `key` encrypts the archive.
+  keySecret: ''
+
+# More flags of `themis node`.
+flags: []
+
+nodeSelector: {}
+tolerations: []
+imagePullSecrets: []
