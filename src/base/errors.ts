@@ -77,6 +77,8 @@ const registry = {
   THEMIS_POSITION_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The position of a watch is of another store or cluster; start over from a snapshot.
   THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.
   THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.
+  THEMIS_RESTORE_RUNNING: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another restore is writing to the same store.
+  THEMIS_RESTORE_UNFINISHED: { retryable: true, status: 'FAILED_PRECONDITION' }, // A restore into the cluster is running or was interrupted, so entries are missing.
   THEMIS_REVISION_COMPACTED: { retryable: false, status: 'OUT_OF_RANGE' }, // The revision was compacted; the message names the oldest one that is kept.
   THEMIS_REVISION_FUTURE: { retryable: true, status: 'OUT_OF_RANGE' }, // The revision is not committed here yet.
   THEMIS_SAGA_COMPENSATED: { retryable: false, status: 'ABORTED' }, // A step of a saga failed, and the earlier steps were compensated.
@@ -89,6 +91,7 @@ const registry = {
   THEMIS_SNAPSHOT_EXPIRED: { retryable: false, status: 'ABORTED' }, // A snapshot, an iterator or a stream was open for longer than snapshotSecondsMax, or since before the state was rebuilt.
   THEMIS_SNAPSHOT_LIMIT: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // Too many open snapshots; close one first.
   THEMIS_STATE_CORRUPT: { retryable: true, status: 'DATA_LOSS' }, // The applied state is damaged; it is rebuilt from snapshot and log.
+  THEMIS_STORE_NOT_EMPTY: { retryable: false, status: 'FAILED_PRECONDITION' }, // The cluster that a backup is to be restored into has entries; nothing was written.
   THEMIS_SUPERBLOCK_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // Too few copies of the superblock, which holds this node's promises, are intact.
   THEMIS_TASK_FAILED: { retryable: true, status: 'INTERNAL' }, // A pool task failed or its thread exited; the message names the task.
   THEMIS_TRANSACTION_CONFLICT: { retryable: true, status: 'ABORTED' }, // Every attempt conflicted with other writes; nothing was written.
@@ -98,6 +101,7 @@ const registry = {
   THEMIS_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // No quorum of a group can be reached; nothing was done.
   THEMIS_USAGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // An invalid command line.
   THEMIS_VALUE_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A value longer than valueBytesMax.
+  THEMIS_VERSIONS_EXHAUSTED: { retryable: false, status: 'OUT_OF_RANGE' }, // After very many restores in a row, no versions are left above those of the source.
   THEMIS_VERSION_CONFLICT: { retryable: false, status: 'ABORTED' }, // A compare-and-set expected another version; read it again.
 } as const satisfies Record<string, ErrorTraits>;
 

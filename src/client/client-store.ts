@@ -1,13 +1,22 @@
 /** The store of a cluster whose nodes are all behind connections. */
-
+import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
+import type { TimerHandle } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
 import { defineSagaMetrics } from '../saga/index.js';
 import { askEvents, askReport, type RemoteShard } from '../session/index.js';
-import type { Health, NodeAnswer, StoreStatus } from '../shard/index.js';
+import {
+  decodeRestore,
+  type Health,
+  type NodeAnswer,
+  refuseHalfRestored,
+  restoreKey,
+  type StoreStatus,
+  type UnfinishedRestore,
+} from '../shard/index.js';
 import type { StoreCursor } from '../state/index.js';
 import { arenaText } from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
@@ -26,6 +35,7 @@ export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
   readonly arena: MetricsArena;
   /** See ConnectOptions. */
   readonly timeoutMs?: number | undefined;
+  readonly restoring?: boolean;
   /** Closes the transport of the sessions. */
   readonly close: () => Promise<void>;
   /** Null: the leader of a shard answers all reads. */
@@ -62,6 +72,7 @@ export class ClientStore extends RoutedStore {
       const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
       const waitMs = Math.max(leftMs, limits.clientRefreshMs);
       await Promise.all(store.leaders.map((leader) => leader.seek(waitMs)));
+      if (deps.restoring !== true) refuseHalfRestored(await store.#restoreAtOpen());
       return store;
     } catch (error) {
       metadata.close();
@@ -141,6 +152,14 @@ export class ClientStore extends RoutedStore {
     return this.#timeout?.ofCursor(cursor) ?? cursor;
   }
 
+  /** Throws THEMIS_CALL_UNKNOWN while a node would ignore the floor. */
+  override async writeFloor(record: Uint8Array): Promise<void> {
+    const old = (await this.#reports()).find(({ report }) => report && !report.hasVersionFloors);
+    if (old === undefined) return super.writeFloor(record);
+    const message = `Node ${old.node} runs an earlier Themis, which cannot raise versions. Upgrade it.`;
+    throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
+  }
+
   async status(): Promise<StoreStatus> {
     return statusOf(await this.#reports());
   }
@@ -173,6 +192,22 @@ export class ClientStore extends RoutedStore {
 
   bounded<T>(call: Promise<T>): Promise<T> {
     return this.#timeout?.of(call) ?? call;
+  }
+
+  /** Null also where the record cannot be read in time: the other shards can still be used. */
+  async #restoreAtOpen(): Promise<UnfinishedRestore | null> {
+    const service = this.routeTo(this.shardOf(restoreKey)).leader.current;
+    if (service === null) return null;
+    let timer: TimerHandle | undefined;
+    const late = new Promise<[]>((resolve) => {
+      timer = this.#deps.timers.after(limits.clientLeadersMs, () => resolve([]));
+    });
+    const read = service.getMany([restoreKey], { kind: 'newest' }).catch((error: unknown) => {
+      if (!isThemisError(error)) throw error;
+      return [];
+    });
+    const [record] = await Promise.race([read, late]).finally(() => timer?.cancel());
+    return decodeRestore(record);
   }
 
   /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */

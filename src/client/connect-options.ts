@@ -29,6 +29,8 @@ export interface ConnectOptions {
    * By default a call waits 10 seconds for a leader, and without a limit for one that is alive.
    */
   readonly timeoutMs?: number | undefined;
+  /** Connects also to a cluster whose restore is unfinished, as `restore` needs. Default false. */
+  readonly restoring?: boolean | undefined;
 }
 
 const known = [
@@ -41,6 +43,7 @@ const known = [
   'maxStalenessMs',
   'balancer',
   'timeoutMs',
+  'restoring',
 ];
 
 /** Returns the places of nodes (discovery/resolver-of.ts). Throws THEMIS_CONFIG_INVALID. */
@@ -55,7 +58,8 @@ export function validateConnectOptions(
     const hint = nearest === null ? `Options are ${known.join(', ')}.` : `Did you mean ${nearest}?`;
     throw invalid(`connect() has no option ${name}. ${hint}`);
   }
-  const { certificates, insecure = false } = options;
+  const { certificates, insecure = false, restoring = false } = options;
+  if (typeof restoring !== 'boolean') throw invalid('restoring is true or false.');
   if (certificates !== undefined && (typeof certificates !== 'string' || certificates === '')) {
     throw invalid('certificates is the folder that has ca.crt, client.crt and client.key.');
   }

@@ -127,6 +127,7 @@ async function openOnce(
     const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
       ...{ view, kernel, clock, timers, hold, policy, arena, timeoutMs, close },
+      restoring: options.restoring === true,
       given: () => finder.given,
       openSession: (address) => {
         if (certificates === null) checkLoopback(address);

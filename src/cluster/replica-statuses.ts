@@ -51,5 +51,6 @@ export function reportOf(
     }),
     shards: engine?.valueReports ?? [],
     oldestSnapshot: engine?.leases.oldest ?? null,
+    hasVersionFloors: true,
   };
 }

@@ -21,7 +21,13 @@ import {
 } from '../metadata/index.js';
 import { SessionWriter, type ShardLeader } from '../router/index.js';
 import type { SlotMoves, SlotPage, WriteOperation } from '../shard/index.js';
-import { BlobReference, lapsedCount, type StoreEntry, staysWithShard } from '../state/index.js';
+import {
+  BlobReference,
+  lapsedCount,
+  type StoreEntry,
+  staysWithShard,
+  versionFloorKey,
+} from '../state/index.js';
 import { nameOf, readCommand } from '../transaction/index.js';
 
 export interface SlotMoverDeps {
@@ -110,6 +116,7 @@ export class SlotMover {
     const generation = generationOf(source) + 1;
     const last = await movesOf(from, (moves) => moves.end(generation, slots));
     await this.#copyRest(from, to, slots, { upTo, last });
+    await this.#copyFloor(shardNumber(move.from, generation), to);
     await movesOf(to.leader, (moves) => moves.end(move.attempt + 1, []));
     const [kept, moved] = [
       shardNumber(move.from, generation),
@@ -125,6 +132,14 @@ export class SlotMover {
       });
       return { slots: next, move: { ...move, phase: 'clearing' } };
     });
+  }
+
+  /** Every shard has the version floor of its cluster. */
+  async #copyFloor(from: number, to: Target): Promise<void> {
+    const [value] = await this.#deps.leaderOf(from).call((service) => {
+      return service.getMany([versionFloorKey], { kind: 'newest' });
+    });
+    if (value !== undefined) await this.#write(to, [{ type: 'put', key: versionFloorKey, value }]);
   }
 
   /** Copies the log up to `last`; the former owner accepts no more writes. */

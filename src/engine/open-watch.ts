@@ -1,6 +1,11 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
-import { type PublicStore, positionInvalid, versionsOf, type WatchSince } from '../shard/index.js';
+import {
+  type PublicStore,
+  positionInvalid,
+  readPosition,
+  type WatchSince,
+} from '../shard/index.js';
 import { type KeyRange, ownRange } from '../state/index.js';
 import { type AnyLevel, bytesOf, type Sublevel, storedKey } from './levels.js';
 import { checkSignal, type SignalOptions } from './signals.js';
@@ -43,7 +48,7 @@ export interface WatchedDatabase {
   readonly open: () => Promise<WatchedStore | null>;
 }
 
-/** Throws THEMIS_CONFIG_INVALID, THEMIS_POSITION_FOREIGN and THEMIS_ABORTED. */
+/** Throws THEMIS_CONFIG_INVALID and THEMIS_ABORTED. */
 export function openWatch<K, V>(
   level: WatchedLevel<K, V>,
   { opened, open }: WatchedDatabase,
@@ -108,6 +113,6 @@ function sinceOf(since: WatchRange<unknown>['since'], opened: WatchedStore | nul
     return { snapshot: since.versionIn(opened) };
   }
   const isText = typeof since === 'string' || typeof since === 'number';
-  if (isText && versionsOf(`${since}`, null) !== null) return { position: `${since}` };
+  if (isText && readPosition(`${since}`, null) !== null) return { position: `${since}` };
   throw positionInvalid(since);
 }

@@ -1,84 +1,104 @@
-/** Creates a store from a backup, after verifying the whole backup. */
-import { inLanes, must } from '../base/index.js';
+/** Creates or fills a store from a backup, after verifying the whole backup. */
+import { ThemisError } from '../base/index.js';
 import { needsMigration } from '../cluster/index.js';
 import { type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
 import {
   type BackupOptions,
   type BackupReport,
-  backUp,
-  EntryReader,
+  type BeforeFinish,
+  fillStore,
   Pace,
+  type RestoreSource,
+  restoreToFolder,
+  sourceOfStore,
+  withoutLost,
 } from '../recovery/index.js';
-import type { PublicStore } from '../shard/index.js';
-import { BlobReference } from '../state/index.js';
+import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
+import type { KeyRange } from '../state/index.js';
 import { openAnyStore } from './open-any-store.js';
-
-/** Large values that are read at once. */
-const largeAtOnce = 8;
+import { openedStore } from './store-level.js';
+import { Themis } from './themis.js';
 
 export interface RestoreOptions extends BackupOptions {
-  /** Options of the new store: it may have replicas or devices that the old one did not have. */
+  /** Options of a new store: it may have replicas or devices that the old one did not have. */
   readonly store?: ThemisOptions;
 }
 
 /**
- * Creates a store in a new or empty folder from a backup, or from any closed store. Nothing is
- * written before the source is verified; the folder gets its name when the store is complete.
+ * Restores a backup, or any closed store. Nothing is written before the source is verified.
+ *
+ * A folder must be new or empty, and gets its name when the store is complete. A database of
+ * `connect` must be empty, or have an unfinished restore, which this call continues.
  */
-export async function restore(
+export async function restore<K, V>(
   backup: string,
-  folder: string,
+  target: string | Themis<K, V>,
   options: RestoreOptions = {},
 ): Promise<BackupReport> {
-  const ports = {
-    openStore: openAnyStore,
-    fileSystem: nodeFileSystem(),
-    clock: nodeClock(),
-    timers: nodeTimers(),
-  };
-  const { store: storeOptions = {}, ...others } = options;
-  const target = { folder: wholePath(folder), options: storeOptions, isRestored: true };
-  validateOptions(target.folder, storeOptions);
+  checkTarget(target, options);
   const location = wholePath(backup);
-  const pace = new Pace(ports, others);
   // Otherwise the source may be written to, so that a damaged state can be rebuilt.
-  const readOnly = needsMigration(ports.fileSystem, location);
+  const readOnly = needsMigration(nodeFileSystem(), location);
   const closed = validateOptions(location, { createIfMissing: false, readOnly });
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
-    await check(store, pace);
-    return await backUp(ports, { store, location }, target, others);
+    refuseHalfRestored(await unfinishedRestore(store));
+    return await restoreFrom(sourceOfStore(store, location), target, options);
   } finally {
-    pace.end();
     await store.close();
   }
 }
 
-/**
- * Reads every value, which verifies its checksums. Lost fragments are tolerated while enough
- * remain.
- */
-async function check(store: PublicStore, pace: Pace): Promise<void> {
-  const { pace: take, onProgress } = pace.in('check');
-  const progress = { entries: 0, bytes: 0, written: 0, deleted: 0 };
-  const count = async (bytes: number): Promise<void> => {
-    progress.bytes += bytes;
-    onProgress(progress);
-    await take(bytes);
-  };
-  const reader = new EntryReader(store.iterate({}), async (entries, bytes) => {
-    progress.entries += entries.length;
-    await count(bytes);
-    const large = entries.flatMap(([, value]) => (value instanceof BlobReference ? [value] : []));
-    await inLanes(large.length, largeAtOnce, async (index) => {
-      const chunks = store.blobs.readStream(must(large[index], 'a large value'), {});
-      for await (const chunk of chunks) await count(chunk.length);
-    });
-  });
+export interface SourceRestoreOptions extends RestoreOptions {
+  /** Makes only these keys equal to those of the source, in a database that is in use. */
+  readonly range?: KeyRange;
+  readonly beforeFinish?: BeforeFinish;
+}
+
+export async function restoreFrom<K, V>(
+  whole: RestoreSource,
+  target: string | Themis<K, V>,
+  options: SourceRestoreOptions,
+): Promise<BackupReport> {
+  checkTarget(target, options);
+  const { store = {}, range = null, onLost, beforeFinish } = options;
+  const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+  const [clock, timers] = [nodeClock(), nodeTimers()];
+  const beganMs = clock.monotonicMs();
+  const pace = new Pace({ clock, timers }, options);
   try {
-    while ((await reader.next()) !== null);
+    if (typeof target === 'string') {
+      const ports = { openStore: openAnyStore, fileSystem: nodeFileSystem(), clock, timers };
+      const folder = wholePath(target);
+      const progress = await restoreToFolder(
+        ports,
+        source,
+        { folder, options: store, beforeFinish },
+        pace,
+      );
+      return { ...progress, folder, durationMs: clock.monotonicMs() - beganMs };
+    }
+    if (target.status === 'opening') await target.open({ passive: true });
+    const { location } = target;
+    const filled = { store: target[openedStore](), location, range, beforeFinish };
+    const progress = await fillStore({ clock, timers, source, pace, ...filled });
+    return { ...progress, folder: location, durationMs: clock.monotonicMs() - beganMs };
   } finally {
-    await reader.close();
+    pace.end();
+  }
+}
+
+function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): void {
+  const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
+  if (typeof target === 'string') {
+    validateOptions(wholePath(target), store ?? {});
+    if (range !== undefined) throw invalid('A range is restored into a database, not a folder.');
+  } else if (!(target instanceof Themis)) {
+    throw invalid('The target of a restore is a folder, or a database of connect.');
+  } else if (store !== undefined) {
+    throw invalid('store has the options of a new folder; an open database keeps its own.');
+  } else if (range === undefined && target.supports.createIfMissing) {
+    throw invalid('An embedded store is restored into a new folder: give its path as the target.');
   }
 }

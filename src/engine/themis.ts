@@ -374,7 +374,6 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
       {
         folder: wholePath(folder),
         options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
-        isRestored: false,
       },
       options,
     );

@@ -7,6 +7,8 @@
  *
  * A shard that never gave slots away has the number of its group.
  */
+import { logIndexesMax } from '../state/index.js';
+
 const generationStep = 65_536;
 /** Maximum number of times that a shard gives slots away or restarts taking some. */
 export const generationsMax = 4_096;
@@ -22,9 +24,6 @@ export function groupOf(shard: number): number {
 export function generationOf(shard: number): number {
   return Math.floor(shard / generationStep);
 }
-
-/** More entries than the log of a shard ever has. */
-const logIndexesMax = 2 ** 40;
 
 /**
  * The version that users see for an index in a shard's log. A split copies keys to a log that

@@ -4,7 +4,6 @@
  * interrupted copy.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
-import { ByteRate } from '../blob/index.js';
 import { type ThemisOptions, validateOptions } from '../config/index.js';
 import {
   type Clock,
@@ -19,23 +18,25 @@ import {
   commitsOf,
   type OpenStore,
   type PublicStore,
+  refuseHalfRestored,
   type SnapshotLease,
+  unfinishedRestore,
+  writeVersionFloor,
 } from '../shard/index.js';
+import { floorAbove, versionFloorKey } from '../state/index.js';
 import { BackupPlace, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
+import { EntryDigest } from './entry-digest.js';
 import { digestOf, Mirror, type MirrorProgress } from './mirror.js';
-
-export interface BackupOptions {
-  /** Most bytes read per second. Default: unlimited. */
-  readonly bytesPerSecond?: number;
-  readonly signal?: AbortSignal;
-  readonly onProgress?: (progress: BackupProgress) => void;
-}
-
-/** `check`: a backup is read before it is restored. `verify`: the copy is read again. */
-export interface BackupProgress extends MirrorProgress {
-  readonly phase: 'check' | 'copy' | 'verify';
-}
+import { type BackupOptions, Pace } from './pace.js';
+import {
+  type BeforeFinish,
+  checkSource,
+  dataRange,
+  type RestoreSource,
+  sourceOfStore,
+  withoutLost,
+} from './restore-source.js';
 
 /** Result of a backup. `written` and `deleted` count the differences to the earlier one. */
 export interface BackupReport extends MirrorProgress {
@@ -58,8 +59,7 @@ export interface BackupSource {
 export interface BackupTarget {
   readonly folder: string;
   readonly options: ThemisOptions;
-  /** A restored store replaces nothing, and is no backup. */
-  readonly isRestored: boolean;
+  readonly beforeFinish?: BeforeFinish | undefined;
 }
 
 /** How often a copy restarts at another node of a cluster, and the delay in milliseconds. */
@@ -80,7 +80,7 @@ export async function backUp(
   const beganMs = clock.monotonicMs();
   for (let copies = 1; ; copies++) {
     try {
-      const progress = await copyOnce(ports, source, target, options);
+      const progress = await backUpOnce(ports, source, target, options);
       return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
     } catch (error) {
       if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
@@ -91,33 +91,68 @@ export async function backUp(
   }
 }
 
-async function copyOnce(
+async function backUpOnce(
   ports: BackupPorts,
-  source: BackupSource,
+  { store, location }: BackupSource,
   target: BackupTarget,
   options: BackupOptions,
 ): Promise<MirrorProgress> {
+  const { onLost } = options;
   const pace = new Pace(ports, options);
+  const held = new HeldSource(store);
+  try {
+    refuseHalfRestored(await unfinishedRestore(store, held.version));
+    const whole = sourceOfStore(store, location, held.version);
+    const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+    return await copyTo(ports, { source, target, pace, isBackup: true }, () => held.release());
+  } finally {
+    held.release();
+    pace.end();
+  }
+}
+
+/** Checks the whole source, then makes a store of it in a new or empty folder. */
+export async function restoreToFolder(
+  ports: BackupPorts,
+  source: RestoreSource,
+  target: BackupTarget,
+  pace: Pace,
+): Promise<MirrorProgress> {
+  await checkSource(source, dataRange, pace);
+  return copyTo(ports, { source, target, pace, isBackup: false }, () => undefined);
+}
+
+interface CopyPlan {
+  readonly source: RestoreSource;
+  readonly target: BackupTarget;
+  readonly pace: Pace;
+  /** A restored store replaces nothing, and is no backup. */
+  readonly isBackup: boolean;
+}
+
+/** Calls `copied` after its last read of the source. */
+async function copyTo(
+  ports: BackupPorts,
+  plan: CopyPlan,
+  copied: () => void,
+): Promise<MirrorProgress> {
   const { fileSystem } = ports;
-  const { folder, isRestored } = target;
-  const held = new HeldSource(source.store);
+  const { source, target, isBackup: replaces } = plan;
+  const { folder } = target;
   let place: BackupPlace | null = null;
   try {
-    const replaces = !isRestored;
     place = await BackupPlace.take({ fileSystem, source: source.location, folder, replaces });
-    const copy = new Copy(ports, place.store, target, pace);
-    const progress = await copy.write(source.store, held.version);
-    held.release();
+    const copy = new Copy(ports, place.store, target, plan.pace);
+    const progress = await copy.write(source);
+    copied();
     await copy.verify(progress);
-    if (isRestored) fileSystem.unlink(`${place.store}/${backupName}`);
+    if (!plan.isBackup) fileSystem.unlink(`${place.store}/${backupName}`);
     await place.finish();
     return progress;
   } catch (error) {
     const failure = systemFailure(`The copy to ${folder}`, error);
     throw fileSystem.stat(workFolderOf(folder)) === null ? failure : unfinished(failure, folder);
   } finally {
-    held.release();
-    pace.end();
     await place?.release();
   }
 }
@@ -146,7 +181,7 @@ class Copy {
   readonly #folder: string;
   readonly #target: BackupTarget;
   readonly #pace: Pace;
-  #digest = '';
+  readonly #digest = new EntryDigest();
 
   constructor(ports: BackupPorts, folder: string, target: BackupTarget, pace: Pace) {
     this.#ports = ports;
@@ -155,16 +190,22 @@ class Copy {
     this.#pace = pace;
   }
 
-  write(source: PublicStore, version: number): Promise<MirrorProgress> {
+  write(source: RestoreSource): Promise<MirrorProgress> {
     return this.#opened(async (target, copied) => {
       await this.#refuseOthersWrites(target, copied);
       copied.complete(null);
-      const { pace, onProgress } = this.#pace.in('copy');
-      const isCluster = this.#target.options.replicas !== undefined;
-      const parts = { source, version, target, isCluster, copied, pace, onProgress };
-      const mirror = new Mirror(parts);
-      this.#digest = await mirror.run();
-      return mirror.progress;
+      const own = { record: await target.get(versionFloorKey), splits: false };
+      const floor = floorAbove(await source.floorRecord(), own, this.#ports.clock.wallMs());
+      await writeVersionFloor(target, floor);
+      const counts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+      await new Mirror({
+        ...{ source, target, range: dataRange, counts },
+        ...this.#pace.in('copy'),
+        readsWhole: this.#target.options.replicas !== undefined,
+        copy: { copied, digest: this.#digest },
+        beforeWrite: async () => undefined,
+      }).run();
+      return counts;
     });
   }
 
@@ -174,11 +215,12 @@ class Copy {
       const { pace, onProgress } = this.#pace.in('verify');
       const report = (entries: number, bytes: number) => onProgress({ ...written, entries, bytes });
       const digest = await digestOf({ target, copied, pace }, report);
-      if (digest !== this.#digest) {
+      if (digest !== this.#digest.end()) {
         const message = 'What was written to the copy is not what is read from it. Check the disk.';
         throw new ThemisError('THEMIS_STATE_CORRUPT', message);
       }
       await scrubLarge(target);
+      await this.#target.beforeFinish?.(target.watches.storeId);
       copied.complete((await target.status()).committedIndex);
     });
   }
@@ -229,41 +271,6 @@ async function scrubLarge(store: PublicStore): Promise<void> {
   const { success, errorMessage } = await store.blobs.repair({ kind: 'scrub' }, () => undefined);
   if (success) return;
   throw new ThemisError('THEMIS_BLOB_LOST', `Large values cannot be read back: ${errorMessage}`);
-}
-
-/** Limits the rate of the work, and aborts it on the caller's signal. */
-export class Pace {
-  readonly #options: BackupOptions;
-  readonly #rate: ByteRate;
-  readonly #release = () => this.#rate.release();
-
-  /** Throws THEMIS_CONFIG_INVALID. */
-  constructor({ clock, timers }: BackupPorts, options: BackupOptions) {
-    const { bytesPerSecond, signal } = options;
-    if (bytesPerSecond !== undefined && !(bytesPerSecond > 0)) {
-      const message = `bytesPerSecond is ${bytesPerSecond}; it must be a number above 0.`;
-      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-    }
-    this.#options = options;
-    this.#rate = new ByteRate(clock, timers);
-    signal?.addEventListener('abort', this.#release);
-  }
-
-  in(phase: BackupProgress['phase']) {
-    const { bytesPerSecond = Number.POSITIVE_INFINITY, signal, onProgress } = this.#options;
-    return {
-      pace: async (bytes: number) => {
-        await this.#rate.take(bytes, bytesPerSecond);
-        if (signal?.aborted !== true) return;
-        throw new ThemisError('THEMIS_ABORTED', 'The copy was aborted.', signal.reason);
-      },
-      onProgress: (progress: MirrorProgress) => onProgress?.({ ...progress, phase }),
-    };
-  }
-
-  end(): void {
-    this.#options.signal?.removeEventListener('abort', this.#release);
-  }
 }
 
 /** Adds to an error how the copy can be continued. */

@@ -1,16 +1,19 @@
 /**
- * Makes a target store equal to a snapshot of a source. Both are scanned side by side in key order,
+ * Makes a range of a store equal to that of a source. Both are scanned side by side in key order,
  * and only differences are written, so an interrupted or earlier copy is reused.
  */
-
-import { compareBytes, KiB } from '../base/index.js';
-import { limits } from '../config/index.js';
-import { type PublicStore, StreamSource, type WriteOperation } from '../shard/index.js';
-import { BlobReference, userRange } from '../state/index.js';
+import { createHash } from 'node:crypto';
+import { compareBytes } from '../base/index.js';
+import { lengthOf } from '../blob/index.js';
+import { type PublicStore, StreamSource } from '../shard/index.js';
+import { BlobReference, isReserved, type KeyRange } from '../state/index.js';
+import { BatchWriter } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
-import { type BackupEntry, EntryReader, WholeCursor } from './entry-reader.js';
+import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';
+import { dataOf, dataRange, type RestoreSource } from './restore-source.js';
 
+/** Counts the user's entries, not the records of sagas and leases. */
 export interface MirrorProgress {
   /** Entries of the source that were read, and their bytes; large values count when copied. */
   readonly entries: number;
@@ -20,68 +23,57 @@ export interface MirrorProgress {
   readonly deleted: number;
 }
 
+export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
+
 export interface MirrorOptions {
-  readonly source: PublicStore;
-  /** Of a snapshot that stays open meanwhile. */
-  readonly version: number;
+  readonly source: RestoreSource;
+  readonly range: KeyRange;
   readonly target: PublicStore;
-  /** A cluster may store inline what is a large value in the source. */
-  readonly isCluster: boolean;
-  readonly copied: CopiedValues;
+  /** The target may store inline what is a large value in the source. */
+  readonly readsWhole: boolean;
+  /** For a copy in a folder. Without it, large values are compared by their bytes. */
+  readonly copy: { readonly copied: CopiedValues; readonly digest: EntryDigest } | null;
+  /** The mirror adds to these. */
+  readonly counts: MirrorCounts;
   /** Resolves when this many more bytes may be read; rejects to abort. */
   readonly pace: (bytes: number) => Promise<void>;
   readonly onProgress: (progress: MirrorProgress) => void;
+  /** Resolves when a write may be sent; rejects to abort. */
+  readonly beforeWrite: () => Promise<void>;
 }
-
-/** Size at which a batch is written. */
-const batchBytes = 256 * KiB;
-/** Batches that are written concurrently. */
-const batchesAtOnce = 16;
 
 export class Mirror {
   readonly #options: MirrorOptions;
-  readonly #digest = new EntryDigest();
-  readonly #writes = new Set<Promise<void>>();
-  #failure: unknown = null;
-  #batch: WriteOperation[] = [];
-  #batchBytes = 0;
-  #entries = 0;
-  #bytes = 0;
-  #written = 0;
-  #deleted = 0;
+  readonly #writer: BatchWriter;
+  #lastKey: Uint8Array | null = null;
 
   constructor(options: MirrorOptions) {
     this.#options = options;
+    this.#writer = new BatchWriter(options.target, options.beforeWrite);
   }
 
-  get progress(): MirrorProgress {
-    return {
-      entries: this.#entries,
-      bytes: this.#bytes,
-      written: this.#written,
-      deleted: this.#deleted,
-    };
+  /** After `run` has failed: the target equals the source up to this key. Null if that is unknown. */
+  get equalUpTo(): Uint8Array | null {
+    return this.#writer.hasFailed ? null : this.#lastKey;
   }
 
-  /** Writes the differences. Resolves with the digest of the source once they are durable. */
-  async run(): Promise<string> {
-    const { source, target, version, isCluster, copied } = this.#options;
-    const cursor = source.iterate(userRange({}), version);
-    const from = new EntryReader(
-      isCluster ? new WholeCursor(source, cursor) : cursor,
-      (entries, bytes) => this.#read(entries, bytes),
-    );
-    const to = new EntryReader(target.iterate({}), async () => undefined);
+  /** Writes the differences, and resolves once they are durable. */
+  async run(): Promise<void> {
+    const { source, target, range, readsWhole, copy } = this.#options;
+    const to = new EntryReader(dataOf(target.iterate(range)), async () => undefined);
     try {
-      await this.#merge(from, to);
+      const cursor = dataOf(source.iterate(range));
+      const from = new EntryReader(
+        readsWhole ? wholeValues(cursor, (value) => source.readLarge(value)) : cursor,
+        (entries, size) => this.#read(entries, size),
+      );
+      await this.#merge(from, to).finally(() => from.close());
     } finally {
-      await from.close();
+      await this.#writer.settle();
       await to.close();
-      await Promise.all(this.#writes);
     }
-    this.#throwFailure();
-    copied.save();
-    return this.#digest.end();
+    this.#writer.throwFailure();
+    copy?.copied.save();
   }
 
   async #merge(from: EntryReader, to: EntryReader): Promise<void> {
@@ -89,121 +81,104 @@ export class Mirror {
     let there = await to.next();
     while (here !== null || there !== null) {
       const order = here === null ? 1 : there === null ? -1 : compareBytes(here[0], there[0]);
+      let room: Promise<void> | null = null;
       if (here !== null && order <= 0) {
         const isSame = order === 0 && there !== null && (await this.#isSame(here, there));
-        if (!isSame) await this.#put(here);
-      } else if (there !== null) await this.#delete(there[0]);
-      if (order <= 0) here = await from.next();
-      if (order >= 0) there = await to.next();
+        if (!isSame) room = this.#put(here);
+      } else if (there !== null) room = this.#delete(there[0]);
+      if (room !== null) await room;
+      this.#lastKey = (order <= 0 ? here : there)?.[0] ?? null;
+      if (order <= 0) here = from.take() ?? (await from.next());
+      if (order >= 0) there = to.take() ?? (await to.next());
     }
-    this.#writeBatch();
   }
 
   /** Counts and digests each entry of the source once. */
-  async #read(entries: readonly BackupEntry[], bytes: number): Promise<void> {
-    for (const [key, value, expiresMs = 0] of entries) {
-      const bytes = value instanceof BlobReference ? identityOf(value) : value;
-      this.#digest.add(key, bytes, expiresMs);
+  async #read(entries: readonly BackupEntry[], size: PageSize): Promise<void> {
+    const { copy, counts, onProgress, pace } = this.#options;
+    for (const [key, value, expiresMs = 0] of copy === null ? [] : entries) {
+      copy?.digest.add(key, value instanceof BlobReference ? identityOf(value) : value, expiresMs);
     }
-    this.#entries += entries.length;
-    this.#bytes += bytes;
-    this.#options.onProgress(this.progress);
-    await this.#options.pace(bytes);
+    counts.entries += size.entries;
+    counts.bytes += size.bytes;
+    onProgress(counts);
+    await pace(size.bytes);
   }
 
   /** A value that a cluster stores whole may be a large value in the copy. */
   async #isSame([, here, ends]: BackupEntry, [, there, endsThere]: BackupEntry): Promise<boolean> {
-    const { copied, target } = this.#options;
+    const { copy, source, target } = this.#options;
     if (ends !== endsThere) return false;
-    if (here instanceof BlobReference) {
-      return there instanceof BlobReference && copied.sourceOf(there) === identityOf(here);
-    }
-    return here.equals(there instanceof BlobReference ? await target.whole(there) : there);
+    if (!(there instanceof BlobReference)) return here instanceof Uint8Array && here.equals(there);
+    const isLarge = here instanceof BlobReference;
+    if (isLarge && copy !== null) return copy.copied.sourceOf(there) === identityOf(here);
+    if (lengthOf(there.manifest) !== (isLarge ? lengthOf(here.manifest) : here.length))
+      return false;
+    if (!isLarge) return here.equals(await target.whole(there));
+    const stored = await hashOf(target.blobs.readStream(there, {}));
+    return stored === (await hashOf(this.#counted(source.readLarge(here))));
   }
 
-  async #put([key, value, expiresMs]: BackupEntry): Promise<void> {
-    this.#written++;
-    if (value instanceof BlobReference) await this.#putLarge(key, value, expiresMs);
-    else await this.#add({ type: 'put', key, value, expiresMs }, key.length + value.length);
+  #put([key, value, expiresMs]: BackupEntry): Promise<void> | null {
+    if (!isReserved(key)) this.#options.counts.written++;
+    if (value instanceof BlobReference) return this.#putLarge(key, value, expiresMs);
+    return this.#writer.add({ type: 'put', key, value, expiresMs });
   }
 
   async #putLarge(key: Uint8Array, value: BlobReference, expiresMs?: number): Promise<void> {
-    const { source, target, copied } = this.#options;
-    const chunks = source.blobs.readStream(value, {});
-    await target.putStream(key, new StreamSource(this.#counted(chunks)), expiresMs);
+    const { source, target, copy, beforeWrite } = this.#options;
+    const counted = this.#counted(source.readLarge(value));
+    const chunks = async function* (): AsyncGenerator<Buffer> {
+      yield* counted;
+      await beforeWrite();
+    };
+    await target.putStream(key, new StreamSource(chunks()), expiresMs);
+    if (copy === null) return;
     const blob = (await target.stat(key))?.large?.blob;
-    if (blob !== undefined) copied.add(blob, identityOf(value));
-    copied.save();
+    if (blob !== undefined) copy.copied.add(blob, identityOf(value));
+    copy.copied.save();
   }
 
   async *#counted(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    const { counts, pace, onProgress } = this.#options;
     for await (const chunk of chunks) {
-      this.#bytes += chunk.length;
-      await this.#options.pace(chunk.length);
+      counts.bytes += chunk.length;
+      await pace(chunk.length);
       yield chunk;
-      this.#options.onProgress(this.progress);
+      onProgress(counts);
     }
   }
 
-  #delete(key: Uint8Array): Promise<void> {
-    this.#deleted++;
-    return this.#add({ type: 'del', key }, key.length);
-  }
-
-  async #add(operation: WriteOperation, bytes: number): Promise<void> {
-    this.#batch.push(operation);
-    this.#batchBytes += bytes;
-    if (this.#batchBytes < batchBytes && this.#batch.length < limits.applyOperationsMax) return;
-    this.#writeBatch();
-    while (this.#writes.size >= batchesAtOnce) await Promise.race(this.#writes);
-    this.#throwFailure();
-  }
-
-  #writeBatch(): void {
-    if (this.#batch.length === 0) return;
-    const written = this.#commit(this.#batch).catch((error: unknown) => {
-      this.#failure ??= error;
-    });
-    this.#batch = [];
-    this.#batchBytes = 0;
-    this.#writes.add(written);
-    written.finally(() => this.#writes.delete(written));
-  }
-
-  /** Batches are only for speed and need no atomicity, so shards may take their keys one by one. */
-  async #commit(batch: readonly WriteOperation[]): Promise<void> {
-    const { target, isCluster } = this.#options;
-    if (isCluster) await Promise.all(batch.map((operation) => target.write([operation])));
-    else await target.write(batch);
-  }
-
-  #throwFailure(): void {
-    if (this.#failure !== null) throw this.#failure;
+  #delete(key: Uint8Array): Promise<void> | null {
+    if (!isReserved(key)) this.#options.counts.deleted++;
+    return this.#writer.add({ type: 'del', key });
   }
 }
 
-/** Reads a copy back; the digest equals that of `Mirror.run` if every byte is right. */
+async function hashOf(chunks: AsyncIterable<Buffer>): Promise<string> {
+  const hash = createHash('sha256');
+  for await (const chunk of chunks) hash.update(chunk);
+  return hash.digest('hex');
+}
+
+/** Reads a copy back; the digest equals that of the mirror if every byte is right. */
 export async function digestOf(
-  { target, copied, pace }: Pick<MirrorOptions, 'target' | 'copied' | 'pace'>,
+  { target, copied, pace }: Pick<MirrorOptions, 'target' | 'pace'> & { copied: CopiedValues },
   onProgress: (entries: number, bytes: number) => void,
 ): Promise<string> {
   const digest = new EntryDigest();
   let [entries, bytes] = [0, 0];
-  const reader = new EntryReader(target.iterate({}), async (read, readBytes) => {
+  const reader = new EntryReader(dataOf(target.iterate(dataRange)), async (read, size) => {
     for (const [key, value, expiresMs = 0] of read) {
       const isLarge = value instanceof BlobReference;
       const bytes = isLarge ? (copied.sourceOf(value) ?? (await target.whole(value))) : value;
       digest.add(key, bytes, expiresMs);
     }
-    entries += read.length;
-    bytes += readBytes;
+    entries += size.entries;
+    bytes += size.bytes;
     onProgress(entries, bytes);
-    await pace(readBytes);
+    await pace(size.bytes);
   });
-  try {
-    while ((await reader.next()) !== null);
-  } finally {
-    await reader.close();
-  }
+  await reader.readAll();
   return digest.end();
 }

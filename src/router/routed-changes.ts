@@ -16,7 +16,7 @@ import {
   type WatchedLogs,
   type WatchStart,
 } from '../shard/index.js';
-import type { KeyRange } from '../state/index.js';
+import { type KeyRange, versionFloorKey } from '../state/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import { slotOfRange } from './key-places.js';
 import type { RoutedCuts } from './routed-cuts.js';
@@ -93,6 +93,11 @@ export class RoutedChanges implements WatchedLogs {
 
   newestOf(shard: number): Promise<number> {
     return this.#following(() => this.#newestAt(this.#numberOf(shard)));
+  }
+
+  async floorRecord(shard: number): Promise<Uint8Array | undefined> {
+    const read = (service: ShardService) => service.getMany([versionFloorKey], { kind: 'newest' });
+    return (await this.#call(shard, read))[0];
   }
 
   start({ range, snapshot, isWanted, shown }: WatchStart): StartVersions {

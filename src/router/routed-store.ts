@@ -25,7 +25,7 @@ import {
   Watches,
   type WriteOperation,
 } from '../shard/index.js';
-import { BlobReference, type KeyRange, type StoreCursor } from '../state/index.js';
+import { BlobReference, type KeyRange, type StoreCursor, versionFloorKey } from '../state/index.js';
 import type { TransactionPeer, Transactions } from '../transaction/index.js';
 import { coordinate } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
@@ -154,7 +154,7 @@ export class RoutedStore implements Routed {
       whole: (reference) => this.whole(reference),
       readNear: deps.readNear ?? null,
     });
-    const leaderOf = (key: Uint8Array) => this.routeTo(this.#shardOf(key)).leader;
+    const leaderOf = (key: Uint8Array) => this.routeTo(this.shardOf(key)).leader;
     this.#values = new RoutedValues(leaderOf);
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
     this.#writer = this.#createWriter();
@@ -196,7 +196,7 @@ export class RoutedStore implements Routed {
   afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
     const slots = this.#slots;
     return this.#writer.afterWrites(keys, async () => {
-      const shards = new Set(keys.map((key) => this.#shardOf(key)));
+      const shards = new Set(keys.map((key) => this.shardOf(key)));
       await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
       // A new slot map hands writes over to other shards.
       await (this.#slots === slots ? write() : this.afterWrites(keys, write));
@@ -220,7 +220,7 @@ export class RoutedStore implements Routed {
       const shards: ClearedShards = {
         all: () => this.#all(),
         routeTo: (shard) => this.routeTo(shard),
-        shardOf: (key) => this.#shardOf(key),
+        shardOf: (key) => this.shardOf(key),
         iterate: () => this.iterate(range, snapshot),
         marked,
       };
@@ -233,7 +233,7 @@ export class RoutedStore implements Routed {
   /** Reads at the last known leader, without confirming its leadership. */
   getSync(key: Uint8Array, snapshot?: number): Buffer | undefined {
     if (snapshot !== undefined) return this.#cuts.of(snapshot).getSync(key);
-    const { leader } = this.routeTo(this.#shardOf(key));
+    const { leader } = this.routeTo(this.shardOf(key));
     return this.#followed.callNow(() => leader.callNow((service) => service.getSync(key, null)));
   }
 
@@ -259,7 +259,7 @@ export class RoutedStore implements Routed {
     range: ByteRange,
     snapshot?: number,
   ): AsyncGenerator<Buffer, void, undefined> {
-    const { leader } = this.routeTo(this.#shardOf(key));
+    const { leader } = this.routeTo(this.shardOf(key));
     // The open cursor keeps its value from being deleted.
     const cursor = this.iterate({ gte: key, lte: key }, snapshot);
     try {
@@ -279,7 +279,7 @@ export class RoutedStore implements Routed {
 
   stat(key: Uint8Array): Promise<ValueStat | undefined> {
     return this.#followed.call(() => {
-      return this.routeTo(this.#shardOf(key)).leader.read((service) => service.stat(key));
+      return this.routeTo(this.shardOf(key)).leader.read((service) => service.stat(key));
     });
   }
 
@@ -322,6 +322,14 @@ export class RoutedStore implements Routed {
 
   releaseSnapshot(snapshot: number): void {
     this.#cuts.release(snapshot);
+  }
+
+  async writeFloor(value: Uint8Array): Promise<void> {
+    const slots = this.#slots;
+    const operations = [{ type: 'put', key: versionFloorKey, value }] as const;
+    await Promise.all(this.#all().map(({ writer }) => writer.write(operations)));
+    // A shard that was split meanwhile has handed its write to the owner of the key.
+    if (this.#slots !== slots) await this.writeFloor(value);
   }
 
   /** Those of the large values that no shard names. */
@@ -385,7 +393,7 @@ export class RoutedStore implements Routed {
       isLocal: form === 'embedded',
       own: form === 'node' ? this.coordinator : null,
       conflicted,
-      shardOf: (key) => this.#shardOf(key),
+      shardOf: (key) => this.shardOf(key),
       shardOfRange: (range) => this.#places.shardOfRange(range),
       all: () => this.#slots.shards,
       routeTo: (shard) => this.routeTo(shard),
@@ -395,13 +403,13 @@ export class RoutedStore implements Routed {
   #shardsOf(operations: readonly WriteOperation[]): ReadonlySet<number> {
     const { only } = this.#slots;
     if (only !== null) return new Set([only]);
-    return new Set(operations.map(({ key }) => this.#shardOf(key)));
+    return new Set(operations.map(({ key }) => this.shardOf(key)));
   }
 
   #write(operations: readonly WriteOperation[]): Promise<void> {
     const [first, ...others] = operations;
-    const shard = this.#shardOf(must(first, 'a write has an operation').key);
-    if (others.some(({ key }) => this.#shardOf(key) !== shard)) throw movedApart();
+    const shard = this.shardOf(must(first, 'a write has an operation').key);
+    if (others.some(({ key }) => this.shardOf(key) !== shard)) throw movedApart();
     return this.routeTo(shard).writer.write(operations);
   }
 
@@ -445,7 +453,7 @@ export class RoutedStore implements Routed {
     return this.#knownPlaces;
   }
 
-  #shardOf(key: Uint8Array): number {
+  shardOf(key: Uint8Array): number {
     return this.#places.shardOf(key);
   }
 }

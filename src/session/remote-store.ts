@@ -27,7 +27,12 @@ import {
   type WatchSince,
   type WriteOperation,
 } from '../shard/index.js';
-import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
+import {
+  type BlobReference,
+  type KeyRange,
+  type StoreCursor,
+  versionFloorKey,
+} from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import { methods, writeOperations, writePoint, writeRange, writeRepair } from './calls.js';
 import { RemoteReads } from './remote-reads.js';
@@ -269,7 +274,8 @@ export class RemoteStore implements PublicStore {
       return held?.version ?? (await feed()).version;
     };
     const { storeId } = this.watches;
-    const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, feed, versionAt });
+    const reads = { feed, versionAt, floorRecord: () => this.get(versionFloorKey) };
+    const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, ...reads });
     return new Watches(logs, () => this.#isOpen).open(range, since);
   }
 

@@ -11,11 +11,17 @@ import type { KeyRange } from '../state/index.js';
 import { nameOf } from '../transaction/index.js';
 import type { ChangeHub } from './change-hub.js';
 import { type RawChange, Subscription } from './subscription.js';
-import { positionInvalid, positionOf, type Versions } from './watch-position.js';
+import {
+  type GivenPosition,
+  indexesOf,
+  positionInvalid,
+  positionOf,
+  type Versions,
+} from './watch-position.js';
 import { type StartVersions, throughOutages, type WatchedLogs } from './watched-logs.js';
 
 export interface RawCommit {
-  /** In the log of its shard. */
+  /** As `getEntry` shows it. */
   readonly version: number;
   readonly position: string;
   readonly changes: readonly RawChange[];
@@ -24,6 +30,8 @@ export interface RawCommit {
 export interface ChangeStreamDeps {
   readonly logs: WatchedLogs;
   readonly hubOf: (shard: number) => ChangeHub;
+  /** Reads the version floor at a shard. */
+  readonly floorOf: (shard: number) => Promise<number>;
   /** Whether the store is open. */
   readonly isOpen: () => boolean;
   readonly range: KeyRange;
@@ -31,7 +39,7 @@ export interface ChangeStreamDeps {
 
 export type StreamStart =
   /** A caller's position, which the store may not have reached. */
-  | { readonly kind: 'position'; readonly versions: Versions }
+  | { readonly kind: 'position'; readonly given: GivenPosition }
   | { readonly kind: 'store'; readonly snapshot: number | undefined };
 
 interface StreamLeg {
@@ -49,7 +57,7 @@ interface Succession {
 }
 
 type StreamState =
-  | { readonly kind: 'unchecked'; readonly versions: Versions }
+  | { readonly kind: 'unchecked'; readonly given: GivenPosition }
   /** Waits for answers of the shards. */
   | { readonly kind: 'preparing' }
   | { readonly kind: 'reading'; readonly mapVersion: number | null }
@@ -59,7 +67,9 @@ type StreamState =
 export class ChangeStream {
   readonly #deps: ChangeStreamDeps;
   /** Set while the legs are not chosen yet. */
-  #given: Versions | null = null;
+  #given: GivenPosition | null = null;
+  /** Read before the first commit: a watch may begin before its cluster is restored. */
+  #floor: number | null = null;
   #legs: StreamLeg[] = [];
   #turn = 0;
   /** Keys whose next change is left out, because the snapshot of the start has it. */
@@ -75,8 +85,8 @@ export class ChangeStream {
   constructor(deps: ChangeStreamDeps, start: StreamStart) {
     this.#deps = deps;
     if (start.kind === 'position') {
-      this.#given = start.versions;
-      this.#state = { kind: 'unchecked', versions: start.versions };
+      this.#given = start.given;
+      this.#state = { kind: 'unchecked', given: start.given };
       return;
     }
     const { logs, range } = deps;
@@ -104,6 +114,13 @@ export class ChangeStream {
       this.#advance();
       const state = this.#state;
       if (state.kind === 'failed') throw state.error;
+      if (this.#floor === null && state.kind !== 'preparing') {
+        const leg = this.#legs.find(({ subscription }) => subscription.hasCommit);
+        if (leg !== undefined) {
+          this.#prepare(this.#readFloor(leg.shard).then(() => state));
+          continue;
+        }
+      }
       const commit = state.kind === 'preparing' ? null : this.#take();
       if (commit !== null) return commit;
       await this.#wait(state);
@@ -120,7 +137,7 @@ export class ChangeStream {
 
   #position(): string {
     const versions = this.#legs.map((leg) => [leg.shard, leg.subscription.takenUpTo] as const);
-    return positionOf(this.#given ?? new Map(versions), this.#deps.logs.storeId);
+    return this.#given?.text ?? positionOf(new Map(versions), this.#deps.logs.storeId);
   }
 
   #begin(versions: StartVersions): void {
@@ -169,7 +186,7 @@ export class ChangeStream {
 
   #advance(): void {
     const state = this.#state;
-    if (state.kind === 'unchecked') this.#prepare(this.#check(state.versions));
+    if (state.kind === 'unchecked') this.#prepare(this.#check(state.given));
     else if (state.kind === 'reading' && state.mapVersion !== this.#deps.logs.mapVersion) {
       this.#plan();
     } else if (state.kind === 'draining') {
@@ -184,9 +201,16 @@ export class ChangeStream {
     return throughOutages(this.#deps.logs.timers, this.#isWanted, work);
   }
 
+  async #readFloor(shard: number): Promise<number> {
+    this.#floor = await this.#retried(() => this.#deps.floorOf(shard));
+    return this.#floor;
+  }
+
   /** Asking the leaders also brings the slot map up to date: the position may be of a later one. */
-  async #check(versions: Versions): Promise<StreamState> {
+  async #check(given: GivenPosition): Promise<StreamState> {
     const { logs, range } = this.#deps;
+    const [first = 0] = logs.shardsOf(range);
+    const versions = indexesOf(given, given.kind === 'own' ? 0 : await this.#readFloor(first));
     const newest = await this.#retried(() => {
       const asked = logs.shardsOf(range).map(async (shard) => {
         return [shard, await logs.newestOf(shard)] as const;
@@ -242,7 +266,7 @@ export class ChangeStream {
       const { shard, subscription } = legs[this.#turn] as StreamLeg;
       const commit = this.#takeFrom(subscription);
       if (commit === undefined) continue;
-      const version = shownVersion(shard, commit.version);
+      const version = (this.#floor ?? 0) + shownVersion(shard, commit.version);
       return { version, changes: commit.changes, position: this.#position() };
     }
     for (const { subscription } of legs) {

@@ -44,7 +44,12 @@ export { noDevices } from './no-devices.js';
 export type { NodeAnswer, NodeReport } from './node-report.js';
 export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
-export type { OpenStore, PublicStore, StoreUse } from './public-store.js';
+export {
+  type OpenStore,
+  type PublicStore,
+  type StoreUse,
+  writeVersionFloor,
+} from './public-store.js';
 export { RemoteTransactions } from './remote-transactions.js';
 export {
   nothingRepaired,
@@ -54,6 +59,15 @@ export {
   repairStart,
   repairSteps,
 } from './repair-step.js';
+export {
+  decodeRestore,
+  type RestoreRecord,
+  refuseHalfRestored,
+  restoreKey,
+  restoreText,
+  type UnfinishedRestore,
+  unfinishedRestore,
+} from './restore-record.js';
 export type {
   PausedShard,
   ReadPoint,
@@ -100,7 +114,7 @@ export {
 export type { ValueChunks, ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
 export { WaitingWrites } from './waiting-writes.js';
-export { positionInvalid, shardSplit, type Versions, versionsOf } from './watch-position.js';
+export { positionInvalid, readPosition, shardSplit, type Versions } from './watch-position.js';
 export {
   logsOfOne,
   type StartVersions,

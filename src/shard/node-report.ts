@@ -15,6 +15,8 @@ export interface NodeReport {
   readonly shards?: readonly ShardHealthReport[];
   /** The oldest lease of the node's callers. Earlier releases leave it out. */
   readonly oldestSnapshot?: OldestSnapshot | null;
+  /** Its versions count from the floor that a restore sets. Earlier releases leave it out. */
+  readonly hasVersionFloors?: boolean;
 }
 
 export type NodeAnswer =

@@ -4,7 +4,12 @@ import type { ByteRange } from '../blob/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { SagaMeter } from '../saga/index.js';
-import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
+import {
+  type BlobReference,
+  type KeyRange,
+  type StoreCursor,
+  versionFloorKey,
+} from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import type { BlobSource } from './blob-source.js';
 import type { ChangeFeed } from './change-feed.js';
@@ -48,6 +53,10 @@ export interface PublicStore {
   /** A snapshot that does not expire; absent where `acquireSnapshot` gives such a one. */
   acquireForBackup?(): number;
   releaseSnapshot(snapshot: number): void;
+  /** The shard that has a key; absent where there is one. */
+  shardOf?(key: Uint8Array): number;
+  /** Gives every shard this record of its version floor; absent where there is one shard. */
+  writeFloor?(record: Uint8Array): Promise<void>;
   /** Takes a checkpoint of the state, which shortens the log. */
   takeSnapshot(): Promise<void>;
   /** The log that has the keys of a range. Throws THEMIS_ACROSS_SHARDS where several have. */
@@ -73,6 +82,10 @@ export interface PublicStore {
   /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */
   drain?(): Promise<void>;
   close(): Promise<void>;
+}
+
+export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promise<void> {
+  return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);
 }
 
 export interface StoreUse {

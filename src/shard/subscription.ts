@@ -50,6 +50,10 @@ export class Subscription {
     return this.#bytes >= bufferBytesMax;
   }
 
+  get hasCommit(): boolean {
+    return this.#taken < this.#commits.length;
+  }
+
   /** All changes up to this version are buffered or taken. */
   get after(): number {
     return Math.max(this.#place.after, this.#head?.version ?? 0);

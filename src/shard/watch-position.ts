@@ -27,8 +27,16 @@ export function positionOf(versions: Versions, storeId: string | null): string {
   return parts.join(',');
 }
 
-/** Null for text that is no position. Throws THEMIS_POSITION_FOREIGN. */
-export function versionsOf(position: string, storeId: string | null): Versions | null {
+/** A caller's position. */
+export interface GivenPosition {
+  readonly text: string;
+  readonly versions: Versions;
+  /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: of an earlier release. */
+  readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
+}
+
+/** Null for text that is no position. */
+export function readPosition(position: string, storeId: string | null): GivenPosition | null {
   const whole = versionPattern.test(position) ? `${soleShard}:${position}` : position;
   const versions = new Map<number, number>();
   for (const part of whole.split(',')) {
@@ -39,11 +47,27 @@ export function versionsOf(position: string, storeId: string | null): Versions |
   const tag = versions.get(tagShard);
   versions.delete(tagShard);
   if (versions.size === 0) return null;
-  if (tag === undefined || storeId === null || tag === tagOf(storeId)) return versions;
-  const message =
-    `The position ${position} is of another store or cluster than this one (${storeId}). Read ` +
-    'the entries at a snapshot, and watch since that snapshot.';
-  throw new ThemisError('THEMIS_POSITION_FOREIGN', message);
+  const given = { text: position, versions };
+  if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
+  return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
+}
+
+/**
+ * The log indexes of a position in a store with this version floor. Throws THEMIS_POSITION_FOREIGN,
+ * and THEMIS_REVISION_COMPACTED for one that may be from before a restore.
+ */
+export function indexesOf({ text, versions, kind }: GivenPosition, floor: number): Versions {
+  if (kind === 'own' || (floor === 0 && kind !== 'foreign')) return versions;
+  const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
+  if (floor === 0) {
+    const message = `The position ${text} is of another store or cluster than this one. ${advice}`;
+    throw new ThemisError('THEMIS_POSITION_FOREIGN', message);
+  }
+  if (kind === 'version' && Number(text) >= floor) {
+    return new Map(Array.from(versions, ([shard, version]) => [shard, version - floor]));
+  }
+  const message = `The store was restored, and has no changes since the position ${text}. ${advice}`;
+  throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
 
 /** The first 48 bits of the id, which is random. */

@@ -23,6 +23,8 @@ export interface WatchedLogs {
   feedOf(shard: number): Promise<ChangeFeed>;
   /** A version with all writes that were acknowledged before the call. */
   newestOf(shard: number): Promise<number>;
+  /** The shard's record under `versionFloorKey`. */
+  floorRecord(shard: number): Promise<Uint8Array | undefined>;
   /** The versions of a snapshot, or else versions before all writes that are called later. */
   start(start: WatchStart): StartVersions;
 }
@@ -38,7 +40,7 @@ export interface WatchStart {
 
 export type StartVersions = Versions | Promise<Versions>;
 
-export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'hold'> {
+export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'hold' | 'floorRecord'> {
   feed(): Promise<ChangeFeed>;
   /** The newest version, or that of a snapshot. */
   versionAt(snapshot?: number): number | Promise<number>;

@@ -1,14 +1,15 @@
 /** The watches of one store, in bytes. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../metadata/index.js';
-import type { KeyRange } from '../state/index.js';
+import { floorOf, type KeyRange } from '../state/index.js';
 import { ChangeHub } from './change-hub.js';
 import { ChangeStream, type StreamStart } from './change-stream.js';
 import {
+  type GivenPosition,
   positionInvalid,
+  readPosition,
   shardSplit,
   soleShard,
   type Versions,
-  versionsOf,
 } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 
@@ -22,7 +23,7 @@ export interface WatchSince {
 export interface StoreWatches {
   /** Of the store or cluster that positions belong to; null where it is unknown. */
   readonly storeId: string | null;
-  /** Throws THEMIS_CONFIG_INVALID, THEMIS_POSITION_FOREIGN and THEMIS_REVISION_COMPACTED. */
+  /** Throws THEMIS_CONFIG_INVALID and THEMIS_REVISION_COMPACTED. */
   open(range: KeyRange, since?: WatchSince): ChangeStream;
 }
 
@@ -30,6 +31,7 @@ export class Watches implements StoreWatches {
   readonly #logs: WatchedLogs;
   /** By group, while it has subscriptions. */
   readonly #hubs = new Map<number, ChangeHub>();
+  readonly #floors = new Map<number, Promise<number>>();
   readonly #isOpen: () => boolean;
   #isClosed = false;
 
@@ -47,9 +49,10 @@ export class Watches implements StoreWatches {
     const start: StreamStart =
       position === undefined
         ? { kind: 'store', snapshot }
-        : { kind: 'position', versions: this.#versionsOf(position, range) };
+        : { kind: 'position', given: this.#given(position, range) };
     const hubOf = (shard: number) => this.#hubOf(shard);
-    return new ChangeStream({ logs: this.#logs, range, hubOf, isOpen: this.#isOpen }, start);
+    const deps = { logs: this.#logs, range, hubOf, isOpen: this.#isOpen };
+    return new ChangeStream({ ...deps, floorOf: (shard) => this.#floorOf(shard) }, start);
   }
 
   /** Ends all streams. */
@@ -68,9 +71,28 @@ export class Watches implements StoreWatches {
     return hub;
   }
 
-  #versionsOf(position: string, range: KeyRange): Versions {
-    const versions = versionsOf(position, this.storeId);
-    if (versions === null) throw positionInvalid(position);
+  /** Watches that ask at the same time share one read. */
+  #floorOf(shard: number): Promise<number> {
+    let floor = this.#floors.get(shard);
+    if (floor === undefined) {
+      floor = this.#logs
+        .floorRecord(shard)
+        .then(floorOf)
+        .finally(() => this.#floors.delete(shard));
+      this.#floors.set(shard, floor);
+    }
+    return floor;
+  }
+
+  #given(position: string, range: KeyRange): GivenPosition {
+    const given = readPosition(position, this.storeId);
+    if (given === null) throw positionInvalid(position);
+    return given.kind === 'foreign'
+      ? given
+      : { ...given, versions: this.#versionsOf(given, range) };
+  }
+
+  #versionsOf({ text: position, versions }: GivenPosition, range: KeyRange): Versions {
     const shards = this.#logs.shardsOf(range);
     const named = [...versions.keys()];
     const isSplit = (shard: number) => generationOf(shard) > 0;

@@ -51,7 +51,10 @@ export { LogReplay } from './log-replay.js';
 export { PendingIndex } from './pending-index.js';
 export { ReadCache, type ReadCacheMeter } from './read-cache.js';
 export {
+  belongsToData,
   checkUserKey,
+  isReserved,
+  localKeysStart,
   ownKey,
   ownRange,
   requestKeysStart,
@@ -61,6 +64,7 @@ export {
   territoryKey,
   transactionKeysStart,
   userRange,
+  versionFloorKey,
 } from './reserved-keys.js';
 export { type WrittenSnapshot, writeStateSnapshot } from './snapshot-task.js';
 export { gatedStores } from './space-gate.js';
@@ -86,6 +90,7 @@ export {
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
+export { floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { VersionedCursor } from './versioned-cursor.js';
 export { far, VersionedReader } from './versioned-reader.js';
 export type { HasExpired } from './versioned-records.js';

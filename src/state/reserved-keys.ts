@@ -35,13 +35,29 @@ export const transactionKeysStart: Uint8Array = Buffer.concat([
   Buffer.from('transaction/'),
 ]);
 
-/** Whether a record stays with its shard when slots move: slot ownership and transactions do. */
+/** The key under which every shard has the floor of its versions: see version-floor.ts. */
+export const versionFloorKey: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('version-floor'),
+]);
+
+/** Prefix of the records that belong to a running store, and not to a copy of its data. */
+export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('local/')]);
+
+/** Whether a backup carries the entry: a user's, or a record such as that of a saga or a lease. */
+export function belongsToData(key: Uint8Array): boolean {
+  if (!isReserved(key)) return true;
+  const isLocal = compareBytes(key.subarray(0, localKeysStart.length), localKeysStart) === 0;
+  return !isLocal && !staysWithShard(key);
+}
+
+/** Whether a record stays with its shard when slots move: its slots, transactions and floor do. */
 export function staysWithShard(key: Uint8Array): boolean {
   if (!isReserved(key)) return false;
   return compareBytes(key, transactionKeysStart) >= 0 || compareBytes(key, territoryKey) === 0;
 }
 
-function isReserved(key: Uint8Array): boolean {
+export function isReserved(key: Uint8Array): boolean {
   // Nearly every key is decided by its first byte.
   return key[0] === 0xff && compareBytes(key, reservedKeysStart) >= 0;
 }

@@ -7,7 +7,14 @@
  * key take effect in call order, and so do those of a session; a failed log rejects every
  * unsettled write.
  */
-import { assert, isThemisError, messageOf, ThemisError, Waiters } from '../base/index.js';
+import {
+  assert,
+  compareBytes,
+  isThemisError,
+  messageOf,
+  ThemisError,
+  Waiters,
+} from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ReplicatedLog, WriteNumber } from '../consensus/index.js';
 import type { Timers } from '../io/index.js';
@@ -27,6 +34,7 @@ import {
   operationKinds,
   type PendingIndex,
   staysWithShard,
+  versionFloorKey,
   writeCommandHeader,
   writeOperation,
 } from '../state/index.js';
@@ -92,6 +100,8 @@ export class Committer {
   /** Keys of the commands that were proposed here, while a transaction is open. */
   readonly recentWrites = new RecentWrites();
   readonly locks = new KeyLocks();
+  /** How often a version floor was proposed here. */
+  floorWrites = 0;
 
   constructor(options: CommitterOptions) {
     this.#log = options.log;
@@ -375,6 +385,7 @@ export class Committer {
       if (!isExpiry && expiresMs !== undefined) this.#expiring(expiresMs);
       // No transaction reads the records that stay with the shard.
       if (this.recentWrites.isRecording && !staysWithShard(key)) this.recentWrites.add(key, index);
+      if (staysWithShard(key) && compareBytes(key, versionFloorKey) === 0) this.floorWrites++;
       at = next;
     }
     return this.#log.propose(bytes, number);

@@ -6,10 +6,12 @@ import { type ChangeFeed, type ValueWriter, WaitingCursor } from '../shard/index
 import {
   BlobReference,
   far,
+  floorOf,
   type HasExpired,
   type KeyRange,
   type PendingIndex,
   type StoreCursor,
+  versionFloorKey,
 } from '../state/index.js';
 import {
   type KeyLocks,
@@ -61,6 +63,7 @@ export class StoreShard implements TransactionShard {
   readonly turns: LeaderTurns;
   readonly recorded: RecordedFor;
   #isOver = false;
+  #floor: { ballot: number; writes: number; floor: number } | null = null;
 
   constructor(store: ReadableStore, parts: StoreShardDeps, former?: StoreShard) {
     const { log, committer, confirm, backend, metrics } = parts;
@@ -166,8 +169,19 @@ export class StoreShard implements TransactionShard {
     // The state and the pending index have versions; the backlog of a start has none.
     await state.whenApplied(this.#openedIndex);
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
-    const [version = 0] = await reader.newestVersions([key], hasExpired);
-    return version;
+    const [index = 0] = await reader.newestVersions([key], hasExpired);
+    return index === 0 ? 0 : index + (await this.#versionFloor());
+  }
+
+  /** Reads the record once for each ballot, and again after it was written. */
+  async #versionFloor(): Promise<number> {
+    const { reader, log, committer } = this.#deps;
+    const [ballot, writes, known] = [log.ballot, committer.floorWrites, this.#floor];
+    if (known?.ballot === ballot && known.writes === writes) return known.floor;
+    const record = await reader.get(versionFloorKey, log.proposedIndex);
+    const floor = floorOf(record instanceof Uint8Array ? record : undefined);
+    this.#floor = { ballot, writes, floor };
+    return floor;
   }
 
   async hasChanged(range: KeyRange, version: number): Promise<boolean> {

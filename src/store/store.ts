@@ -29,6 +29,7 @@ import {
   type KeyRange,
   type StoreCursor,
   type StoredValue,
+  versionFloorKey,
 } from '../state/index.js';
 import {
   localAttempts,
@@ -76,6 +77,10 @@ export class Store {
         timers: deps.backend.timers,
         hold: () => deps.backend.hold(),
         feed: async () => this.feed,
+        floorRecord: async () => {
+          const record = await deps.reader.get(versionFloorKey, this.committedIndex);
+          return record instanceof Uint8Array ? record : undefined;
+        },
         versionAt: (snapshot) => snapshot ?? this.committedIndex,
       }),
     );

@@ -2,7 +2,7 @@
  * Promises that the product breaks. A listed promise must fail in the listed forms: once it holds,
  * the suite fails until its entry is removed. A race may pass, so remove it with its cause.
  */
-import { everywhere, type Form } from './forms.js';
+import type { Form } from './forms.js';
 
 interface KnownFailure {
   readonly promises: readonly string[];
@@ -11,15 +11,4 @@ interface KnownFailure {
   readonly isRace?: boolean;
 }
 
-export const knownFailures: readonly KnownFailure[] = [
-  {
-    promises: ['backup: it keeps sagas, finished or not'],
-    forms: everywhere,
-    wrong: 'A backup has no records of sagas.',
-  },
-  {
-    promises: ['backup: versions after a restore are above all earlier ones'],
-    forms: everywhere,
-    wrong: 'A restored store counts from the beginning.',
-  },
-];
+export const knownFailures: readonly KnownFailure[] = [];

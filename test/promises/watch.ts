@@ -269,7 +269,7 @@ export const watch: Topic = {
   }) => {
     const other = own(await openBy({ kind: 'plain', folder: temporaryFolder() }));
     const [range, since] = [{ gte: `{${a}}`, lte: `{${a}}` }, await other.watch().started()];
-    await refused('THEMIS_POSITION_FOREIGN', () => db.watch({ ...range, since }));
+    await refused('THEMIS_POSITION_FOREIGN', own(db.watch({ ...range, since })).next());
     const [part = ''] = (await db.watch(range).started()).split(',');
     await db.put(range.gte, 'v');
     for (const since of [part, part.replace(/^.*:/, '')]) {

@@ -31,7 +31,7 @@ function endingAt(step: number): { fileSystem: FileSystem; ended: () => boolean 
 function backUpOn(fileSystem: FileSystem, store: PublicStore, folder: string) {
   const ports = { openStore: openAnyStore, fileSystem, clock: nodeClock(), timers: nodeTimers() };
   const source = { store, location: path.join(root, 'source') };
-  return backUp(ports, source, { folder, options: {}, isRestored: false }, {});
+  return backUp(ports, source, { folder, options: {} }, {});
 }
 
 async function valueIn(folder: string): Promise<string | undefined> {

@@ -34,17 +34,19 @@ const backup = storeCommand('backup', async () => (await import('./run.js')).bac
   ],
 });
 
-const restore = storeCommand('restore', async () => (await import('./run.js')).restoreBackup, {
-  isLocal: true,
-  summary: 'make a store from a backup',
+const restore = storeCommand('restore', async () => (await import('./restore.js')).run, {
+  summary: 'make a store from a backup, or fill a cluster',
   about:
     'Reads the whole backup and checks it, then makes a store from it in a new or empty folder. ' +
-    'The new store may have another layout: replicas, or devices on other drives.',
+    'The new store may have another layout: replicas, or devices on other drives. With ' +
+    '--endpoints it fills an empty cluster, which refuses new clients until the end. After an ' +
+    'interruption the same command goes on where it ended.',
   arguments: [backupArgument],
   flags: [rate],
   examples: [
     { line: 'themis restore /mnt/nas/data --dir ./data', what: 'after a loss' },
-    { line: 'themis restore ./copy --dir ./data --replicas 3', what: 'as a cluster' },
+    { line: 'themis restore ./copy --dir ./data --replicas 3', what: 'with replicas' },
+    { line: 'themis restore ./copy --endpoints a:7101 --certs ./certs', what: 'into new nodes' },
   ],
 });
 

@@ -1,11 +1,8 @@
-/** themis backup <folder>, and themis restore <backup> --dir <folder>. */
-import { ThemisError } from '../../../base/index.js';
-import { restore } from '../../../engine/index.js';
+/** themis backup <folder>, and the progress of every copy. */
 import type { BackupOptions, BackupProgress, BackupReport } from '../../../recovery/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { engineOptions } from '../common/engine-flags.js';
-import { readStore, storeFolder } from '../common/with-store.js';
+import { readStore } from '../common/with-store.js';
 import { startProgress } from '../text/progress.js';
 import { bytesText, countText, durationText, plural } from '../text/units-text.js';
 
@@ -17,21 +14,10 @@ export function backup(context: CommandContext): Promise<Answer> {
   });
 }
 
-export async function restoreBackup(context: CommandContext): Promise<Answer> {
-  const [word = ''] = context.words;
-  const backup = absolute(context, word);
-  if (context.environment.fileSystem.stat(backup)?.kind !== 'directory') {
-    throw new ThemisError('THEMIS_FOLDER_INVALID', `there is no backup at ${backup}`);
-  }
-  const folder = storeFolder(context);
-  const store = engineOptions(context.settings);
-  return copied(context, 'Restore', (options) => restore(backup, folder, { ...options, store }));
-}
-
 const phases = { check: 'Checking', copy: 'Copying', verify: 'Verifying' } as const;
 
 /** Draws the progress while `work` runs, and answers with its report. */
-async function copied(
+export async function copied(
   context: CommandContext,
   verb: string,
   work: (options: BackupOptions) => Promise<BackupReport>,

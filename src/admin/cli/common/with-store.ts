@@ -26,10 +26,10 @@ export function storeFolder(context: CommandContext): string {
 export async function withStore<T>(
   context: CommandContext,
   use: (store: Themis) => Promise<T>,
-  { createIfMissing = false, isReading = false } = {},
+  { createIfMissing = false, isReading = false, restoring = false } = {},
 ): Promise<T> {
   const endpoints = endpointsOf(context);
-  if (endpoints !== null) return useOpened(connected(context, endpoints), use);
+  if (endpoints !== null) return useOpened(connected(context, endpoints, restoring), use);
   const folder = storeFolder(context);
   const { fileSystem } = context.environment;
   const kind = kindOfFolder(fileSystem, folder);
@@ -79,7 +79,7 @@ export function kindOfFolder(fileSystem: FileSystem, folder: string): string | n
 }
 
 /** `--endpoints`; null when a folder was meant. Throws THEMIS_USAGE for both. */
-function endpointsOf({ settings }: CommandContext): string | null {
+export function endpointsOf({ settings }: CommandContext): string | null {
   const endpoints = settings.text('endpoints') || null;
   const [ofNodes, ofFolder] = [settings.source('endpoints'), settings.source('dir')];
   if (endpoints === null || ofFolder === null) return endpoints;
@@ -90,11 +90,18 @@ function endpointsOf({ settings }: CommandContext): string | null {
   throw new ThemisError('THEMIS_USAGE', message);
 }
 
-function connected(context: CommandContext, endpoints: string): Promise<Themis> {
+function connected(
+  context: CommandContext,
+  endpoints: string,
+  restoring: boolean,
+): Promise<Themis> {
   noteUnused(context, 'the store is a cluster');
   const certificates = certificatesOf(context);
   const options = certificates === null ? { insecure: true } : { certificates };
-  return context.environment.connectStore(endpoints, options);
+  return context.environment.connectStore(
+    endpoints,
+    restoring ? { ...options, restoring } : options,
+  );
 }
 
 /** The system's codes for a read-only disk, and for a folder without permission to write. */

@@ -1,0 +1,190 @@
+/**
+ * Restores into a store that is open, such as a cluster of nodes.
+ *
+ *   1  admit   the store is empty, or has an unfinished restore
+ *   2  check   read the whole source
+ *   3  claim   write the restore record, which refuses new clients and other restores
+ *   4  floor   raise the versions of all shards
+ *   5  copy    write the differences; after a lost leader, go on where they are known to end
+ *   6  finish  delete the record
+ *
+ * The restore of a range skips 1 and 4, and refuses no clients.
+ */
+import { randomUUID } from 'node:crypto';
+import { type ErrorCode, isThemisError, ThemisError } from '../base/index.js';
+import { holdProcess, pause } from '../io/index.js';
+import {
+  decodeRestore,
+  type PublicStore,
+  type RestoreRecord,
+  refuseHalfRestored,
+  restoreKey,
+  writeVersionFloor,
+} from '../shard/index.js';
+import {
+  floorAbove,
+  type KeyRange,
+  sagaKeysStart,
+  userRange,
+  versionFloorKey,
+} from '../state/index.js';
+import { Mirror, type MirrorCounts, type MirrorProgress } from './mirror.js';
+import type { Pace, PacePorts } from './pace.js';
+import { RestoreClaim } from './restore-claim.js';
+import { type BeforeFinish, checkSource, dataRange, type RestoreSource } from './restore-source.js';
+
+export interface FillDeps extends PacePorts {
+  readonly source: RestoreSource;
+  readonly store: PublicStore;
+  /** Names the store in messages. */
+  readonly location: string;
+  /** Null for the whole store. */
+  readonly range: KeyRange | null;
+  readonly pace: Pace;
+  readonly beforeFinish?: BeforeFinish | undefined;
+}
+
+/** How long a copy retries without progress, and its pause between attempts, in milliseconds. */
+const outageMsMax = 60_000;
+const retryMs = 250;
+
+const outageCodes: ReadonlySet<ErrorCode> = new Set([
+  'THEMIS_BATCH_ACROSS_SHARDS',
+  'THEMIS_DEADLINE_EXCEEDED',
+  'THEMIS_DEVICES_TOO_FEW',
+  'THEMIS_NOT_LEADER',
+  'THEMIS_OUTCOME_UNKNOWN',
+  'THEMIS_OVERLOADED',
+  'THEMIS_SESSION_EXPIRED',
+  'THEMIS_SNAPSHOT_EXPIRED',
+  'THEMIS_TRANSACTION_CONFLICT',
+  'THEMIS_UNAVAILABLE',
+] as const);
+
+export interface OutageDeps extends PacePorts {
+  /** Throws to end the attempts. */
+  readonly check: () => Promise<void> | void;
+  /** Whether the failed attempt got further than the one before. */
+  readonly hasAdvanced?: () => boolean;
+}
+
+/** Repeats idempotent work through lost leaders, for `outageMsMax` after its last progress. */
+export async function repeated<T>(deps: OutageDeps, work: () => Promise<T>): Promise<T> {
+  const { clock, timers, check, hasAdvanced } = deps;
+  let failedMs: number | null = null;
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!isThemisError(error) || !outageCodes.has(error.code)) throw error;
+      if (hasAdvanced?.() === true || failedMs === null) failedMs = clock.monotonicMs();
+      if (clock.monotonicMs() - failedMs > outageMsMax) throw error;
+    }
+    const release = holdProcess();
+    await pause(timers, retryMs);
+    release();
+    await check();
+  }
+}
+
+export function fillStore(deps: FillDeps): Promise<MirrorProgress> {
+  const release = holdProcess();
+  return new Fill(deps).run().finally(release);
+}
+
+class Fill {
+  readonly #deps: FillDeps;
+  readonly #outages: OutageDeps;
+  readonly #counts: MirrorCounts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+  readonly #claim: RestoreClaim;
+
+  constructor(deps: FillDeps) {
+    const { store, source, range, clock, timers, pace } = deps;
+    this.#deps = deps;
+    this.#outages = { clock, timers, check: () => pace.in('copy').pace(0) };
+    const about = { source: source.location, startedMs: clock.wallMs(), isRange: range !== null };
+    const describe = () => ({ ...about, entries: this.#counts.entries });
+    this.#claim = new RestoreClaim({ store, clock, timers, owner: randomUUID(), describe });
+  }
+
+  async run(): Promise<MirrorProgress> {
+    const { source, store, range, pace, beforeFinish } = this.#deps;
+    const keys = range === null ? dataRange : userRange(range);
+    await repeated(this.#outages, () => this.#admit());
+    const entries = await checkSource(source, keys, pace);
+    const wasWhole = await repeated(this.#outages, async () => {
+      const found = await this.#admit();
+      await this.#claim.take(found, async () => this.#outages.check());
+      return found === null;
+    });
+    let isUntouched = wasWhole;
+    try {
+      if (range === null) await repeated(this.#outages, () => this.#raiseFloor());
+      isUntouched = false;
+      await this.#copy(keys);
+      await beforeFinish?.(store.watches.storeId);
+      await repeated(this.#outages, () => this.#claim.finish());
+    } catch (error) {
+      // If this fails, too, the next restore waits for the claim to lapse.
+      await (isUntouched ? this.#claim.finish() : this.#claim.leave()).catch(() => undefined);
+      throw isUntouched ? error : unfinished(error);
+    }
+    return { ...this.#counts, entries, written: Math.min(entries, this.#counts.written) };
+  }
+
+  /** Resolves with the record of an earlier restore. */
+  async #admit(): Promise<RestoreRecord | null> {
+    const { store, range, location } = this.#deps;
+    // Entries first: a restore that has written some of them has written its record before.
+    const isEmpty = range !== null || (await hasNoData(store));
+    const found = decodeRestore(await store.get(restoreKey));
+    if (range !== null) refuseHalfRestored(found);
+    if (isEmpty || found?.isRange === false) return found;
+    const message =
+      `${location} has entries or sagas, which a restore would replace; nothing was written. ` +
+      'Restore into a new cluster.';
+    throw new ThemisError('THEMIS_STORE_NOT_EMPTY', message);
+  }
+
+  async #raiseFloor(): Promise<void> {
+    const { source, store, clock } = this.#deps;
+    const record = await store.get(versionFloorKey);
+    const target = { record, splits: store.shardOf !== undefined };
+    await writeVersionFloor(store, floorAbove(await source.floorRecord(), target, clock.wallMs()));
+  }
+
+  #copy(keys: KeyRange): Promise<void> {
+    const { source, store: target, pace } = this.#deps;
+    let range = keys;
+    let mirror: Mirror;
+    const hasAdvanced = (): boolean => {
+      const { equalUpTo } = mirror;
+      const { gte: _, ...others } = range;
+      if (equalUpTo !== null) range = { ...others, gt: equalUpTo };
+      return equalUpTo !== null;
+    };
+    return repeated({ ...this.#outages, hasAdvanced }, () => {
+      mirror = new Mirror({
+        ...{ source, target, range, readsWhole: true, copy: null, counts: this.#counts },
+        ...pace.in('copy'),
+        beforeWrite: () => this.#claim.confirm(),
+      });
+      return mirror.run();
+    });
+  }
+}
+
+async function hasNoData(store: PublicStore): Promise<boolean> {
+  const sagasEnd = Buffer.concat([sagaKeysStart, Buffer.from([0xff])]);
+  for (const range of [userRange({}), { gte: sagaKeysStart, lt: sagasEnd }]) {
+    const cursor = store.iterate(range);
+    if ((await cursor.nextv(1).finally(() => cursor.close())).length > 0) return false;
+  }
+  return true;
+}
+
+function unfinished(error: unknown): unknown {
+  if (!isThemisError(error) || error.code === 'THEMIS_RESTORE_RUNNING') return error;
+  const next = 'The restore is unfinished; the next one goes on from here.';
+  return new ThemisError(error.code, `${error.message} ${next}`, error);
+}

@@ -1,0 +1,59 @@
+/** The options that backups and restores share: rate, signal and progress. */
+import { ThemisError } from '../base/index.js';
+import { ByteRate } from '../blob/index.js';
+import type { Clock, Timers } from '../io/index.js';
+import type { MirrorProgress } from './mirror.js';
+
+export interface BackupOptions {
+  /** Most bytes read per second. Default: unlimited. */
+  readonly bytesPerSecond?: number;
+  readonly signal?: AbortSignal;
+  readonly onProgress?: (progress: BackupProgress) => void;
+  /** Leaves out large values that have too few fragments, and calls this with each key. */
+  readonly onLost?: (key: Buffer) => void;
+}
+
+/** `check`: a backup is read before it is restored. `verify`: the copy is read again. */
+export interface BackupProgress extends MirrorProgress {
+  readonly phase: 'check' | 'copy' | 'verify';
+}
+
+export interface PacePorts {
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+/** Limits the rate of the work, and aborts it on the caller's signal. */
+export class Pace {
+  readonly #options: BackupOptions;
+  readonly #rate: ByteRate;
+  readonly #release = () => this.#rate.release();
+
+  /** Throws THEMIS_CONFIG_INVALID. */
+  constructor({ clock, timers }: PacePorts, options: BackupOptions) {
+    const { bytesPerSecond, signal } = options;
+    if (bytesPerSecond !== undefined && !(bytesPerSecond > 0)) {
+      const message = `bytesPerSecond is ${bytesPerSecond}; it must be a number above 0.`;
+      throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+    }
+    this.#options = options;
+    this.#rate = new ByteRate(clock, timers);
+    signal?.addEventListener('abort', this.#release);
+  }
+
+  in(phase: BackupProgress['phase']) {
+    const { bytesPerSecond = Number.POSITIVE_INFINITY, signal, onProgress } = this.#options;
+    return {
+      pace: async (bytes: number) => {
+        await this.#rate.take(bytes, bytesPerSecond);
+        if (signal?.aborted !== true) return;
+        throw new ThemisError('THEMIS_ABORTED', 'The copy was aborted.', signal.reason);
+      },
+      onProgress: (progress: MirrorProgress) => onProgress?.({ ...progress, phase }),
+    };
+  }
+
+  end(): void {
+    this.#options.signal?.removeEventListener('abort', this.#release);
+  }
+}

@@ -1,0 +1,126 @@
+/** The entries that a backup or a restore copies. */
+import { inLanes, isThemisError, must } from '../base/index.js';
+import type { PublicStore } from '../shard/index.js';
+import {
+  BlobReference,
+  belongsToData,
+  filtered,
+  type KeyRange,
+  readBy,
+  type StoreCursor,
+  type StoreEntry,
+  transactionKeysStart,
+  versionFloorKey,
+} from '../state/index.js';
+import { identityOf } from './copied-values.js';
+import { EntryReader } from './entry-reader.js';
+import type { Pace } from './pace.js';
+
+/** Entries of one moment, which can be read several times. */
+export interface RestoreSource {
+  /** Its folder or URL. */
+  readonly location: string;
+  /** In ascending order, reserved keys included. */
+  iterate(range: KeyRange): StoreCursor;
+  readLarge(reference: BlobReference): AsyncIterable<Buffer>;
+  /** The record under `versionFloorKey`. */
+  floorRecord(): Promise<Uint8Array | undefined>;
+}
+
+/** Called with the id of the restored store after the last write, before it counts as whole. */
+export type BeforeFinish = (storeId: string | null) => Promise<void>;
+
+/** Includes every key that `belongsToData`. */
+export const dataRange: KeyRange = { lt: transactionKeysStart };
+
+/** Large values that are read at once. */
+const largeAtOnce = 8;
+
+/** Without a snapshot, nothing may write to the store meanwhile. */
+export function sourceOfStore(
+  store: PublicStore,
+  location: string,
+  snapshot?: number,
+): RestoreSource {
+  return {
+    location,
+    iterate: (range) => store.iterate(range, snapshot),
+    readLarge: (reference) => store.blobs.readStream(reference, {}),
+    floorRecord: () => store.get(versionFloorKey, snapshot),
+  };
+}
+
+export function dataOf(cursor: StoreCursor): StoreCursor {
+  return filtered(cursor, ([key]) => belongsToData(key));
+}
+
+/** Leaves out the large values that cannot be read, and reports each once. */
+export function withoutLost(source: RestoreSource, onLost: (key: Buffer) => void): RestoreSource {
+  const known = new Map<string, boolean>();
+  const isReadable = async ([key, value]: StoreEntry): Promise<boolean> => {
+    if (!(value instanceof BlobReference)) return true;
+    const identity = identityOf(value);
+    if (!known.has(identity)) {
+      known.set(identity, await readsWhole(source.readLarge(value)));
+      if (!known.get(identity)) onLost(Buffer.from(key));
+    }
+    return known.get(identity) === true;
+  };
+  const iterate = (range: KeyRange): StoreCursor => {
+    const cursor = source.iterate(range);
+    return readBy(cursor, async (count) => {
+      for (;;) {
+        const entries = await cursor.nextv(count);
+        const left: StoreEntry[] = [];
+        for (const entry of entries) if (await isReadable(entry)) left.push(entry);
+        if (left.length > 0 || entries.length === 0) return left;
+      }
+    });
+  };
+  return {
+    location: source.location,
+    iterate,
+    readLarge: (reference) => source.readLarge(reference),
+    floorRecord: () => source.floorRecord(),
+  };
+}
+
+/** False for a large value that has too few fragments. */
+export async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
+  try {
+    for await (const _ of chunks);
+    return true;
+  } catch (error) {
+    if (isThemisError(error, 'THEMIS_BLOB_LOST')) return false;
+    throw error;
+  }
+}
+
+/**
+ * Reads every value, which verifies its checksums, and resolves with the number of entries. Lost
+ * fragments are tolerated while enough remain.
+ */
+export async function checkSource(
+  source: RestoreSource,
+  range: KeyRange,
+  pace: Pace,
+): Promise<number> {
+  const { pace: take, onProgress } = pace.in('check');
+  const progress = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+  const count = async (bytes: number): Promise<void> => {
+    progress.bytes += bytes;
+    onProgress(progress);
+    await take(bytes);
+  };
+  const reader = new EntryReader(dataOf(source.iterate(range)), async (entries, size) => {
+    progress.entries += size.entries;
+    await count(size.bytes);
+    const large = entries.flatMap(([, value]) => (value instanceof BlobReference ? [value] : []));
+    await inLanes(large.length, largeAtOnce, async (index) => {
+      const chunks = source.readLarge(must(large[index], 'a large value'));
+      for await (const chunk of chunks) await count(chunk.length);
+    });
+  });
+  await reader.readAll();
+  return progress.entries;
+}
