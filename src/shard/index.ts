@@ -64,7 +64,6 @@ export {
   type RestoreRecord,
   refuseHalfRestored,
   restoreKey,
-  restoreText,
   type UnfinishedRestore,
   unfinishedRestore,
 } from './restore-record.js';

@@ -34,7 +34,7 @@ export async function unfinishedRestore(
   return decodeRestore(await store.get(restoreKey, snapshot));
 }
 
-export function restoreText({ source, startedMs, isRange }: UnfinishedRestore): string {
+function restoreText({ source, startedMs, isRange }: UnfinishedRestore): string {
   const what = isRange ? 'restore of a range' : 'restore';
   return `The ${what} from ${source}, begun at ${new Date(startedMs).toISOString()}, is unfinished`;
 }
