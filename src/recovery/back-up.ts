@@ -27,8 +27,8 @@ import { floorAbove, versionFloorKey } from '../state/index.js';
 import { BackupPlace, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
-import { digestOf, Mirror, type MirrorProgress } from './mirror.js';
-import { type BackupOptions, Pace } from './pace.js';
+import { digestOf, Mirror } from './mirror.js';
+import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import {
   type BeforeFinish,
   checkSource,

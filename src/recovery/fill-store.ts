@@ -28,8 +28,8 @@ import {
   userRange,
   versionFloorKey,
 } from '../state/index.js';
-import { Mirror, type MirrorCounts, type MirrorProgress } from './mirror.js';
-import type { Pace, PacePorts } from './pace.js';
+import { Mirror, type MirrorCounts } from './mirror.js';
+import type { MirrorProgress, Pace, PacePorts } from './pace.js';
 import { RestoreClaim } from './restore-claim.js';
 import { type BeforeFinish, checkSource, dataRange, type RestoreSource } from './restore-source.js';
 

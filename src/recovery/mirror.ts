@@ -11,17 +11,8 @@ import { BatchWriter } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
 import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';
+import type { MirrorProgress } from './pace.js';
 import { dataOf, dataRange, type RestoreSource } from './restore-source.js';
-
-/** Counts the user's entries, not the records of sagas and leases. */
-export interface MirrorProgress {
-  /** Entries of the source that were read, and their bytes; large values count when copied. */
-  readonly entries: number;
-  readonly bytes: number;
-  /** Entries that were written, and those that the source does not have any more. */
-  readonly written: number;
-  readonly deleted: number;
-}
 
 export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
 

@@ -2,7 +2,16 @@
 import { ThemisError } from '../base/index.js';
 import { ByteRate } from '../blob/index.js';
 import type { Clock, Timers } from '../io/index.js';
-import type { MirrorProgress } from './mirror.js';
+
+/** Counts the user's entries, not the records of sagas and leases. */
+export interface MirrorProgress {
+  /** Entries of the source that were read, and their bytes; large values count when copied. */
+  readonly entries: number;
+  readonly bytes: number;
+  /** Entries that were written, and those that the source does not have any more. */
+  readonly written: number;
+  readonly deleted: number;
+}
 
 export interface BackupOptions {
   /** Most bytes read per second. Default: unlimited. */
