@@ -7,8 +7,10 @@ import {
   beginMove,
   type ClusterChange,
   type ClusterDirectory,
+  type FenceRequest,
   foundingTopology,
   type Introduction,
+  inState,
   isTakingPart,
   type JoinRequest,
   type NodeMembership,
@@ -19,7 +21,8 @@ import {
   type TopologyUpdate,
   withMembers,
 } from '../metadata/index.js';
-import { upkeepOf } from './directory-upkeep.js';
+import { renamed, upkeepOf } from './directory-upkeep.js';
+import { withFences } from './handshake.js';
 import { sharesShard } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 
@@ -79,12 +82,22 @@ export class DirectoryLeader {
     return { ...this.#deps.record.membership, phase: 'joining', self };
   }
 
-  async change(change: ClusterChange): Promise<void> {
-    const directory = await this.#leading();
-    await directory.update((known) => {
+  change(change: Exclude<ClusterChange, FenceRequest>): Promise<void> {
+    return this.write((known) => {
       if (change.kind === 'split') this.#checkReleases(known);
       return changeOf(known, change);
     });
+  }
+
+  /** The newest directory. Throws THEMIS_NOT_LEADER, also when no majority confirms this leader. */
+  async read(): Promise<Topology> {
+    return (await this.#leading()).read();
+  }
+
+  /** Commits an update that rests on the newest directory. Throws like `read`. */
+  async write(updateOf: (known: Topology) => TopologyUpdate): Promise<void> {
+    const directory = await this.#leading();
+    await directory.update(updateOf);
     await this.#learn(directory);
   }
 
@@ -110,9 +123,10 @@ export class DirectoryLeader {
   async #learn(directory: ClusterDirectory): Promise<boolean> {
     const { record } = this.#deps;
     const before = record.membership.revision;
-    const newest = await directory.read();
+    const { powerOffs, ...newest } = await directory.read();
     await record.update((own) => {
-      return own === null || own.revision >= newest.revision ? own : { ...own, ...newest };
+      if (own === null || own.revision >= newest.revision) return own;
+      return withFences({ ...own, ...newest });
     });
     return record.membership.revision > before;
   }
@@ -140,7 +154,7 @@ export class DirectoryLeader {
     const used = [known, former, start].map((name) => name?.incarnation ?? 0);
     const incarnation = Math.max(...used) + 1;
     const state = known.state === 'LEFT' ? 'JOINING' : known.state;
-    return { ...known, incarnation, address, zone, state };
+    return { ...renamed(known, incarnation), address, zone, state };
   }
 
   /** Whether a process other than the one at `address` runs as this node. */
@@ -179,7 +193,7 @@ function addressesOf(nodes: readonly NodeRecord[]): string[] {
   return nodes.map(({ address }) => address);
 }
 
-function changeOf(known: Topology, change: ClusterChange): TopologyUpdate {
+function changeOf(known: Topology, change: Exclude<ClusterChange, FenceRequest>): TopologyUpdate {
   const { nodes, shards } = known;
   if (change.kind === 'split') {
     const shard = newShard(known);
@@ -190,7 +204,8 @@ function changeOf(known: Topology, change: ClusterChange): TopologyUpdate {
   if (node === undefined || node.state === 'LEFT') {
     throw invalid(`The cluster has no node ${change.node}.`);
   }
-  return { nodes: [{ ...node, state: change.kind === 'remove' ? 'DRAINING' : 'ACTIVE' }] };
+  if (change.kind === 'remove') return { nodes: [inState(node, 'DRAINING')] };
+  return { nodes: [inState(node, node.isFenced ? 'LOST' : 'ACTIVE')] };
 }
 
 function movedShard(

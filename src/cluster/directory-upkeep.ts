@@ -6,6 +6,7 @@ import type { MemberName } from '../consensus/index.js';
 import {
   type GroupMembers,
   type Introduction,
+  inState,
   isTakingPart,
   type NodeRecord,
   nextPlacement,
@@ -13,6 +14,7 @@ import {
   type Topology,
   type TopologyUpdate,
 } from '../metadata/index.js';
+import { spareForStuckReplica, withSpareFor } from './failover/spares.js';
 
 export interface Observations {
   /** Of every reachable node, this one included. */
@@ -26,7 +28,9 @@ export function upkeepOf(topology: Topology, seen: Observations): TopologyUpdate
     const next = nodeAsSeen(record, topology, seen);
     return next === record ? [] : [next];
   });
-  if (nodes.length > 0) return { nodes };
+  if (nodes.length > 0) return { nodes: withSpareFor(nodes, topology, seen.introductions) };
+  const spare = spareForStuckReplica(topology, seen.introductions);
+  if (spare.length > 0) return { nodes: spare };
   const shard = nextPlacement(topology, movingShards(topology, seen));
   return shard === null ? {} : { shards: [shard] };
 }
@@ -41,13 +45,13 @@ function nodeAsSeen(
     return membership?.self.node === node && membership.self.incarnation > incarnation;
   })?.membership?.self;
   // A recovery may have lost the record that gave the node its name.
-  if (newer !== undefined) return { ...record, incarnation: newer.incarnation };
+  if (newer !== undefined) return renamed(record, newer.incarnation);
   const named = introductions.filter(({ membership }) => {
     return membership?.self.node === node && membership.self.incarnation === incarnation;
   });
   // A copy of its folder may run elsewhere, and wait for its name.
   const introduction = named.find(isTakingPart) ?? named[0];
-  if (introduction === undefined && !lost.has(node)) return record;
+  if (introduction === undefined && !lost.has(node) && !record.isFenced) return record;
   if (state === 'DRAINING') {
     const isEmpty = shards.every(({ members }) => !members.includes(node));
     const led = introductions.flatMap((one) => one.led);
@@ -59,11 +63,28 @@ function nodeAsSeen(
     return isDone ? { ...record, state: 'LEFT' } : record;
   }
   if (introduction === undefined) return state === 'ACTIVE' ? { ...record, state: 'LOST' } : record;
-  const isComplete = introduction.membership?.phase === 'member';
-  const next = isComplete && (state === 'JOINING' || state === 'LOST') ? 'ACTIVE' : state;
+  const next = admitted(record, introduction, shards);
   const { address, zone } = introduction;
-  const isSame = next === state && address === record.address && zone === record.zone;
-  return isSame ? record : { ...record, address, zone, state: next };
+  const isSame = address === record.address && zone === record.zone;
+  return isSame ? next : { ...next, address, zone };
+}
+
+/** A node that has started becomes active; or a spare, if it asks for that and holds no data. */
+function admitted(
+  record: NodeRecord,
+  { membership, vitals, fragments }: Introduction,
+  shards: readonly ShardRecord[],
+): NodeRecord {
+  const { node, state, isSpare } = record;
+  if (membership?.phase !== 'member' || (state !== 'JOINING' && state !== 'LOST')) return record;
+  const isEmpty = fragments === 0 && shards.every(({ members }) => !members.includes(node));
+  if (vitals?.wantsSpare !== true || !isEmpty) return inState(record, 'ACTIVE');
+  return isSpare ? record : { ...record, state: 'JOINING', isSpare: true };
+}
+
+/** The record of a node whose process has a new incarnation. */
+export function renamed({ isFenced, ...record }: NodeRecord, incarnation: number): NodeRecord {
+  return { ...record, incarnation };
 }
 
 /** Shards whose leader has not reported the directory's target members. */
@@ -79,10 +100,10 @@ export function movingShards(
   return new Set(moving.map(({ shard }) => shard));
 }
 
-/** The target members of a shard, according to the directory. */
+/** The target members of a shard, according to the directory. A fenced node is none. */
 export function membersOf({ members }: ShardRecord, nodes: readonly NodeRecord[]): MemberName[] {
   return nodes
-    .filter(({ node }) => members.includes(node))
+    .filter(({ node, isFenced }) => members.includes(node) && !isFenced)
     .map(({ node, incarnation }) => ({ node, incarnation }));
 }
 

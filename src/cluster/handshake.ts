@@ -281,6 +281,14 @@ export function merged(own: NodeMembership, other: NodeMembership): NodeMembersh
   return { ...own, starts: newestStarts(starts, fences), revision, nodes, shards, slots };
 }
 
+/** Stores the directory's fences as starts, which every release keeps and passes on. */
+export function withFences(own: NodeMembership): NodeMembership {
+  const fences = own.nodes
+    .filter((record) => record.isFenced)
+    .map(({ node, incarnation }) => ({ node, incarnation: incarnation - 1, boot: fenceBoot }));
+  return { ...own, starts: newestStarts(own.starts, fences) };
+}
+
 /** Whether another process has started this node, or that of `process`, since. */
 export function isReplaced(
   { self, starts, nodes }: NodeMembership,
@@ -289,6 +297,11 @@ export function isReplaced(
   const record = nodes.find(({ node }) => node === process.node);
   if (record !== undefined && record.incarnation > process.incarnation) return true;
   return starts.some((start) => start.node === process.node && isOlderStart(process, start));
+}
+
+/** Whether the incarnation of a start has ended; a later start of the same one does not count. */
+export function isFenced(known: NodeMembership, start: NodeStart): boolean {
+  return isReplaced(known, { ...start, boot: fenceBoot - 1 });
 }
 
 export function replaced({ self, starts }: NodeMembership): ThemisError {

@@ -16,6 +16,8 @@ export {
 export { findCluster, findNodes } from './embedded/found-cluster.js';
 export { openClusterOn } from './embedded/open-cluster.js';
 export { openScratchCluster } from './embedded/scratch-cluster.js';
+export { FenceAgent } from './failover/fence-agent.js';
+export type { PowerPolicy } from './failover/power-switch.js';
 export type {
   NodeCheck,
   NodeFailure,

@@ -4,7 +4,7 @@ import type { Introduction } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { DirectoryLeader } from './directory-leader.js';
 import type { Gossip } from './gossip.js';
-import { handOverOf } from './leader-spread.js';
+import { handOverOf, isImpaired } from './leader-spread.js';
 
 export interface LeaderDutiesDeps {
   readonly directory: DirectoryLeader;
@@ -40,7 +40,8 @@ export class LeaderDuties {
     const engine = this.#deps.engine();
     if (engine === null) return;
     void this.#run('spread', async () => {
-      const nodes = this.#deps.introductions().flatMap(({ membership, led }) => {
+      const able = this.#deps.introductions().filter((one) => !isImpaired(one));
+      const nodes = able.flatMap(({ membership, led }) => {
         return membership === null ? [] : [{ node: membership.self.node, led }];
       });
       const wanted = handOverOf(engine.node.self.node, nodes);

@@ -5,7 +5,7 @@
  * Only the node that leads most transfers, and only to a node that leads at least two fewer, so the
  * transfers converge.
  */
-import type { GroupMembers } from '../metadata/index.js';
+import type { GroupMembers, Introduction } from '../metadata/index.js';
 
 /** A reachable node, and the groups that it leads. */
 export interface LeadingNode {
@@ -17,6 +17,32 @@ export interface HandOver {
   readonly group: number;
   /** Voters that lead fewer shards, the best one first. */
   readonly to: readonly number[];
+}
+
+/** Whether the node's disk would hold up the groups that it leads. */
+export function isImpaired({ vitals }: Introduction): boolean {
+  return vitals !== undefined && (vitals.isSlow || vitals.isStalled);
+}
+
+/** Transfers of all groups that a slow node leads, each to the faster voter that leads least. */
+export function reliefOf(
+  self: number,
+  introductions: readonly Introduction[],
+): { readonly group: number; readonly to: number }[] {
+  const loads = new Map<number, number>();
+  for (const one of introductions) {
+    const isAble = !isImpaired(one) && one.vitals?.isServing !== false;
+    if (isAble && one.membership !== null) loads.set(one.membership.self.node, one.led.length);
+  }
+  const loadOf = (node: number): number => loads.get(node) ?? 0;
+  const own = introductions.find(({ membership }) => membership?.self.node === self);
+  return (own?.led ?? []).flatMap(({ group, voters }) => {
+    const able = voters.map(({ node }) => node).filter((node) => node !== self && loads.has(node));
+    const [to] = able.sort((a, b) => loadOf(a) - loadOf(b));
+    if (to === undefined) return [];
+    loads.set(to, loadOf(to) + 1);
+    return [{ group, to }];
+  });
 }
 
 /** The leadership transfer that this node should start, or null. */

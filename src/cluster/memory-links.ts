@@ -1,6 +1,7 @@
 /** Links between the nodes of one process: direct calls, and queues in memory. */
 import { ThemisError } from '../base/index.js';
 import { type FramePort, memoryFramePorts, type Network, type Timers } from '../io/index.js';
+import type { NodeStart } from '../metadata/index.js';
 import { noGuard } from '../session/index.js';
 import type { NodeHandlers, NodeLinks } from './node-links.js';
 
@@ -37,10 +38,11 @@ export class MemoryLinks {
         join: async (request) => this.#at(address).join(request),
         change: async (change) => this.#at(address).change(change),
       }),
-      openSession: (address) => this.openSession(address),
+      openSession: (address, self) => this.openSession(address, self),
       network: () => this.#network,
       numberNamed: null,
       requireNumber: () => undefined,
+      audit: () => undefined,
       findings: () => [],
       setServing: () => undefined,
       finishCalls: async () => undefined,
@@ -52,10 +54,10 @@ export class MemoryLinks {
   }
 
   /** Throws THEMIS_UNAVAILABLE when no node listens there. */
-  openSession(address: string): FramePort {
+  openSession(address: string, caller?: NodeStart): FramePort {
     const handlers = this.#at(address);
     const [near, far] = memoryFramePorts(this.#timers);
-    handlers.session(far, noGuard);
+    handlers.session(far, noGuard, caller);
     return near;
   }
 

@@ -95,13 +95,21 @@ export class NodeEvents {
       this.#events.record('info', 'node joined', message, details);
       return;
     }
-    if (incarnation > before.incarnation) {
+    if (record.isFenced && incarnation > before.incarnation) {
+      const message = `Incarnation ${incarnation - 1} of node ${peer} is fenced.`;
+      this.#events.record('warn', 'node fenced', message, { peer, incarnation: incarnation - 1 });
+    } else if (incarnation > before.incarnation) {
       const message = `Node ${peer} joined again without its data, as incarnation ${incarnation}.`;
       this.#events.record('warn', 'node joined', message, details);
     }
     if (address !== before.address) {
       const message = `Node ${peer} moved from ${before.address} to ${address}.`;
       this.#events.record('info', 'node moved', message, details);
+    }
+    if (record.isSpare && !before.isSpare) {
+      this.#events.record('info', 'spare ready', `Node ${peer} waits as a spare.`, details);
+    } else if (before.isSpare && state === 'ACTIVE') {
+      this.#events.record('warn', 'spare activated', `Spare node ${peer} takes replicas.`, details);
     }
     if (state === before.state) return;
     const event = state === 'LEFT' ? 'node left' : 'node state changed';

@@ -2,10 +2,12 @@
 
 import type { EventLog } from '../events/index.js';
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
-import type { MetadataCalls, MetadataHandlers, NodePlaces } from '../metadata/index.js';
+import type { MetadataCalls, MetadataHandlers, NodePlaces, NodeStart } from '../metadata/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
+import type { AuditEntry } from '../security/index.js';
 import type { SessionGuard } from '../session/index.js';
+import type { PowerPolicy } from './failover/power-switch.js';
 import type { VoterStatus } from './replica-statuses.js';
 
 /** The whole cluster's store, as one node serves it to gRPC clients. */
@@ -18,8 +20,8 @@ export type NodeHandlers = MetadataHandlers & {
   status(): { version: string; node: number; replicas: VoterStatus[] };
   /** The whole cluster, for callers without a router. Throws THEMIS_UNAVAILABLE at the start. */
   store(): NodeData;
-  /** Sets the port's listener at once. */
-  session(port: FramePort, guard: SessionGuard): void;
+  /** Sets the port's listener at once. Clients and earlier releases send no start. */
+  session(port: FramePort, guard: SessionGuard, caller?: NodeStart | null): void;
 };
 
 export interface NodeLinks {
@@ -27,7 +29,7 @@ export interface NodeLinks {
   listen(address: string, handlers: NodeHandlers): Promise<string>;
   callsOf(address: string): MetadataCalls;
   /** A connection for calls to the shards of the node there. */
-  openSession(address: string): FramePort;
+  openSession(address: string, self?: NodeStart): FramePort;
   /** Carries packets between nodes. */
   network(places: NodePlaces): Network;
   /** The number that this node's certificate names, if it names one. */
@@ -36,6 +38,8 @@ export interface NodeLinks {
   requireNumber(node: number): void;
   /** Problems with certificates and the audit log that need an operator, as sentences. */
   findings(): readonly string[];
+  /** Writes an action of this node to its audit log, if it has one. */
+  audit(entry: AuditEntry): void;
   /** In Prometheus' text format. */
   metricsText(): Promise<string>;
   /** Sets the status that health checks report. */
@@ -62,6 +66,8 @@ export interface NodeEnvironment {
   readonly storesEvents?: boolean;
   /** See limits.nodeLostMs. */
   readonly nodeLostMs: number;
+  /** Absent without a fence agent. */
+  readonly power?: PowerPolicy | null;
   /** Absent for a node that is a process of its own. */
   readonly owner?: NodeOwner;
 }

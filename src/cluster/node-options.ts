@@ -2,6 +2,7 @@
 import { type HostPort, hostPortOf, isLoopback, isWildcard, ThemisError } from '../base/index.js';
 import { limits, validateOptions } from '../config/index.js';
 import { etcdAddressOf } from '../discovery/index.js';
+import { checkFailoverOptions, failoverOptionNames } from './failover/failover-options.js';
 import type { NodeOptions, NodeStoreOptions } from './node.js';
 
 /** Throws THEMIS_CONFIG_INVALID, which names the option and what it must be. */
@@ -25,6 +26,7 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
     throw invalid('listen is missing: with peers, give the address of this node, too.');
   }
   checkAdvertise(options);
+  checkFailoverOptions(options);
   if (zone !== undefined && !/^[\w.-]{1,64}$/.test(zone)) {
     throw invalid(
       `zone is ${JSON.stringify(zone)}; use up to 64 letters, digits, "-", "_" or ".".`,
@@ -68,6 +70,7 @@ const optionNames: readonly (keyof NodeOptions)[] = [
   'engine',
   'callFailed',
   'onEvent',
+  ...failoverOptionNames,
 ];
 const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'syncMode',

@@ -46,6 +46,7 @@ import type {
   NodeStatus,
   RunningNode,
 } from './node.js';
+import { Failover } from './node-failover.js';
 import { nodeFailure } from './node-failure.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from './node-links.js';
 import { NodeObserver } from './node-observer.js';
@@ -69,6 +70,7 @@ export class NodeProcess implements RunningNode {
   readonly #gossip: Gossip;
   readonly #directory: DirectoryLeader;
   readonly #duties: LeaderDuties;
+  readonly #failover: Failover;
   readonly #slots: NodeSlots;
   readonly #watch: TopologyWatch;
   readonly #observer: NodeObserver;
@@ -143,6 +145,12 @@ export class NodeProcess implements RunningNode {
     this.#slots = new NodeSlots({ record, engine, store, failed });
     const [directory, gossip] = [this.#directory, this.#gossip];
     this.#duties = new LeaderDuties({ directory, gossip, engine, introductions, failed });
+    this.#failover = new Failover({
+      ...{ environment, record, directory, introductions, failed },
+      wantsSpare: deps.options.spare === true,
+      engine: () => (this.#hasStarted ? this.#engine : null),
+      isServing: () => this.#phase === 'ready',
+    });
     const state = () => {
       return {
         address: this.#address,
@@ -193,13 +201,14 @@ export class NodeProcess implements RunningNode {
 
   async metrics(): Promise<string> {
     const own = (await this.#engine?.metricsText()) ?? '';
-    return own + (await this.#deps.environment.links.metricsText());
+    const failover = await this.#failover.metricsText();
+    return own + failover + (await this.#deps.environment.links.metricsText());
   }
 
   async drain(): Promise<void> {
     if (this.#phase !== 'ready') return;
     this.#setPhase('draining');
-    await this.#engine?.resign();
+    await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
     await this.#calls.answered();
   }
 
@@ -251,6 +260,7 @@ export class NodeProcess implements RunningNode {
       // Resumes membership changes that a leadership transfer postponed.
       this.#reconcileMembers();
       this.#observer.poll();
+      this.#failover.poll();
       // Leaders in one process share its event loop, so balancing them gains nothing.
       if (environment.owner === undefined) this.#duties.spreadLeaders();
     });
@@ -281,14 +291,17 @@ export class NodeProcess implements RunningNode {
   #services(): NodeHandlers {
     return {
       store: () => this.#routed(),
-      session: (port, guard) => this.#calls.serve(port, guard),
+      session: (port, guard, caller) => {
+        this.#calls.serve(port, guard, caller ? () => this.#failover.admit(caller) : undefined);
+      },
       introduce: async (other) => {
         await this.#learn(other);
         this.#gossip.receive(other);
         return this.#introduction();
       },
       join: (request) => this.#directory.join(request),
-      change: (change) => this.#directory.change(change),
+      change: (one) =>
+        one.kind === 'fence' ? this.#failover.fence(one) : this.#directory.change(one),
       drain: () => this.drain(),
       watch: (signal) => this.#watch.values(signal),
       status: () => ({
@@ -318,8 +331,8 @@ export class NodeProcess implements RunningNode {
 
   #openSession({ node, address }: Pick<NodeRecord, 'node' | 'address'>): FramePort {
     const { links, timers } = this.#deps.environment;
-    const { clusterId } = this.#record.membership;
-    return peerPort(timers, { clusterId, node }, () => links.openSession(address));
+    const { clusterId, self } = this.#record.membership;
+    return peerPort(timers, { clusterId, node }, () => links.openSession(address, self));
   }
 
   /** Other nodes need its fragments while it waits for leaders. */
@@ -353,6 +366,7 @@ export class NodeProcess implements RunningNode {
       fragments: this.#engine?.largeValues.fragments.count ?? 0,
       splitsShards: true,
       journals: this.#journals.all(),
+      vitals: this.#failover.vitals(),
     };
   }
 
@@ -369,8 +383,10 @@ export class NodeProcess implements RunningNode {
     return [...all].filter((address) => address !== this.#address);
   }
 
-  async #learn({ membership, led, journals = [] }: Introduction): Promise<void> {
+  async #learn(other: Introduction): Promise<void> {
+    const { membership, led, journals = [] } = other;
     if (membership === null || this.#ending !== null) return;
+    this.#failover.received(other);
     try {
       await this.#record.update((own) => own && merged(own, membership));
     } catch (error) {
@@ -462,6 +478,7 @@ export class NodeProcess implements RunningNode {
     this.#setPhase('stopped');
     this.#observer.close(why);
     this.#pollTimer?.cancel();
+    this.#failover.close();
     if (why === null) await environment.links.finishCalls(limits.rpcFinishMs);
     else void environment.links.finishCalls(0);
     this.#gossip.close();

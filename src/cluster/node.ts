@@ -5,6 +5,7 @@ import type { ThemisEvent } from '../events/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type { NodeRecord, ShardRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
+import type { FailoverOptions } from './failover/failover-options.js';
 
 /** Engine options that a node accepts; the cluster decides the others. */
 export type NodeStoreOptions = Pick<
@@ -19,7 +20,7 @@ export type NodeStoreOptions = Pick<
   | 'snapshotSecondsMax'
 >;
 
-export interface NodeOptions {
+export interface NodeOptions extends FailoverOptions {
   /** The node's folder. Empty at its first start; afterwards it holds all that a start needs. */
   readonly directory: string;
   /** `host:port` at which this node serves. Default: its address of the last start. */

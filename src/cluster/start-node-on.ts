@@ -36,6 +36,7 @@ export async function startNodeOn(
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
+    if (membership === null) checkSpare(options, advertised ?? listen);
     const { events: log, machine, timers, storesEvents = false } = environment;
     const deps = { log, files: machine.files, timers };
     const eventFile = storesEvents ? await EventFile.open(directory, deps) : null;
@@ -53,6 +54,12 @@ export async function startNodeOn(
     await folder.close();
     throw error;
   }
+}
+
+function checkSpare({ spare, peers = [] }: NodeOptions, address: string): void {
+  if (spare !== true || (peers.length > 0 && !peers.includes(address))) return;
+  const message = 'A spare founds no cluster: give peers that name other nodes, and not this one.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** Null if others can call the node at `listen`; for a wildcard, the address of the last start. */

@@ -20,7 +20,7 @@ export const gossipMs = 1_000;
 export const metadataCallMs = 2_000;
 /** How long a starting node waits for another process with the same identity to exit. */
 export const duplicateNodeWaitMs = 2_000;
-/** A node that is unreachable for longer counts as lost: its replicas are rebuilt elsewhere. */
+/** By default a node that is unreachable for longer is lost: its replicas are rebuilt elsewhere. */
 export const nodeLostMs = 15 * 60_000;
 /** Nodes of a cluster in one process, and founding nodes of a cluster of processes. */
 export const nodesOfClusterMax = 5;

@@ -10,3 +10,8 @@ export function environment(): Readonly<Record<string, string>> {
   }
   return Object.freeze(own);
 }
+
+/** The variable PATH: where other programs are looked for. */
+export function searchPath(): string {
+  return process.env['PATH'] ?? '';
+}

@@ -4,7 +4,7 @@
  */
 
 export { type BalancerName, balancerNames } from './balancer-names.js';
-export { environment } from './environment.js';
+export { environment, searchPath } from './environment.js';
 export * as limits from './limits.js';
 export { memoryBytes } from './memory.js';
 export { nearestWord } from './nearest.js';

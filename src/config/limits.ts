@@ -3,6 +3,7 @@ export * from './blob-limits.js';
 export * from './call-limits.js';
 export * from './cluster-limits.js';
 export * from './cluster-value-limits.js';
+export * from './failover-limits.js';
 export * from './health-limits.js';
 export * from './saga-limits.js';
 export * from './server-limits.js';

@@ -49,6 +49,7 @@ export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';
 export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
 export { RunDeadline } from './run-deadline.js';
+export { findProgram, type ProgramEnd, programAt, type RunProgram } from './run-program.js';
 export { SystemError, type SystemErrorCode } from './system-error.js';
 export {
   isTransient,

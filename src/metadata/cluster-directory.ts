@@ -1,6 +1,6 @@
 /**
  * The directory of a cluster in the store of shard 0: nodes, shards and the map of hash slots,
- * under the names `node/<number>`, `shard/<number>`, `slots` and `move`.
+ * under the names `node/<number>`, `shard/<number>`, `slots`, `move` and `power-offs`.
  *
  * An update reads the directory, and writes only under the ballot under which it was read: a leader
  * has all committed entries before it may propose, and no other replica commits while its ballot is
@@ -21,11 +21,14 @@ import type { SlotMove } from './slot-move.js';
 import {
   decodeMove,
   decodeNode,
+  decodePowerOffs,
   decodeShard,
   encodeMove,
   encodeNode,
+  encodePowerOffs,
   encodeShard,
   type NodeRecord,
+  type PowerOffRecord,
   type ShardRecord,
 } from './topology.js';
 
@@ -37,6 +40,8 @@ export interface Topology {
   readonly slots: SlotMap | null;
   /** The last move of slots; absent before the first one. */
   readonly move?: SlotMove;
+  /** Oldest first; absent before the first one. Gossip does not carry them. */
+  readonly powerOffs?: readonly PowerOffRecord[];
 }
 
 export interface VersionedTopology extends Topology {
@@ -105,23 +110,26 @@ function topologyOf(records: ReadonlyMap<string, DirectoryRecord>): Topology {
   const shards: ShardRecord[] = [];
   let slots: SlotMap | null = null;
   let move: SlotMove | undefined;
+  let powerOffs: PowerOffRecord[] | undefined;
   for (const [name, { value }] of records) {
     if (name.startsWith('node/')) nodes.push(decodeNode(value));
     else if (name.startsWith('shard/')) shards.push(decodeShard(value));
     else if (name === 'slots') slots = SlotMap.decode(value);
     else if (name === 'move') move = decodeMove(value);
+    else if (name === 'power-offs') powerOffs = decodePowerOffs(value);
   }
   nodes.sort((a, b) => a.node - b.node);
   shards.sort((a, b) => a.shard - b.shard);
-  return { nodes, shards, slots, ...(move === undefined ? {} : { move }) };
+  return { nodes, shards, slots, ...(move && { move }), ...(powerOffs && { powerOffs }) };
 }
 
-function valuesOf({ nodes = [], shards = [], slots = null, move }: TopologyUpdate) {
+function valuesOf({ nodes = [], shards = [], slots = null, move, powerOffs }: TopologyUpdate) {
   return [
     ...nodes.map((node) => [`node/${node.node}`, encodeNode(node)] as const),
     ...shards.map((shard) => [`shard/${shard.shard}`, encodeShard(shard)] as const),
     ...(slots === null ? [] : [['slots', slots.encode()] as const]),
     ...(move === undefined ? [] : [['move', encodeMove(move)] as const]),
+    ...(powerOffs === undefined ? [] : [['power-offs', encodePowerOffs(powerOffs)] as const]),
   ];
 }
 

@@ -25,10 +25,13 @@ export {
   type NodeJournals,
   type NodeMembership,
   type NodeStart,
+  type NodeVitals,
+  type ValueRisk,
 } from './introduction.js';
 export type { EntryRange, MetadataStore, StorePut } from './metadata-store.js';
 export type {
   ClusterChange,
+  FenceRequest,
   JoinRequest,
   MetadataCalls,
   MetadataHandlers,
@@ -50,4 +53,12 @@ export {
 } from './shard-number.js';
 export { SlotMap, slotOf } from './slot-map.js';
 export { beginMove, type SlotMove } from './slot-move.js';
-export type { NodeRecord, NodeState, ShardRecord } from './topology.js';
+export {
+  inState,
+  type NodeRecord,
+  type NodeState,
+  nodeMarks,
+  nodeStateText,
+  type PowerOffRecord,
+  type ShardRecord,
+} from './topology.js';

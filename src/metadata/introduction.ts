@@ -59,6 +59,31 @@ export interface NodeJournals extends NodeStart {
   readonly records: number;
 }
 
+/** The large values of a shard, according to the last survey of its leader. */
+export interface ValueRisk {
+  readonly shard: number;
+  /** Nodes that the survey asked; empty before the first one. */
+  readonly surveyed: readonly number[];
+  /** A value needs every fragment that these nodes have of it. */
+  readonly isFragile: boolean;
+  /** These nodes have too few fragments of a value. */
+  readonly isLost: boolean;
+}
+
+/** The state of a node on which failover decides. */
+export interface NodeVitals {
+  /** It has started, and is not about to stop. */
+  readonly isServing: boolean;
+  /** It was started as a spare. */
+  readonly wantsSpare: boolean;
+  /** Its log completes writes late. */
+  readonly isSlow: boolean;
+  /** Its log completes no writes. */
+  readonly isStalled: boolean;
+  /** Of the shards that it leads, if their large values were not surveyed yet or are at risk. */
+  readonly risks: readonly ValueRisk[];
+}
+
 export interface Introduction {
   readonly address: string;
   readonly zone: string;
@@ -76,6 +101,8 @@ export interface Introduction {
   readonly splitsShards?: boolean;
   /** The journal counts that it has received, and its own. Absent for earlier releases. */
   readonly journals?: readonly NodeJournals[];
+  /** Absent for earlier releases. */
+  readonly vitals?: NodeVitals;
 }
 
 /** Whether the node is active under its name; a process that waits for that name is not. */

@@ -10,6 +10,13 @@ export interface JoinRequest {
   readonly former: MemberName | null;
 }
 
+/** Ends an incarnation. Repeating it changes nothing, also after the node has rejoined. */
+export interface FenceRequest extends MemberName {
+  readonly kind: 'fence';
+  /** Only checks whether the fence would be refused. */
+  readonly isDryRun: boolean;
+}
+
 /** Changes that operators ask for. */
 export type ClusterChange =
   /** The node's replicas move to others; then it may be stopped for good. */
@@ -18,7 +25,8 @@ export type ClusterChange =
   | { readonly kind: 'keep'; readonly node: number }
   | { readonly kind: 'move'; readonly shard: number; readonly from: number; readonly to: number }
   /** Half of its slots move to a new shard. */
-  | { readonly kind: 'split'; readonly shard: number };
+  | { readonly kind: 'split'; readonly shard: number }
+  | FenceRequest;
 
 /** Calls between nodes, other than consensus packets. */
 export interface MetadataCalls {

@@ -18,6 +18,39 @@ export interface NodeRecord {
   readonly address: string;
   readonly zone: string;
   readonly state: NodeState;
+  /** A JOINING node that waits until another one is lost. */
+  readonly isSpare?: true;
+  /** Its last incarnation was fenced; `incarnation` is the next number, which no process has. */
+  readonly isFenced?: true;
+}
+
+const powerOffOutcomes = ['started', 'confirmed', 'failed'] as const;
+
+/** One attempt to power a node off. The directory keeps the recent ones for the rate limit. */
+export interface PowerOffRecord {
+  readonly node: number;
+  /** Wall clock of the leader that began it. */
+  readonly atMs: number;
+  readonly outcome: (typeof powerOffOutcomes)[number];
+}
+
+/** The record in another state, which ends its time as a spare. */
+export function inState({ isSpare, ...record }: NodeRecord, state: NodeState): NodeRecord {
+  return { ...record, state };
+}
+
+/** The state as people read it. */
+export function nodeStateText(record: Pick<NodeRecord, 'state' | 'isSpare' | 'isFenced'>): string {
+  if (record.isFenced === true && record.state === 'LOST') return 'fenced';
+  return record.isSpare === true ? 'spare' : record.state.toLowerCase();
+}
+
+/** The optional fields of a node's record: those that are true. */
+export function nodeMarks(
+  isSpare: unknown,
+  isFenced: unknown,
+): Pick<NodeRecord, 'isSpare' | 'isFenced'> {
+  return { ...(isSpare === true && { isSpare }), ...(isFenced === true && { isFenced }) };
 }
 
 export interface ShardRecord {
@@ -45,12 +78,29 @@ export function encodeMove(move: SlotMove): Uint8Array {
 
 /** Throws THEMIS_STATE_CORRUPT. */
 export function decodeNode(bytes: Uint8Array): NodeRecord {
-  const { node, incarnation, address, zone, state } = fieldsOf(bytes);
+  const { node, incarnation, address, zone, state, isSpare, isFenced } = fieldsOf(bytes);
   const isPlace = typeof address === 'string' && typeof zone === 'string';
   if (!isCount(node) || !isCount(incarnation) || !isPlace || !isOneOf(nodeStates, state)) {
     throw malformed('a node', bytes);
   }
-  return { node, incarnation, address, zone, state };
+  return { node, incarnation, address, zone, state, ...nodeMarks(isSpare, isFenced) };
+}
+
+export function encodePowerOffs(attempts: readonly PowerOffRecord[]): Uint8Array {
+  return encoded({ attempts });
+}
+
+/** Throws THEMIS_STATE_CORRUPT. */
+export function decodePowerOffs(bytes: Uint8Array): PowerOffRecord[] {
+  const { attempts } = fieldsOf(bytes);
+  if (!Array.isArray(attempts)) throw malformed('power-offs', bytes);
+  return attempts.map((attempt) => {
+    const { node, atMs, outcome } = { ...attempt };
+    if (isCount(node) && isCount(atMs) && isOneOf(powerOffOutcomes, outcome)) {
+      return { node, atMs, outcome };
+    }
+    throw malformed('power-offs', bytes);
+  });
 }
 
 /** Throws THEMIS_STATE_CORRUPT. */

@@ -15,6 +15,7 @@ export {
 } from './node-engine.js';
 export { NodeFolder, readNodeFile, shardFolder } from './node-folder.js';
 export { type NodeMachine, nodeMachine } from './node-machine.js';
+export type { LogState } from './replica/fitness.js';
 export { isDamage, ReplicaHost } from './replica/replica-host.js';
 export { ShardReplica } from './replica/shard-replica.js';
 export { sampleNodes } from './sample-nodes.js';

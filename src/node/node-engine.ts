@@ -22,6 +22,7 @@ import {
   type GroupMembers,
   type NodeBoot,
   type NodeMembership,
+  type ValueRisk,
 } from '../metadata/index.js';
 import {
   createLeases,
@@ -43,6 +44,7 @@ import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { openClusterNode } from './open-cluster-node.js';
+import type { LogState } from './replica/fitness.js';
 import type { ReplicaNode } from './replica/replica-node.js';
 import { sampleNodes } from './sample-nodes.js';
 import type { ForcedGroup } from './unsafe-recover.js';
@@ -180,6 +182,15 @@ export class NodeEngine {
   /** Redundancy of the large values of the shards that this node leads. */
   get valueReports(): ShardHealthReport[] {
     return this.node.redundancies.map(({ report }) => report);
+  }
+
+  /** Of the shards that this node leads. */
+  get valueRisks(): ValueRisk[] {
+    return this.node.hosts.slice(1).flatMap(({ replica }) => replica?.valueRepair?.risk ?? []);
+  }
+
+  get logState(): LogState {
+    return this.#running?.fitness.logState(this.#machine.own.clock.monotonicMs()) ?? 'ok';
   }
 
   get largeValues(): LargeValues {

@@ -12,6 +12,7 @@ type Right = 'peer' | 'node' | readonly Role[];
 const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/themis.v1.ConsensusService/Deliver', 'node'],
   ['/themis.v1.MetadataService/DrainNode', ['admin']],
+  ['/themis.v1.MetadataService/FenceNode', ['admin']],
   ['/themis.v1.MetadataService/Introduce', 'node'],
   ['/themis.v1.MetadataService/Join', 'node'],
   ['/themis.v1.MetadataService/KeepNode', ['admin']],

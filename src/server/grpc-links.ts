@@ -12,7 +12,7 @@ import type {
   ServeBytes,
   Timers,
 } from '../io/index.js';
-import type { NodePlaces } from '../metadata/index.js';
+import type { NodePlaces, NodeStart } from '../metadata/index.js';
 import {
   auditing,
   callMetrics,
@@ -28,9 +28,11 @@ import {
   ServingStatus,
   sessionGuard,
   shardingService,
+  startOf,
+  startText,
   transactionService,
 } from '../rpc/index.js';
-import { AuditLog, CertificateFolder } from '../security/index.js';
+import { type AuditEntry, AuditLog, CertificateFolder } from '../security/index.js';
 import { arenaText } from '../store/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
 import { dataHandlers } from './sharding-handlers.js';
@@ -113,7 +115,9 @@ export class GrpcLinks implements NodeLinks {
       ...shardingService({
         ...dataHandlers(handlers.store, clock),
         status: handlers.status,
-        session: (messages, call) => handlers.session(messages, sessionGuard(call, this.#audit)),
+        session: (messages, call) => {
+          handlers.session(messages, sessionGuard(call, this.#audit), startOf(call.start));
+        },
       }),
       ...transactionService(transactionHandlers(handlers.store, clock)),
       ...this.#network.methods,
@@ -142,8 +146,8 @@ export class GrpcLinks implements NodeLinks {
     return new MetadataClient(this.#client.shared(address));
   }
 
-  openSession(address: string): FramePort {
-    return this.#client.shared(address).openSession();
+  openSession(address: string, self?: NodeStart): FramePort {
+    return this.#client.shared(address).openSession(self && startText(self));
   }
 
   network(places: NodePlaces): Network {
@@ -153,6 +157,10 @@ export class GrpcLinks implements NodeLinks {
 
   requireNumber(node: number): void {
     this.#certificates?.requireNode(node);
+  }
+
+  audit(entry: AuditEntry): void {
+    this.#audit.record(entry);
   }
 
   findings(): string[] {

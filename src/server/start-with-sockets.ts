@@ -22,6 +22,7 @@ import {
 import { nodeMachine } from '../node/index.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
+import { powerPolicyOf } from './power-policy.js';
 
 export async function startWithSockets(options: NodeOptions): Promise<RunningNode> {
   const clock = nodeClock();
@@ -34,6 +35,7 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   const etcd = etcdAddressOf(options.announce ?? '');
   // Files that cannot be used refuse the start; an etcd that does not answer never does.
   if (etcd !== null) await readEtcdSecrets(etcd, files);
+  const power = await powerPolicyOf(options, { files, timers });
   const host = hostPortOf(options.listen ?? '')?.host;
   if (host !== undefined) {
     await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
@@ -49,10 +51,10 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
     files,
     events,
   });
-  const { nodeLostMs } = limits;
+  const nodeLostMs = (options.lostAfterSeconds ?? limits.nodeLostMs / 1000) * 1000;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const node = await startNodeOn(options, { ...environment, events, storesEvents: true });
+    const node = await startNodeOn(options, { ...environment, events, power, storesEvents: true });
     if (etcd === null) return node;
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     return new AnnouncedNode(node, options.zone, etcd, deps);

@@ -75,8 +75,8 @@ export class ServedNode {
     return this.#open.size;
   }
 
-  /** Serves a connection until its caller ends it, or is silent for too long. */
-  serve(port: FramePort, guard: SessionGuard): void {
+  /** Serves a connection until it ends or is silent for too long. `admit` may refuse each call. */
+  serve(port: FramePort, guard: SessionGuard, admit?: () => void): void {
     const check = new CallCheck(guard);
     const servedAt = (group: number): Served => {
       check.useShard(group);
@@ -104,6 +104,7 @@ export class ServedNode {
       greeting: nodeGreeting(identity()),
       serve: (method, body) => {
         const handler = handlers[method] ?? refuse(method);
+        admit?.();
         check.begin(method);
         return handler(body);
       },

@@ -10,6 +10,7 @@ import {
   setImmediate,
   type Transport,
 } from '../../src/io/index.js';
+import type { NodeStart } from '../../src/metadata/index.js';
 
 export class MemoryLand {
   readonly #network = new MemoryNetwork({ defer: setImmediate });
@@ -19,8 +20,8 @@ export class MemoryLand {
   readonly away = new Set<string>();
 
   /** For a client: it reaches nodes that are cut off from each other, too. */
-  openSession(address: string): FramePort {
-    return this.#links.openSession(address);
+  openSession(address: string, caller?: NodeStart): FramePort {
+    return this.#links.openSession(address, caller);
   }
 
   links(): NodeLinks {
@@ -44,7 +45,7 @@ export class MemoryLand {
         join: async (request) => links.callsOf(reached(address)).join(request),
         change: async (change) => links.callsOf(reached(address)).change(change),
       }),
-      openSession: (address) => links.openSession(reached(address)),
+      openSession: (address, self) => links.openSession(reached(address), self),
       network: () => this.#cutNetwork(() => this.away.has(own)),
       close: () => links.close().finally(() => release()),
     };

@@ -4,6 +4,7 @@
  * Failure, HotOS '17). Pure: the driver passes in events and the time.
  */
 import { limits } from '../../config/index.js';
+import { SlowDisk } from './slow-disk.js';
 
 export interface FitnessBounds {
   /** The oldest record that is not durable may be this old, in milliseconds. */
@@ -20,6 +21,8 @@ export const fitnessBounds: FitnessBounds = {
   recoveryMs: limits.unfitMs,
 };
 
+export type LogState = 'ok' | 'slow' | 'hung' | 'full';
+
 export class Fitness {
   readonly #bounds: FitnessBounds;
   /** Start of the current wait for the log; null while every record is durable. */
@@ -29,6 +32,9 @@ export class Fitness {
   #isFull = false;
   #unfitUntilMs = Number.NEGATIVE_INFINITY;
   #hasResigned = false;
+  readonly #disk = new SlowDisk();
+  /** The current wait began with an append to an idle log. */
+  #wasIdle = true;
 
   constructor(bounds: FitnessBounds) {
     this.#bounds = bounds;
@@ -41,6 +47,10 @@ export class Fitness {
   /** A batch became durable; `hasMore` if further records are waiting. */
   durable(nowMs: number, hasMore: boolean): void {
     if (this.#stalls(nowMs)) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
+    if (this.#waitingSinceMs !== null) {
+      this.#disk.waited(nowMs - this.#waitingSinceMs, this.#wasIdle, nowMs);
+    }
+    this.#wasIdle = !hasMore;
     this.#waitingSinceMs = hasMore ? nowMs : null;
     this.#isStallSeen = false;
     this.#isFull = false;
@@ -64,6 +74,13 @@ export class Fitness {
   isFit(nowMs: number): boolean {
     if (this.#hasResigned) return false;
     return !this.#isFull && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
+  }
+
+  /** A slow node stays fit: it may lead when the others are no better. */
+  logState(nowMs: number): LogState {
+    if (this.#isFull) return 'full';
+    if (this.#stalls(nowMs)) return 'hung';
+    return this.#disk.isSlow(nowMs) ? 'slow' : 'ok';
   }
 
   /** Why the log is stuck, as a phrase that follows the node's name; or null. */

@@ -63,6 +63,10 @@ export class ClusterPlaces implements FragmentPlaces {
     return this.#deps.nodes().length === 1;
   }
 
+  get reachable(): number[] {
+    return this.#deps.nodes().flatMap(({ node, isReachable }) => (isReachable ? [node] : []));
+  }
+
   /** Changes whenever a node joins, leaves, or becomes reachable or unreachable. */
   get membership(): string {
     const nodes = this.#deps.nodes();

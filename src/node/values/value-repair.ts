@@ -15,6 +15,7 @@ import { limits } from '../../config/index.js';
 import type { EventRecorder } from '../../events/index.js';
 import type { Clock, TimerHandle, Timers } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
+import type { ValueRisk } from '../../metadata/index.js';
 import {
   nothingRepaired,
   notLeader,
@@ -49,6 +50,8 @@ interface RepairTerm {
   readonly timer: TimerHandle;
   /** At the last poll; null makes the next poll retry. */
   membership: string | null;
+  /** Nodes that the last complete survey asked. */
+  surveyed: readonly number[];
 }
 
 export class ValueRepair {
@@ -64,13 +67,23 @@ export class ValueRepair {
     return this.#term?.repair ?? null;
   }
 
+  /** Null while another replica leads, or when every value can lose another fragment. */
+  get risk(): ValueRisk | null {
+    if (this.#term === null) return null;
+    const { repair, surveyed } = this.#term;
+    const { spares } = repair;
+    const [isFragile, isLost] = [spares.includes(0), spares.some((spare) => spare < 0)];
+    const isSafe = surveyed.length > 0 && !isFragile && !isLost;
+    return isSafe ? null : { shard: this.#deps.fence().group, surveyed, isFragile, isLost };
+  }
+
   /** The first survey waits for the first poll: a node that starts has not met the others yet. */
   start(): void {
     if (this.#term !== null) return;
     const { values, timers } = this.#deps;
     const fence = this.#deps.fence();
     const places = values.places(fence);
-    const repair = new ShardRepair({
+    const repair: ShardRepair = new ShardRepair({
       ...this.#deps,
       shardId: `${fence.group}`,
       catalog: { list: (after, count) => this.#list(after, count) },
@@ -78,13 +91,19 @@ export class ValueRepair {
       blobs: values.pins,
       isBusy: () => false,
       listener: {
+        surveying: () => {
+          const { reachable } = places;
+          return () => {
+            if (repair.counts !== null) term.surveyed = reachable;
+          };
+        },
         failed: (error) => {
           if (isInterruption(error)) term.membership = null;
         },
       },
     });
     const timer = timers.every(limits.valuePollMs, () => poll(term));
-    const term: RepairTerm = { repair, places, timer, membership: null };
+    const term: RepairTerm = { repair, places, timer, membership: null, surveyed: [] };
     this.#term = term;
   }
 

@@ -50,6 +50,12 @@ export class MetadataClient implements MetadataCalls {
       case 'split':
         await this.#channel.call(service, methods.splitShard, change, inTime);
         return;
+      case 'fence': {
+        const request = { ...change, dryRun: change.isDryRun };
+        const options = { timeoutMs: limits.fenceCallMs };
+        await this.#channel.call(service, methods.fenceNode, request, options);
+        return;
+      }
       case 'move': {
         const { shard, from, to } = change;
         const request = { shard, fromNode: from, toNode: to };

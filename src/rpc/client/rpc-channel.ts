@@ -92,9 +92,9 @@ export class RpcChannel {
   }
 
   /** A connection for frames. It ends with an error when the peer cannot be reached. */
-  openSession(): FramePort {
+  openSession(start?: string): FramePort {
     const { methods } = ShardingServiceDefinition;
-    return new FrameMessages(this.openStream(ShardingServiceDefinition, methods.session));
+    return new FrameMessages(this.openStream(ShardingServiceDefinition, methods.session, start));
   }
 
   /** A call that carries encoded messages both ways. `start`: of the node that calls. */

@@ -6,6 +6,7 @@ import {
   type NodeMembership,
   type NodeRecord,
   type NodeState,
+  nodeMarks,
   type ShardRecord,
   SlotMap,
 } from '../../metadata/index.js';
@@ -35,7 +36,7 @@ const states: Readonly<Record<NodeState, Node_State>> = {
 
 export function introductionMessage(introduction: Introduction): IntroductionMessage {
   const { address, zone, membership, plan, heard, led, fragments } = introduction;
-  const { splitsShards = false, journals = [] } = introduction;
+  const { splitsShards = false, journals = [], vitals } = introduction;
   return {
     address,
     zone,
@@ -48,6 +49,10 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     fragments,
     splitsShards,
     journals: [...journals],
+    vitals: vitals && {
+      ...vitals,
+      risks: vitals.risks.map((risk) => ({ ...risk, surveyed: [...risk.surveyed] })),
+    },
   };
 }
 
@@ -65,6 +70,7 @@ export function introductionOf(message: IntroductionMessage | undefined): Introd
     fragments,
     splitsShards,
     journals,
+    ...(told.vitals && { vitals: told.vitals }),
   };
 }
 
@@ -106,12 +112,15 @@ export function membershipOf(message: Membership | undefined): NodeMembership {
   };
 }
 
-export function nodeMessage({ node, address, zone, incarnation, state }: NodeRecord): Node {
-  return { node, address, zone, incarnation, state: states[state] };
+export function nodeMessage(record: NodeRecord): Node {
+  const { node, address, zone, incarnation, state, isSpare = false, isFenced = false } = record;
+  return { node, address, zone, incarnation, state: states[state], isSpare, isFenced };
 }
 
-export function nodeOf({ node, address, zone, incarnation, state }: Node): NodeRecord {
-  return { node, address, zone, incarnation, state: nameOf(states, state) };
+export function nodeOf(message: Node): NodeRecord {
+  const { node, address, zone, incarnation, state, isSpare, isFenced } = message;
+  const marks = nodeMarks(isSpare, isFenced);
+  return { node, address, zone, incarnation, state: nameOf(states, state), ...marks };
 }
 
 function shardOf({ shard, nodes, epoch, founders }: ShardPlacement): ShardRecord {

@@ -48,6 +48,10 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
       await handlers.change({ kind: 'split', shard });
       return {};
     }),
+    unary(service, methods.fenceNode, async ({ node, incarnation, dryRun }) => {
+      await handlers.change({ kind: 'fence', node, incarnation, isDryRun: dryRun });
+      return {};
+    }),
     unary(service, methods.drainNode, async () => {
       await handlers.drain();
       return {};

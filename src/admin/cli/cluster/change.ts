@@ -1,8 +1,8 @@
-/** themis cluster leave and stay, themis node drain, themis shard move and split: the nodes carry them out. */
+/** themis cluster leave and stay, themis node drain and fence, themis shard move and split: the nodes carry them out. */
 import { ThemisError } from '../../../base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { untilAborted } from '../common/with-store.js';
-import { changeCluster, drainNode } from './read.js';
+import { changeCluster, drainNode, fenceNode } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { command, words, signal } = context;
@@ -12,6 +12,7 @@ export async function run(context: CommandContext): Promise<Answer> {
     const name = command.arguments[i]?.name;
     throw new ThemisError('THEMIS_USAGE', `<${name}> is a number from 1 on, not "${word}"`);
   });
+  if (command.path.at(-1) === 'fence') return fence(context, first);
   const change = {
     leave: { kind: 'remove', node: first },
     stay: { kind: 'keep', node: first },
@@ -32,4 +33,13 @@ export async function run(context: CommandContext): Promise<Answer> {
   }[verb];
   const note = isDrain ? '' : ' See themis cluster status.';
   return { value: wanted, isLine: true, text: text + note };
+}
+
+async function fence(context: CommandContext, node: number): Promise<Answer> {
+  const isDryRun = context.settings.isOn('dryRun');
+  const incarnation = await untilAborted(context.signal, fenceNode(context, node, isDryRun));
+  const text = isDryRun
+    ? `Node ${node} can be fenced: the others have a majority and all data. Nothing was changed.`
+    : `Incarnation ${incarnation} of node ${node} is fenced. See themis cluster status.`;
+  return { value: { kind: 'fence', node, incarnation, isDryRun }, isLine: true, text };
 }

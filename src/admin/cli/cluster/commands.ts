@@ -127,6 +127,24 @@ const drain = change('node drain', [nodeArgument], {
   ],
 });
 
+const fence: Command = {
+  ...change('node fence', [nodeArgument], {
+    summary: 'end a node at once, and rebuild its data on others',
+    about:
+      'For a node that misbehaves or is gone. All others refuse its process from then on, and it ' +
+      'exits when it reaches one. Started again, it rejoins without its data. Refused if a shard ' +
+      'would lose its majority, or a value its only copy.',
+    examples: [
+      { line: 'themis node fence 3 --dir ./n1', what: 'on the machine of any node' },
+      { line: 'themis node fence 3 --dir ./n1 --dry-run', what: 'ask whether it is safe' },
+    ],
+  }),
+  flags: [
+    ...connectionFlags,
+    { key: 'dryRun', kind: 'switch', description: 'check the fence, and change nothing' },
+  ],
+};
+
 const shards: Command = {
   path: ['shard', 'list'],
   summary: 'show where each shard is, and who leads it',
@@ -185,6 +203,7 @@ export const clusterCommands: readonly Command[] = [
   leave,
   stay,
   drain,
+  fence,
   shards,
   move,
   split,

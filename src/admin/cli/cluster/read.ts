@@ -86,19 +86,48 @@ export function readCluster(context: CommandContext): Promise<ClusterOverview> {
  * while there is no leader, as after a restart.
  */
 export function changeCluster(context: CommandContext, change: ClusterChange): Promise<void> {
-  const { clock, timers } = context.environment;
-  return withCluster(context, async ({ cluster, channelTo }) => {
-    const addresses = cluster.nodes.map(({ address }) => address);
-    const deadline = Deadline.after(clock, limits.leaderWaitMs);
-    for (;;) {
-      try {
-        return await firstAnswer(addresses, (address) => changeOnce(channelTo(address), change));
-      } catch (error) {
-        if (!isThemisError(error, 'THEMIS_UNAVAILABLE') || deadline.isPassed) throw error;
-      }
-      await pause(timers, limits.clientRefreshMs);
+  return withCluster(context, (reached) => changeAt(context, reached, change));
+}
+
+/** Returns the incarnation that has ended. */
+export function fenceNode(
+  context: CommandContext,
+  node: number,
+  isDryRun: boolean,
+): Promise<number> {
+  return withCluster(context, async (reached) => {
+    const record = reached.cluster.nodes.find((one) => one.node === node);
+    if (record === undefined) {
+      throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
     }
+    const incarnation = record.incarnation - (record.isFenced ? 1 : 0);
+    // The node itself is asked last: it may hang.
+    const nodes = [...reached.cluster.nodes.filter((one) => one !== record), record];
+    const cluster = { ...reached.cluster, nodes };
+    await changeAt(
+      context,
+      { ...reached, cluster },
+      { kind: 'fence', node, incarnation, isDryRun },
+    );
+    return incarnation;
   });
+}
+
+async function changeAt(
+  { environment: { clock, timers } }: CommandContext,
+  { cluster, channelTo }: ReachedCluster,
+  change: ClusterChange,
+): Promise<void> {
+  const addresses = cluster.nodes.map(({ address }) => address);
+  const deadline = Deadline.after(clock, limits.leaderWaitMs);
+  for (;;) {
+    try {
+      return await firstAnswer(addresses, (address) => changeOnce(channelTo(address), change));
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_UNAVAILABLE') || deadline.isPassed) throw error;
+    }
+    await pause(timers, limits.clientRefreshMs);
+  }
 }
 
 /**
@@ -109,6 +138,8 @@ async function changeOnce(channel: RpcChannel, change: ClusterChange): Promise<v
     await new MetadataClient(channel).change(change);
   } catch (error) {
     if (!isThemisError(error) || errorCodes[error.code].outcome !== 'unknown') throw error;
+    // A fence names its incarnation, so it is safe to repeat.
+    if (change.kind === 'fence') throw new ThemisError('THEMIS_UNAVAILABLE', error.message, error);
     const message = `${error.message} The change may be under way; see themis shard list and themis cluster status before you repeat it.`;
     throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);
   }
@@ -142,6 +173,7 @@ async function ask(channel: RpcChannel): Promise<Pick<NodeView, 'answer' | 'why'
 /** Errors that are not retried: every node would return them, or a retry is unsafe. */
 const finalCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_CONFIG_INVALID',
+  'THEMIS_FENCE_REFUSED',
   'THEMIS_OUTCOME_UNKNOWN',
   'THEMIS_PERMISSION_DENIED',
 ]);

@@ -1,4 +1,5 @@
 /** A cluster for people: a sentence, then its nodes and shards. */
+import { nodeStateText } from '../../../metadata/index.js';
 import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 import type { Terminal } from '../text/terminal.js';
@@ -33,11 +34,11 @@ function nodeTable({ nodes, shards }: ClusterOverview): string {
       if (leader === node.node && shard !== 0) leaders.set(leader, (leaders.get(leader) ?? 0) + 1);
     }
   }
-  const rows = nodes.map(({ node, address, zone, state, answer }) => [
+  const rows = nodes.map(({ node, address, zone, answer, ...record }) => [
     String(node),
     address,
     zone,
-    answer === null ? 'silent' : state.toLowerCase(),
+    answer === null && !record.isFenced ? 'silent' : nodeStateText(record),
     answer?.version ?? '-',
     String(leaders.get(node) ?? 0),
     String(shards.filter((shard) => shard.nodes.includes(node)).length),

@@ -8,7 +8,7 @@ export interface ClusterOverview {
   readonly shards: readonly ShardView[];
 }
 
-export interface NodeView {
+export interface NodeView extends Pick<NodeRecord, 'isSpare' | 'isFenced'> {
   readonly node: number;
   readonly address: string;
   readonly zone: string;

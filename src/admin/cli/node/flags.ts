@@ -5,6 +5,7 @@ import { eventLevels } from '../../../events/index.js';
 import { engineFlags } from '../common/engine-flags.js';
 import type { Flag } from '../common/flag.js';
 import { insecureFlag } from '../common/shared-flags.js';
+import { failoverFlags } from './failover-flags.js';
 
 const decidedByNode: ReadonlySet<string> = new Set([
   'syncMode',
@@ -102,5 +103,6 @@ export const nodeFlags: readonly Flag[] = [
     default: 'info',
     description: 'the least level of printed events',
   },
+  ...failoverFlags,
   ...nodeEngineFlags,
 ];

@@ -23,6 +23,10 @@ export function lastSettings(
   const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
   // The advertised address leads to the one that the node listened on.
   if ((given.value('listen') ?? values['listen']) !== values['listen']) replaced.push('advertise');
+  // The other settings of a fence agent belong to the one that they were given with.
+  if (given.value('fenceAgent') !== null) {
+    replaced.push(...Object.keys(values).filter((key) => key.startsWith('fence')));
+  }
   const kept = Object.entries(values).filter(([key]) => !replaced.includes(key));
   return { path, values: Object.fromEntries(kept) };
 }

@@ -5,6 +5,7 @@ import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
 import { storeFolder } from '../common/with-store.js';
+import { failoverOptions } from './failover-flags.js';
 import { nodeEngineFlags } from './flags.js';
 
 /** Throws THEMIS_USAGE for what is missing; the node checks the values. */
@@ -23,6 +24,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     zone: settings.text('zone') || undefined,
     shards: settings.number('shards') ?? undefined,
     engine,
+    ...failoverOptions(settings),
   };
 }
 

@@ -18,6 +18,7 @@ import type { CommandContext } from '../common/command.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { type Report, reportEvent, reporter } from './events.js';
+import { failoverOptions } from './failover-flags.js';
 import { keepSettings } from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
 import { ServiceManager } from './service-manager.js';
@@ -89,6 +90,7 @@ function remember(
     ...(certificates === null ? { insecure: true } : { certs: certificates }),
     ...(zone === undefined ? {} : { zone }),
     ...(http === null ? {} : { http }),
+    ...failoverOptions(settings),
   });
 }
 

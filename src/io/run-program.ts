@@ -1,0 +1,69 @@
+/** Runs other programs, for a bounded time and with bounded output. */
+import { spawn } from 'node:child_process';
+import { accessSync, constants, statSync } from 'node:fs';
+import { delimiter, resolve } from 'node:path';
+import { limits, searchPath } from '../config/index.js';
+
+export type ProgramEnd =
+  /** `output`: the end of what it printed on both streams. */
+  | { readonly kind: 'exited'; readonly code: number; readonly output: string }
+  | { readonly kind: 'failed'; readonly why: string };
+
+/** Never rejects. `signal` kills the program and all that it has started. */
+export type RunProgram = (input: string, signal: AbortSignal) => Promise<ProgramEnd>;
+
+/** The absolute path of an executable file, or null. Services often lack sbin in their PATH. */
+export function findProgram(name: string): string | null {
+  const folders = [...searchPath().split(delimiter), '/usr/sbin', '/sbin'];
+  const paths = name.includes('/')
+    ? [resolve(name)]
+    : folders.filter((folder) => folder !== '').map((folder) => resolve(folder, name));
+  return paths.find(isExecutable) ?? null;
+}
+
+function isExecutable(path: string): boolean {
+  try {
+    accessSync(path, constants.X_OK);
+    return statSync(path).isFile();
+  } catch {
+    // Missing, or not permitted.
+    return false;
+  }
+}
+
+/** The program gets no arguments and no shell. */
+export function programAt(path: string): RunProgram {
+  return (input, signal) => {
+    return new Promise<ProgramEnd>((end) => {
+      signal.throwIfAborted();
+      // A process group of its own, so that one signal reaches its children, too.
+      const child = spawn(path, [], { detached: true });
+      const kill = (): void => {
+        end({ kind: 'failed', why: 'was killed' });
+        try {
+          if (child.pid !== undefined) process.kill(-child.pid, 'SIGKILL');
+        } catch {
+          // The group has just exited, or belongs to another user by now.
+          child.kill('SIGKILL');
+        }
+      };
+      let output = '';
+      signal.addEventListener('abort', kill, { once: true });
+      child.on('error', ({ message }) =>
+        end({ kind: 'failed', why: `did not start (${message})` }),
+      );
+      child.once('close', (code, killedBy) => {
+        signal.removeEventListener('abort', kill);
+        if (code === null) end({ kind: 'failed', why: `ended by ${killedBy}` });
+        else end({ kind: 'exited', code, output: output.trim() });
+      });
+      for (const stream of [child.stdout, child.stderr]) {
+        stream.setEncoding('utf8').on('data', (text: string) => {
+          output = (output + text).slice(-limits.programOutputMax);
+        });
+      }
+      // A program may exit without reading its input.
+      child.stdin.on('error', () => undefined).end(input);
+    }).catch((error: Error) => ({ kind: 'failed', why: `did not start (${error.message})` }));
+  };
+}

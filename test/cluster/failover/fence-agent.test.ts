@@ -1,0 +1,92 @@
+/** Real programs as fence agents: fence_dummy of ClusterLabs, which acts on a file, and scripts. */
+// real-time: agents are processes, and their timeout runs on the real clock
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, must } from '../../../src/base/index.js';
+import type { NodeOptions } from '../../../src/cluster/index.js';
+import { findProgram, nodeBackgroundFiles, nodeTimers } from '../../../src/io/index.js';
+import { powerPolicyOf } from '../../../src/server/power-policy.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { clusterOf } from './views.js';
+
+const folder = temporaryFolder();
+const { nodes } = clusterOf(3);
+test.after(() => rmSync(folder, { recursive: true }));
+
+function file(name: string, text: string): string {
+  writeFileSync(join(folder, name), text, { mode: 0o700 });
+  return join(folder, name);
+}
+
+/** Calls the agent for node 3. */
+async function agentOf(options: Partial<NodeOptions>) {
+  const deps = { files: nodeBackgroundFiles(), timers: nodeTimers() };
+  const policy = await powerPolicyOf({ directory: folder, certificates: null, ...options }, deps);
+  const { agent } = must(policy, 'it has an agent');
+  const input = await agent.inputFor(must(nodes[2], 'a node'), nodes);
+  return async (action: 'off' | 'status'): Promise<string> => {
+    const answer = await agent.call(action, input, new AbortController().signal);
+    return answer.kind === 'failed' ? answer.why : answer.isOff ? 'off' : 'on';
+  };
+}
+
+test('fence_dummy powers off the one node that it is given', async () => {
+  if (findProgram('fence_dummy') === null)
+    return console.log('skip: fence_dummy: needs fence-agents');
+  const [second, third] = [file('power-2', 'on'), file('power-3', 'on')];
+  const fenceOptions = file('dummy', `status_file=${folder}/power-{node}\n`);
+  const call = await agentOf({ fenceAgent: 'fence_dummy', fenceOptions });
+  assert.equal(
+    [await call('status'), await call('off'), await call('status')],
+    ['on', 'off', 'off'],
+  );
+  assert.equal([readFileSync(second, 'utf8'), readFileSync(third, 'utf8')], ['on', 'off']);
+  file('power-3', 'smoking');
+  assert.match(await call('off'), /^fence_dummy \(off\) exited with \d+: .*Unable to obtain/);
+});
+
+test('an agent that hangs is killed with its children', async () => {
+  const script = `#!/bin/sh\nsleep 60 &\necho $! > ${folder}/child\nwait\n`;
+  const call = await agentOf({ fenceAgent: file('hangs', script), fenceTimeoutSeconds: 1 });
+  assert.is(await call('off'), 'hangs (off) did not end within 1 s');
+  const status = `/proc/${readFileSync(join(folder, 'child'), 'utf8').trim()}/cmdline`;
+  const isRunning = (): boolean => {
+    try {
+      return existsSync(status) && readFileSync(status).length > 0;
+    } catch {
+      return false;
+    }
+  };
+  while (isRunning()) await new Promise(setImmediate);
+});
+
+test('failures of an agent are reported briefly, and without passwords', async () => {
+  const fenceOptions = file('secret', 'plug={node}\npassword=hunter2\n');
+  const scripts: [string, RegExp][] = [
+    ['#!/bin/sh\ncat; exit 2', /exited with 2: action=off password=\*\*\* plug=3$/],
+    ['#!/bin/sh\nyes | head -c 1000000; exit 1', /^.{1,400}$/],
+    ['#!/bin/sh\nkill -9 $$', /ended by SIGKILL$/],
+    ['#!/no/such/interpreter', /did not start/],
+  ];
+  for (const [at, [script, why]] of scripts.entries()) {
+    const call = await agentOf({ fenceAgent: file(`fails-${at}`, script), fenceOptions });
+    assert.match(await call('off'), why);
+  }
+});
+
+test('a missing agent or file of options refuses the start', async () => {
+  const fenceAgent = file('fine', '#!/bin/sh\n');
+  const wrong = [
+    { fenceAgent: 'fence_nothing' },
+    { fenceAgent: folder },
+    { fenceAgent, fenceOptions: join(folder, 'missing') },
+    { fenceAgent, fenceOptions: folder },
+    { fenceAgent, fenceOptions: file('long', `plug={node}\n${'#\n'.repeat(40_000)}`) },
+  ];
+  for (const options of wrong)
+    assert.is(await agentOf(options).catch(codeOf), 'THEMIS_CONFIG_INVALID');
+});
+
+test.run();
