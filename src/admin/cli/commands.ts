@@ -151,7 +151,8 @@ const demo: Command = {
     'times, flips bits in the files of the store, deletes a device and lets another rot while ' +
     'clients read, kills the leader of three nodes while clients write, and after each of these ' +
     'compares every byte with a ledger of what was acknowledged. Ends with 0 only when every ' +
-    'byte was there. Works in a temporary folder that it removes again, with devices of its own.',
+    'byte was there. Works in a temporary folder that it removes again, with devices of its own. ' +
+    'On a terminal the nodes then serve a light load until Ctrl-C.',
   arguments: [],
   flags: [
     {
@@ -169,6 +170,21 @@ const demo: Command = {
       max: limits.nodesOfClusterMax,
       description: 'only the cluster, with so many nodes, to try it',
     },
+    {
+      key: 'stay',
+      kind: 'switch',
+      description: 'only start a cluster, and serve until a signal, also without a terminal',
+    },
+    {
+      key: 'http',
+      kind: 'number',
+      placeholder: 'n',
+      isWhole: true,
+      min: 1,
+      max: 65_535 - limits.nodesOfClusterMax,
+      description:
+        'the HTTP port of node 1; the next nodes take the next ports (default: free ones)',
+    },
     secondsFlag('about how long it may take', 45),
     seed,
     { key: 'keep', kind: 'switch', description: 'leave the folder behind to look around' },
@@ -176,7 +192,7 @@ const demo: Command = {
   ],
   examples: [
     { line: 'themis demo', what: 'about a minute' },
-    { line: 'themis demo --nodes 3', what: 'a cluster to try, with mutual TLS' },
+    { line: 'themis demo --nodes 3 --stay', what: 'a cluster to try, with mutual TLS' },
     { line: 'themis demo --seconds 10 --from ./src', what: 'shorter, with files of your own' },
     { line: 'themis demo --dir ./themis-demo', what: 'in a new folder that stays' },
   ],

@@ -1,4 +1,5 @@
 /** Opens the store that a command names, runs something on it, and always closes it again. */
+import { once } from 'node:events';
 import { codeOf, isThemisError, messageOf, ThemisError } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
 import type { Themis, Unattached } from '../../../engine/index.js';
@@ -196,6 +197,11 @@ export function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<
     signal.addEventListener('abort', abort, { once: true });
     work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
   });
+}
+
+/** For commands whose normal end is Ctrl-C. */
+export async function untilSignal(signal: AbortSignal): Promise<void> {
+  if (!signal.aborted) await once(signal, 'abort');
 }
 
 /** Throws THEMIS_ABORTED after Ctrl-C. */

@@ -31,6 +31,10 @@ export class Child {
     if (signal.aborted) kill();
   }
 
+  get pid(): number | null {
+    return this.#process.pid ?? null;
+  }
+
   /** As kill -9 does. */
   kill(): void {
     this.#process.kill('SIGKILL');

@@ -9,6 +9,7 @@ import { nodeEngineFlags } from '../node/flags.js';
 import { Child } from './child.js';
 
 const host = '127.0.0.1';
+const zones = 'abc';
 /** A node that is not ready by then will never be. */
 const readyMsMax = 120_000;
 
@@ -16,14 +17,17 @@ export class NodeProcesses {
   readonly certificates: string;
   /** Of node 1, 2, ... */
   readonly endpoints: readonly string[];
+  readonly #httpAddresses: readonly string[];
   readonly #context: CommandContext;
   readonly #folder: string;
   readonly #children = new Map<number, Child>();
 
   /** Makes certificates and nodes below a folder, and waits until all of them serve. */
   static async start(context: CommandContext, folder: string, count: number) {
-    const endpoints = await freeAddresses(count);
-    const nodes = new NodeProcesses(context, folder, endpoints);
+    const free = await freeAddresses(2 * count);
+    const httpPort = context.settings.number('http');
+    const http = free.slice(count).map((one, i) => (httpPort ? `${host}:${httpPort + i}` : one));
+    const nodes = new NodeProcesses(context, folder, free.slice(0, count), http);
     const words = ['cert', 'init', '--certs', nodes.certificates];
     await new Child(context, words, () => undefined).ended();
     try {
@@ -35,7 +39,13 @@ export class NodeProcesses {
     }
   }
 
-  private constructor(context: CommandContext, folder: string, endpoints: readonly string[]) {
+  private constructor(
+    context: CommandContext,
+    folder: string,
+    endpoints: readonly string[],
+    httpAddresses: readonly string[],
+  ) {
+    this.#httpAddresses = httpAddresses;
     this.#context = context;
     this.#folder = folder;
     this.certificates = join(folder, 'certs');
@@ -46,11 +56,22 @@ export class NodeProcesses {
     return join(this.#folder, `node-${node}`);
   }
 
+  list() {
+    return this.endpoints.map((address, i) => ({
+      node: i + 1,
+      pid: this.#children.get(i + 1)?.pid ?? null,
+      dir: this.folderOf(i + 1),
+      address,
+      http: must(this.#httpAddresses[i], 'a node has an HTTP port'),
+      zone: zones.charAt(i % zones.length),
+    }));
+  }
+
   /** Starts a node, and waits until it serves. */
   async begin(node: number): Promise<void> {
     const { settings, environment } = this.#context;
-    const address = must(this.endpoints[node - 1], 'a node has an address');
-    const place = ['--dir', this.folderOf(node), '--listen', address];
+    const { dir, address, http, zone } = must(this.list()[node - 1], 'a node of this cluster');
+    const place = ['--dir', dir, '--listen', address, '--http', http, '--zone', zone];
     const peers = ['--peers', this.endpoints.join(','), '--certs', this.certificates];
     const options = ['--log', 'json', ...settingWords(settings, nodeEngineFlags)];
     let serves = (): void => undefined;

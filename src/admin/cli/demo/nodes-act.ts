@@ -15,28 +15,31 @@ const writers = 32;
 const keysPerWriter = 64;
 const shareOfBudget = 0.1;
 
-/** `show` is called while the nodes serve. */
-export async function nodesAct(
+/** Starts the nodes, and ends them after `use` whatever happens. */
+export async function onNodes(
   scene: Scene,
   count: number,
-  show: (nodes: NodeProcesses) => Promise<void> = async () => undefined,
-) {
+  use: (nodes: NodeProcesses) => Promise<void>,
+): Promise<void> {
   const { context } = scene;
   const folder = join(dirname(scene.folder), 'cluster');
   context.environment.fileSystem.makeDirectory(folder);
   const nodes = await NodeProcesses.start(context, folder, count);
   try {
-    const { endpoints, certificates } = nodes;
-    const ports = endpoints.map((address) => address.split(':')[1]).join(', ');
+    const ports = nodes.endpoints.map((address) => address.split(':')[1]).join(', ');
     await say(scene, `   ${count} processes with mutual TLS on 127.0.0.1, ports ${ports}`);
-    const opening = context.environment.connectStore(endpoints, { certificates });
-    const report = await useOpened(opening, (store) => killUnderLoad(scene, store, nodes));
-    await show(nodes);
+    await use(nodes);
     if (!context.signal.aborted) await nodes.stop();
-    return { nodes: count, ...report };
   } finally {
     await nodes.killAll();
   }
+}
+
+export async function nodesAct(scene: Scene, nodes: NodeProcesses) {
+  const { endpoints, certificates } = nodes;
+  const opening = scene.context.environment.connectStore(endpoints, { certificates });
+  const report = await useOpened(opening, (store) => killUnderLoad(scene, store, nodes));
+  return { nodes: endpoints.length, ...report };
 }
 
 async function killUnderLoad(scene: Scene, store: Themis, nodes: NodeProcesses) {

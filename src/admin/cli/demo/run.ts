@@ -4,7 +4,6 @@
  * It works in a temporary folder, removed at the end however the demo ends, unless --keep or --dir
  * says otherwise. It damages files on purpose, so it never starts in a folder with content.
  */
-import { once } from 'node:events';
 import { dirname, join } from 'node:path';
 import { must, ThemisError } from '../../../base/index.js';
 import { type FileSystem, packageFolder } from '../../../io/index.js';
@@ -16,14 +15,16 @@ import { bytesText, durationText } from '../text/units-text.js';
 import { crashAct } from './crash-act.js';
 import { healAct, rotAct } from './damage-acts.js';
 import { Ledger } from './ledger.js';
-import { nodesAct } from './nodes-act.js';
+import type { NodeProcesses } from './node-processes.js';
+import { nodesAct, onNodes } from './nodes-act.js';
 import { now, onStore, type Scene, say } from './scene.js';
+import { stay } from './stay.js';
 import { storeAct } from './store-act.js';
 
 export async function run(context: CommandContext): Promise<void> {
   const { settings, environment } = context;
   const { fileSystem, clock, temporaryFolder } = environment;
-  const nodes = settings.number('nodes');
+  const nodes = settings.number('nodes') ?? (settings.isOn('stay') ? 3 : null);
   const source = nodes === null ? sourceFolder(context) : '';
   const given = settings.text('dir');
   const name = `themis-demo-${clock.wallMs().toString(36)}-${process.pid}`;
@@ -39,7 +40,7 @@ export async function run(context: CommandContext): Promise<void> {
   };
   try {
     if (nodes === null) await perform(scene, source, isKept ? scene.folder : null);
-    else await performCluster(scene, nodes);
+    else await onNodes(scene, nodes, (started) => performCluster(scene, started));
   } catch (error) {
     // Keep the folder of a failure for inspection; remove that of an interrupted run.
     if (exitCodeOf(error) === exitCodes.unhealthy) {
@@ -65,37 +66,51 @@ async function perform(scene: Scene, source: string, folder: string | null): Pro
   await title('4. Lose a device while clients read');
   const heal = await onStore(scene, (opened) => healAct(scene, opened));
   await title('5. Kill the leader of a cluster while clients write');
-  const nodes = await nodesAct(scene, 3);
-  const durationMs = now(scene) - startedAt;
-  const acts = { store, crash, rot, heal, nodes };
-  const verifiedBytes = [crash, rot, heal, nodes].reduce((sum, act) => sum + act.verifiedBytes, 0);
-  if (isJson) {
-    const answer = { verdict: 'ok', verifiedBytes, seed: scene.seed, durationMs, folder, ...acts };
-    return terminal.write(`${JSON.stringify(answer, null, 2)}\n`);
-  }
-  const verdict = terminal.style.good('Nothing acknowledged was lost.');
-  const checked = `${bytesText(verifiedBytes)} read and compared in ${durationText(durationMs)}`;
-  await say(scene, `\n${verdict} ${checked}.\n\nTry next:\n${nextSteps(folder)}`);
+  await onNodes(scene, 3, async (started) => {
+    const nodes = await nodesAct(scene, started);
+    const durationMs = now(scene) - startedAt;
+    const acts = { store, crash, rot, heal, nodes };
+    const verifiedBytes = [crash, rot, heal, nodes].reduce(
+      (sum, act) => sum + act.verifiedBytes,
+      0,
+    );
+    if (isJson) {
+      const answer = {
+        verdict: 'ok',
+        verifiedBytes,
+        seed: scene.seed,
+        durationMs,
+        folder,
+        ...acts,
+      };
+      return terminal.write(`${JSON.stringify(answer, null, 2)}\n`);
+    }
+    const verdict = terminal.style.good('Nothing acknowledged was lost.');
+    const checked = `${bytesText(verifiedBytes)} read and compared in ${durationText(durationMs)}`;
+    await say(scene, `\n${verdict} ${checked}.\n\nTry next:\n${nextSteps(folder)}`);
+    if (isStaying(scene.context)) await stay(scene, started);
+  });
 }
 
-/** `--nodes`: act 5 alone; on a terminal the nodes then run until Ctrl-C. */
-async function performCluster(scene: Scene, count: number): Promise<void> {
-  const { isJson, terminal, signal } = scene.context;
-  const report = await nodesAct(scene, count, async ({ endpoints, certificates }) => {
+/** `--nodes`: act 5 alone. `--stay`: no act. */
+async function performCluster(scene: Scene, nodes: NodeProcesses): Promise<void> {
+  const { isJson, terminal, settings } = scene.context;
+  if (!settings.isOn('stay')) {
+    const report = await nodesAct(scene, nodes);
     await say(scene, `\n${terminal.style.good('Nothing acknowledged was lost.')}`);
-    if (isJson || !terminal.isTty) return;
-    const where = `--endpoints ${endpoints[0]} \\\n      --certs ${certificates}`;
-    await say(scene, '\nThe nodes run until Ctrl-C. Try in another terminal:');
-    for (const command of ['cluster status', 'put greeting hello', 'get greeting']) {
-      await say(scene, `  themis ${command} ${where}`);
-    }
-    await once(signal, 'abort');
-  });
-  if (isJson) await terminal.write(`${JSON.stringify({ verdict: 'ok', ...report }, null, 2)}\n`);
+    if (isJson) await terminal.write(`${JSON.stringify({ verdict: 'ok', ...report }, null, 2)}\n`);
+  }
+  if (isStaying(scene.context)) await stay(scene, nodes);
+}
+
+/** Without a terminal nobody would press Ctrl-C. */
+function isStaying({ settings, terminal, isJson }: CommandContext): boolean {
+  return settings.isOn('stay') || (terminal.isTty && !isJson);
 }
 
 function nextSteps(folder: string | null): string {
   const own = [
+    ['themis demo --stay', 'a cluster to try'],
     ['themis bench', 'is it faster for my case?'],
     ['themis put greeting hello --dir ./data', 'start a store of your own'],
   ] as const;

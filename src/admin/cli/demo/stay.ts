@@ -1,0 +1,43 @@
+/** The end of the demo: its nodes serve a light load until a signal. */
+import { untilSignal, useOpened } from '../common/with-store.js';
+import { renderTable } from '../text/table.js';
+import { lightLoad } from './light-load.js';
+import type { NodeProcesses } from './node-processes.js';
+import { type Scene, say } from './scene.js';
+
+export async function stay(scene: Scene, nodes: NodeProcesses): Promise<void> {
+  const { context } = scene;
+  const { endpoints, certificates } = nodes;
+  await useOpened(context.environment.connectStore(endpoints, { certificates }), async (store) => {
+    await introduce(scene, nodes);
+    // Calls may wait long for a cluster that somebody has stopped; closing the store ends them.
+    await Promise.race([lightLoad(scene, store), untilSignal(context.signal)]);
+  });
+}
+
+async function introduce(scene: Scene, nodes: NodeProcesses): Promise<void> {
+  const { terminal, isJson } = scene.context;
+  const { endpoints, certificates } = nodes;
+  const listed = nodes.list();
+  if (isJson) {
+    const line = JSON.stringify({ endpoints, certificates, nodes: listed });
+    return terminal.write(`${line}\n`);
+  }
+  const columns = ['Node', 'Zone', 'Address', 'HTTP', 'Process', 'Folder'].map((title) => ({
+    title,
+  }));
+  const rows = listed.map(({ node, zone, address, http, pid, dir }) => {
+    return [`${node}`, zone, address, http, `${pid}`, dir];
+  });
+  const lines = [
+    '\nThe nodes serve a light load until Ctrl-C.\n',
+    renderTable(columns, rows),
+    'Try in another terminal:',
+    `  export THEMIS_ENDPOINTS=${endpoints.join(',')}`,
+    `  export THEMIS_CERTS=${certificates}`,
+    '  themis cluster status',
+    '  themis put greeting hello',
+    `  kill -9 ${listed[0]?.pid}; sleep 30; themis node --dir ${listed[0]?.dir}`,
+  ];
+  for (const line of lines) await say(scene, line);
+}
