@@ -8,6 +8,7 @@ export { type ConnectOptions, connect } from './client/index.js';
 export type { NodeFailure, NodeOptions, NodeStatus, RunningNode } from './cluster/index.js';
 export type { ThemisOptions } from './config/index.js';
 export {
+  type LeaseOptions,
   open,
   type PutStreamOptions,
   type RepairOptions,
@@ -25,6 +26,7 @@ export {
   type WriteConditions,
 } from './engine/index.js';
 export type { EventLevel, EventQuery, ThemisEvent } from './events/index.js';
+export type { Lease, LeaseStatus } from './fencing/index.js';
 export type { BackupOptions, BackupProgress, BackupReport } from './recovery/index.js';
 export type {
   CompensationContext,

@@ -12,6 +12,7 @@ import { plantedBugs } from './planted/bugs.js';
 import { consensusBugs } from './planted/consensus-bugs.js';
 import { engineBugs } from './planted/engine-bugs.js';
 import { findAll, tableOf } from './planted/find-by-seeds.js';
+import { leaseBugs } from './planted/lease-bugs.js';
 import { momentBugs } from './planted/moment-bugs.js';
 import { nodeBugs } from './planted/node-bugs.js';
 import { percolatorBugs } from './planted/percolator-bugs.js';
@@ -23,7 +24,14 @@ import { votingBugs } from './planted/voting-bugs.js';
 const wanted = process.argv.slice(2);
 const isWanted = ({ name }: { readonly name: string }): boolean =>
   wanted.length === 0 || wanted.some((part) => name.includes(part));
-const allTested = [...plantedBugs, ...percolatorBugs, ...sagaBugs, ...momentBugs, ...votingBugs];
+const allTested = [
+  ...plantedBugs,
+  ...percolatorBugs,
+  ...sagaBugs,
+  ...leaseBugs,
+  ...momentBugs,
+  ...votingBugs,
+];
 const chosen = allTested.filter(isWanted);
 const allSimulated = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];
 const simulated = allSimulated.filter(isWanted);

@@ -57,6 +57,7 @@ const registry = {
   THEMIS_DISK_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // No space is left; the write was refused, nothing was lost.
   THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // A resource has seen a higher epoch, or has not seen this one.
   THEMIS_FENCE_REFUSED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Without that node a shard would lose its majority, or a value its only copy.
+  THEMIS_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The lease of a write has expired or was released; nothing was written.
   THEMIS_FOLDER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The folder's files belong to another cluster or node.
   THEMIS_FOLDER_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // Not a folder, not writable, or not a Themis folder.
   THEMIS_FORMAT_NEWER: { retryable: false, status: 'FAILED_PRECONDITION' }, // Written by a newer Themis; upgrade to open it.
@@ -66,6 +67,7 @@ const registry = {
   THEMIS_KERNEL_UNAVAILABLE: { retryable: false, status: 'INTERNAL' }, // The kernel tier that was forced cannot run here.
   THEMIS_KEY_NOT_FOUND: { retryable: false, status: 'NOT_FOUND' }, // A command asked for a key that does not exist.
   THEMIS_KEY_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A key longer than keyBytesMax.
+  THEMIS_LEASE_HELD: { retryable: true, status: 'ABORTED' }, // Others held the lease, or were ahead in its queue, for all of waitMs.
   THEMIS_LOG_CORRUPT: { retryable: false, status: 'DATA_LOSS' }, // Acknowledged log records are damaged; the message names file and offset.
   THEMIS_LOG_FAILED: { retryable: false, status: 'UNAVAILABLE' }, // A write or sync of the log failed; this process must restart.
   THEMIS_LOG_UNKNOWN: { retryable: false, status: 'DATA_LOSS' }, // The end of the log is damaged and may have held acknowledged records.

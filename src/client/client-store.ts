@@ -25,6 +25,7 @@ import { CallTimeout } from './call-timeout.js';
 import { healthOf, statusOf } from './cluster-report.js';
 import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
+import { NodeClock } from './node-clock.js';
 import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
 import { SessionMetrics } from './session-metrics.js';
 
@@ -46,6 +47,7 @@ type TimedMethod = 'get' | 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'af
 type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
+  readonly expiryClock: NodeClock;
   readonly #deps: ClientStoreDeps;
   readonly #nodes: RemoteNodes;
   readonly #metadata: ShardLeader;
@@ -71,7 +73,8 @@ export class ClientStore extends RoutedStore {
       // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
       const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
       const waitMs = Math.max(leftMs, limits.clientRefreshMs);
-      await Promise.all(store.leaders.map((leader) => leader.seek(waitMs)));
+      const sought = store.leaders.map((leader) => leader.seek(waitMs));
+      await Promise.all([...sought, store.expiryClock.whenSet()]);
       if (deps.restoring !== true) refuseHalfRestored(await store.#restoreAtOpen());
       return store;
     } catch (error) {
@@ -116,6 +119,8 @@ export class ClientStore extends RoutedStore {
     this.#nodes = nodes;
     this.#metadata = metadata;
     this.#timeout = timeout;
+    const ask = () => nodes.all().map((node) => node.wallClock());
+    this.expiryClock = new NodeClock({ clock, timers, ask });
   }
 
   override get(...taken: ArgumentsOf<'get'>): ReturnType<RoutedStore['get']> {

@@ -112,6 +112,7 @@ export class NodeProcess implements RunningNode {
       isHeard: (record) => this.#isReachable(record),
     });
     this.#calls = new ServedNode({
+      clock,
       timers,
       hold: heldByServer,
       identity: () => identityOf(record.current),

@@ -5,6 +5,7 @@ export * from './cluster-limits.js';
 export * from './cluster-value-limits.js';
 export * from './failover-limits.js';
 export * from './health-limits.js';
+export * from './lease-limits.js';
 export * from './saga-limits.js';
 export * from './server-limits.js';
 export * from './session-limits.js';

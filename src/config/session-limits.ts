@@ -64,3 +64,12 @@ export const folderWaitMs = 20_000;
 export const ownerCommandMs = 10_000;
 
 assert(messagePartBytes * 2 <= frameBytesMax, 'a frame holds a part and what waits with it');
+
+/** A client samples the nodes' clock again, in the background, when it uses a sample this old. */
+export const clockSampleMs = 10_000;
+/** Writes with a time to live wait for a new sample when the last one is this old. */
+export const clockTrustMs = 600_000;
+/** They wait this long at most. */
+export const clockWaitMs = 2_000;
+/** A larger step of the client's clock, or a longer call, asks for a new sample. */
+export const clockErrorMs = 100;

@@ -3,6 +3,7 @@
  * one that is refused fails the transaction, whether or not the callback awaits it.
  */
 import { ThemisError, Waiters } from '../base/index.js';
+import { checkUnexpired, type Fence, type LeaseArbitration } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import { copyOf } from '../shard/index.js';
 import {
@@ -13,9 +14,9 @@ import {
   type VersionRead,
 } from '../transaction/index.js';
 import { CallOrder, type PendingCall } from './call-order.js';
-import { checkedWrite } from './checked-write.js';
+import { checkedWrite, noFences, withFence } from './checked-write.js';
 import { coded } from './coded-errors.js';
-import { checkHolds, versionConflict } from './conditional-writes.js';
+import { checkHolds, readFences, versionConflict } from './conditional-writes.js';
 import { hookedOperations, type WriteEvents } from './hooked-operations.js';
 import type { AnyLevel } from './levels.js';
 
@@ -23,8 +24,12 @@ const done = Promise.resolve();
 
 export class CallbackWrites {
   readonly order = new CallOrder();
+  /** Leases that the commit needs. */
+  fences = noFences;
+  #fencesRead = 0;
   readonly #attempt: Attempt;
   readonly #clock: Clock;
+  readonly #arbitration: LeaseArbitration;
   readonly #events: WriteEvents = new Map();
   /** Writes that still read. */
   #reading = 0;
@@ -34,9 +39,10 @@ export class CallbackWrites {
   /** The last write of each key, by its name; null until a condition needs it. */
   #written: Map<string, 'put' | 'del'> | null = null;
 
-  constructor(attempt: Attempt, clock: Clock) {
+  constructor(attempt: Attempt, clock: Clock, arbitration: LeaseArbitration) {
     this.#attempt = attempt;
     this.#clock = clock;
+    this.#arbitration = arbitration;
   }
 
   /** Resolves when the conditions hold. With `update`, it is the write of that call. */
@@ -52,7 +58,8 @@ export class CallbackWrites {
         throw new ThemisError('THEMIS_CONFIG_INVALID', 'The operations of a batch are an array.');
       }
       const encoded = hookedOperations(level, given, options, this.#events);
-      const { operations, conditions } = checkedWrite(encoded, this.#clock);
+      const { operations, conditions, fences } = checkedWrite(encoded, this.#clock);
+      for (const fence of fences) this.fences = withFence(this.fences, fence);
       const { order } = this;
       const names = order.isIdle ? null : operations.map(({ key }) => nameOf(key));
       // An update holds its own key already; its hooks may add others.
@@ -87,8 +94,21 @@ export class CallbackWrites {
     }
     this.#isOver = true;
     if (this.#refusal !== null) throw this.#refusal.error;
-    return result;
+    return this.fences.length === 0 ? result : this.#readFences().then(() => result);
   };
+
+  /** Makes the whole transaction depend on a lease. Throws THEMIS_FENCED. */
+  fenceAll(fence: Fence): Promise<void> {
+    this.fences = withFence(this.fences, fence);
+    return this.#readFences();
+  }
+
+  async #readFences(): Promise<void> {
+    for (const fence of this.fences) checkUnexpired(fence);
+    const fences = this.fences.slice(this.#fencesRead);
+    this.#fencesRead = this.fences.length;
+    return readFences(this.#attempt, { fences, arbitration: this.#arbitration });
+  }
 
   /** Emits one event `write` at each level, after the commit. */
   committed(): void {

@@ -1,5 +1,6 @@
 /** The one validation of writes: of every method, in and outside of transactions, and of gRPC. */
 import { ThemisError } from '../base/index.js';
+import { checkFence, type Fence } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import { checkKey, expiryOf, type Lifetime } from '../shard/index.js';
 import { checkUserKey } from '../state/index.js';
@@ -20,6 +21,8 @@ export interface CheckedWrite {
   readonly operations: readonly TransactionOperation[];
   /** With bytes of their own. */
   readonly conditions: readonly VersionRead[];
+  /** Leases of the call and of its operations. */
+  readonly fences: readonly Fence[];
   /** Fires with the signal of the call or of any operation. */
   readonly signal: AbortSignal | undefined;
 }
@@ -28,10 +31,11 @@ export interface CheckedWrite {
 export function checkedWrite(
   encoded: readonly EncodedOperation[],
   clock: Clock,
-  options: SignalOptions = {},
+  options: SignalOptions & Pick<WriteConditions, 'lease'> = {},
 ): CheckedWrite {
   const conditions: VersionRead[] = [];
   let signals = withSignal(null, options);
+  let fences = withFence(noFences, options.lease);
   const operations = encoded.map((operation): TransactionOperation => {
     const { key } = operation;
     // Each level removes a sublevel that lies below it.
@@ -41,12 +45,24 @@ export function checkedWrite(
     const version = expectedVersion(operation);
     if (version !== null) conditions.push({ key: Uint8Array.from(key), version });
     signals = withSignal(signals, operation);
+    fences = withFence(fences, operation.lease);
     // A delete may have a lifetime from the options of its batch.
     if (operation.type === 'del') return { type: 'del', key };
     return { type: 'put', key, value: operation.value, expiresMs: expiryOf(operation, clock) };
   });
   const all = [...(signals ?? [])];
-  return { operations, conditions, signal: all.length > 1 ? AbortSignal.any(all) : all[0] };
+  const signal = all.length > 1 ? AbortSignal.any(all) : all[0];
+  return { operations, conditions, fences, signal };
+}
+
+export const noFences: readonly Fence[] = [];
+
+/** Throws THEMIS_CONFIG_INVALID, also for null: a missing lease must not pass for none. */
+export function withFence(fences: readonly Fence[], lease: unknown): readonly Fence[] {
+  if (lease === undefined || fences.includes(lease as Fence)) return fences;
+  checkFence(lease);
+  const isKnown = fences.some(({ name, token }) => name === lease.name && token === lease.token);
+  return isKnown ? fences : [...fences, lease];
 }
 
 function withSignal(

@@ -1,8 +1,9 @@
 /**
- * Writes that take effect only if a key is absent, or at the version that `getEntry` returned. A
- * batch is written only if all of its conditions hold.
+ * Writes that take effect only if a key is absent, or at the version that `getEntry` returned, or
+ * while a lease is held. A batch is written only if all of its conditions hold.
  */
 import { ThemisError } from '../base/index.js';
+import { type Fence, type LeaseArbitration, readFence } from '../fencing/index.js';
 import type {
   Attempt,
   TransactionOperation,
@@ -17,6 +18,14 @@ export interface WriteConditions {
   readonly ifVersion?: number | undefined;
   /** Writes only if the key has no value. */
   readonly ifAbsent?: boolean | undefined;
+  /** Writes only while this lease is held; otherwise rejects with THEMIS_FENCED. */
+  readonly lease?: Fence | undefined;
+}
+
+/** The leases that a write needs, and the arbitration of its store. */
+export interface Fencing {
+  readonly fences: readonly Fence[];
+  readonly arbitration: LeaseArbitration;
 }
 
 declare module 'abstract-level' {
@@ -43,26 +52,33 @@ export function expectedVersion({ ifVersion, ifAbsent }: WriteConditions): numbe
 
 /** Throws THEMIS_CONFIG_INVALID for conditions, which `method` cannot check. */
 export function refuseConditions(method: string, options: WriteConditions): void {
-  if (expectedVersion(options) === null) return;
-  const message = `${method} takes neither ifAbsent nor ifVersion; put, del and batch do.`;
+  if (expectedVersion(options) === null && options.lease === undefined) return;
+  const message = `${method} takes neither ifAbsent nor ifVersion nor lease; put, del and batch do.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /**
- * Throws THEMIS_VERSION_CONFLICT when a condition does not hold; nothing is written then. The
- * caller must not reuse the buffers.
+ * Throws THEMIS_VERSION_CONFLICT when a condition does not hold, and THEMIS_FENCED; nothing is
+ * written then. The caller must not reuse the buffers.
  */
 export function writeUnder(
   transactions: Transactions,
   conditions: readonly VersionRead[],
   operations: readonly TransactionOperation[],
   sending: BeforeSend = noSignal,
+  fencing?: Fencing,
 ): Promise<void> {
   const run = async (attempt: Attempt): Promise<void> => {
+    if (fencing !== undefined) await readFences(attempt, fencing);
     await Promise.all(conditions.map((condition) => checkHolds(attempt, condition)));
   };
   const commit = (attempt: Attempt) => sendCommit(sending, () => attempt.commit(operations));
   return runOwnTransaction(transactions, { run, commit });
+}
+
+/** Throws THEMIS_FENCED. */
+export async function readFences(attempt: Attempt, fencing: Fencing): Promise<void> {
+  for (const fence of fencing.fences) await readFence(attempt, fencing.arbitration, fence);
 }
 
 /** Throws THEMIS_VERSION_CONFLICT unless the stored value has the version. */

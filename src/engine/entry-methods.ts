@@ -6,7 +6,7 @@ import type { WriteConditions } from './conditional-writes.js';
 import type { KeyOptions } from './levels.js';
 import type { SignalOptions } from './signals.js';
 
-export interface TransactionOptions extends SignalOptions {
+export interface TransactionOptions extends SignalOptions, Pick<WriteConditions, 'lease'> {
   /** How long the callback may take each time it runs, in milliseconds. Default 10,000. */
   readonly timeoutMs?: number;
   /** How often the callback may run. Default 100. */

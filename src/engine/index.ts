@@ -4,9 +4,10 @@
  */
 export { attach, type Unattached } from './attach.js';
 export { checkedWrite, type EncodedOperation } from './checked-write.js';
-export { type WriteConditions, writeUnder } from './conditional-writes.js';
+export { type Fencing, type WriteConditions, writeUnder } from './conditional-writes.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type { TransactionOptions, ValueEntry } from './entry-methods.js';
+export { type LeaseOptions, listLeases } from './leases.js';
 export type { PutStreamOptions, StreamOptions } from './level-options.js';
 export { open, opened } from './open.js';
 export { RemoteThemis } from './remote-themis.js';

@@ -16,6 +16,8 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
     signal: ['abortSignal'],
     timeoutMs: ['timeout'],
     attemptsMax: ['attempts', 'maxAttempts', 'retries', 'maxRetries'],
+    lease: ['lock', 'fence', 'fencingToken', 'leaseToken'],
+    waitMs: ['wait', 'timeout', 'timeoutMs'],
     bytesMax: ['maxBytes'],
     gte: ['prefix', 'start', 'from'],
     lt: ['prefix', 'end', 'to'],
@@ -78,10 +80,10 @@ export function warnOnce(message: string): void {
 }
 
 const common = ['keyEncoding', 'valueEncoding', 'signal', 'sublevel'];
-const write = ['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion', 'sync', ...common];
+const write = ['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion', 'lease', 'sync', ...common];
 const bounds = ['gte', 'gt', 'lt', 'lte'];
 const range = [...bounds, 'limit', 'reverse', 'snapshot', 'keys', 'values'];
-const transaction = ['timeoutMs', 'attemptsMax', 'protocol', 'isolation'];
+const transaction = ['timeoutMs', 'attemptsMax', 'protocol', 'isolation', 'lease'];
 
 export const optionNames = {
   read: new OptionNames([...common, 'snapshot']),
@@ -91,6 +93,7 @@ export const optionNames = {
   putStream: new OptionNames([...write, 'bytesMax']),
   getStream: new OptionNames([...common, 'snapshot', 'start', 'end']),
   transaction: new OptionNames([...transaction, 'signal']),
+  lease: new OptionNames(['ttlMs', 'waitMs', 'holder', 'signal']),
   sublevel: new OptionNames(['keyEncoding', 'valueEncoding', 'separator', 'ttlMs']),
   other: new OptionNames(['signal', 'onProgress', 'spare', 'key', 'id', 'bytesPerSecond']),
 } as const;

@@ -14,7 +14,8 @@ import {
   WriteOrder,
 } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
-import type { TransactionOperation, VersionRead } from '../transaction/index.js';
+import type { TransactionOperation } from '../transaction/index.js';
+import type { CheckedWrite } from './checked-write.js';
 import { writeUnder } from './conditional-writes.js';
 import type { BeforeSend } from './signals.js';
 
@@ -35,6 +36,17 @@ export class OrderedWrites {
     return this.#waiting.count === 0;
   }
 
+  /** Holds back the next writes of these keys until the promise resolves. */
+  holdUntil(keys: readonly Uint8Array[], until: Promise<void>): void {
+    const leave = this.#waiting.enter(0);
+    const before = this.#order.before(keys);
+    const end = this.#order.enter(
+      keys.map((key) => Uint8Array.from(key)),
+      before,
+    );
+    void later(Promise.all([before, until]), end, leave, async () => undefined);
+  }
+
   /** `send` hands the operations, or copies of them, to the store. */
   write(
     operations: readonly TransactionOperation[],
@@ -47,13 +59,14 @@ export class OrderedWrites {
     return later(before, this.#order.enter(keysOf(own), before), leave, () => send(own));
   }
 
-  /** The conditions are on keys of the operations. Throws THEMIS_VERSION_CONFLICT. */
+  /** Throws as `writeUnder`. `timed` gives the operations their final expiries. */
   async writeIf(
-    conditions: readonly VersionRead[],
-    operations: readonly TransactionOperation[],
+    { operations, conditions, fences }: CheckedWrite,
     sending: BeforeSend,
+    timed: (own: readonly TransactionOperation[]) => readonly TransactionOperation[],
   ): Promise<void> {
     const store = this.#store;
+    const fencing = { fences, arbitration: store.arbitration };
     const leave = this.#waiting.enter(payloadBytes(operations));
     const own = operations.map((one) => copyOf(one));
     const keys = keysOf(own);
@@ -61,7 +74,8 @@ export class OrderedWrites {
     const end = this.#order.enter(keys, before);
     try {
       if (before !== null) await before;
-      await store.afterWrites(keys, () => writeUnder(store.transactions, conditions, own, sending));
+      const write = () => writeUnder(store.transactions, conditions, timed(own), sending, fencing);
+      await store.afterWrites(keys, write);
     } finally {
       end();
       leave();
@@ -69,8 +83,12 @@ export class OrderedWrites {
   }
 
   /** The caller must not reuse the key. */
-  putStream(key: Uint8Array, source: StreamSource, expiresMs: number | undefined): Promise<void> {
-    const send = () => this.#store.putStream(key, source, expiresMs);
+  putStream(
+    key: Uint8Array,
+    source: StreamSource,
+    expiry: () => number | undefined,
+  ): Promise<void> {
+    const send = () => this.#store.putStream(key, source, expiry());
     const before = this.isIdle ? null : this.#order.before([key]);
     if (before === null) return send();
     const leave = this.#waiting.enter(key.length);

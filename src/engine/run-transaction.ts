@@ -2,7 +2,9 @@
 import type { AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
+import type { PublicStore } from '../shard/index.js';
 import {
   type Attempt,
   commitProtocols,
@@ -10,7 +12,6 @@ import {
   type ProtocolName,
   type TransactionBudget,
   type TransactionOperation,
-  type Transactions,
 } from '../transaction/index.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
@@ -22,11 +23,13 @@ import { Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
+type TransactionStore = Pick<PublicStore, 'transactions' | 'arbitration' | 'expiryClock'>;
+
 interface TransactionCall<K, V, T> {
   readonly db: Database<K, V>;
   readonly clock: Clock;
   /** Throws when the store is not open. */
-  readonly transactions: () => Transactions;
+  readonly store: () => TransactionStore;
   readonly callback: (tx: Transaction<K, V>) => Promise<T> | T;
   readonly options: TransactionOptions;
   readonly records?: TransactionRecords;
@@ -45,7 +48,7 @@ const timeoutMsMax = 2 ** 31 - 1;
 
 export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;
-  const transactions = call.transactions();
+  const { transactions, arbitration, expiryClock } = call.store();
   const budget = checkedBudget(call.options);
   const protocol = checkedProtocol(call.options);
   if (typeof callback !== 'function') {
@@ -53,19 +56,21 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
   optionNames.transaction.warnOf(call.options);
-  const { signal } = call.options;
+  const { signal, lease } = call.options;
+  if (lease !== undefined) checkFence(lease);
+  const isSerializable = commitProtocols[protocol].isolation === 'serializable';
   const outer = outerScope(transactions);
   let writes: CallbackWrites | undefined;
   const run = (attempt: Attempt): Promise<T> => {
     try {
       records?.begin(attempt);
       const scope = new CallbackScope(transactions, attempt, outer);
-      writes = new CallbackWrites(attempt, clock);
+      writes = new CallbackWrites(attempt, clock, arbitration);
       const transaction = new Transaction(db, { scope, writes });
       const { finish } = writes;
-      return abortable(signal, () =>
-        Promise.resolve(scope.run(() => callback(transaction))).then(finish),
-      );
+      const begin = () => Promise.resolve(scope.run(() => callback(transaction))).then(finish);
+      const own = writes;
+      return abortable(signal, lease === undefined ? begin : () => own.fenceAll(lease).then(begin));
     } catch (error) {
       return Promise.reject(error);
     }
@@ -74,9 +79,11 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
     const commit = (attempt: Attempt): Promise<void> => {
       const operations = attempt.operations.concat(records?.operations() ?? []);
       if (operations.length === 0) return attempt.commit(operations);
+      if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
       return sendCommit(sending, () => attempt.commit(operations));
     };
-    return transactions.run({ run, commit, protocol }, budget);
+    const start = () => transactions.run({ run, commit, protocol }, budget);
+    return expiryClock?.whenSet()?.then(start) ?? start();
   });
   writes?.committed();
   return result;
@@ -85,13 +92,13 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
 /** Reads an entry in a transaction that may be called from the callback of another one. */
 export function readEntry<K, V>(
   { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
-  transactions: Transactions,
+  { transactions, arbitration }: TransactionStore,
   key: K,
   options: EntryOptions,
 ): Promise<ValueEntry<V> | undefined> {
   const run = (attempt: Attempt) => {
     const scope = new CallbackScope(transactions, attempt, null);
-    const writes = new CallbackWrites(attempt, clock);
+    const writes = new CallbackWrites(attempt, clock, arbitration);
     return new Transaction(db, { scope, writes }).getEntry(key, options);
   };
   const commit = (attempt: Attempt): Promise<void> => attempt.commit([]);

@@ -51,12 +51,12 @@ export function sagaDatabase<K, V>(
       return transactions.run({ run, commit }, defaultBudget);
     },
     transaction: async (work) => {
-      const { transactions } = await store();
+      const opened = await store();
       let records: RecordsOfAttempt;
       return runTransaction({
         db: levelOf(db),
         clock,
-        transactions: () => transactions,
+        store: () => opened,
         callback: (tx: Transaction<K, V>) => work(records, tx),
         options: {},
         records: {

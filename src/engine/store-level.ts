@@ -11,9 +11,10 @@ import {
 } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import type { ThemisOptions } from '../config/index.js';
-import { type Clock, nodeTimers } from '../io/index.js';
+import { HeldLeases } from '../fencing/index.js';
+import { type Clock, holdProcess, nodeTimers } from '../io/index.js';
 import { outlastCallers } from '../session/index.js';
-import type { PublicStore } from '../shard/index.js';
+import { expiryOf, type PublicStore, type RemoteClock } from '../shard/index.js';
 import { checkUserKey, ownKey, ownRange } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 import { chainedBatch } from './chained-batch.js';
@@ -31,6 +32,8 @@ import { ThemisSnapshot } from './snapshot.js';
 
 /** Keys of protected members. Symbols cannot collide with the names of an application's subclass. */
 export const currentStore = Symbol('currentStore');
+export const expiryClock = Symbol('expiryClock');
+export const heldLeases = Symbol('heldLeases');
 export const openedStore = Symbol('openedStore');
 export const orderedWrites = Symbol('orderedWrites');
 export const runningCalls = Symbol('runningCalls');
@@ -51,6 +54,7 @@ interface StoreLevelDeps {
 interface OpenedLevel {
   readonly store: PublicStore;
   readonly writes: OrderedWrites;
+  readonly leases: HeldLeases;
 }
 
 type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
@@ -61,7 +65,14 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   protected readonly [runningCalls] = new RunningCalls(timers);
+  /** Its wall time is that by which the store expires values. */
+  protected readonly [expiryClock]: Clock = {
+    monotonicMs: () => this.#deps.clock.monotonicMs(),
+    wallMs: () => (this.#remoteClock ?? this.#deps.clock).wallMs(),
+  };
   readonly #deps: StoreLevelDeps;
+  /** Outlasts the close, during which sagas still write. */
+  #remoteClock: RemoteClock | undefined;
   #level: OpenedLevel | null = null;
 
   constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
@@ -84,6 +95,11 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     return this.#opened().writes;
   }
 
+  /** Throws THEMIS_CLOSED unless the database is open. */
+  protected [heldLeases](): HeldLeases {
+    return this.#opened().leases;
+  }
+
   override open(options?: AbstractOpenOptions): Promise<void> {
     const open = () => super.open(options as AbstractOpenOptions);
     const { closing } = this[runningCalls];
@@ -99,7 +115,11 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   async _open({ createIfMissing, errorIfExists }: OpenFlags): Promise<void> {
     const store = await this.#deps.open({ createIfMissing, errorIfExists });
-    this.#level = { store, writes: new OrderedWrites(store) };
+    this.#remoteClock = store.expiryClock;
+    const { arbitration } = store;
+    const { clock } = this.#deps;
+    const leases = new HeldLeases({ arbitration, clock, timers, hold: holdProcess });
+    this.#level = { store, writes: new OrderedWrites(store), leases };
   }
 
   /** `lastUse` still has the store, while calls of users are already refused. */
@@ -109,6 +129,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     if (level !== null && lastUse !== undefined) await lastUse(level.store);
     await outlastCallers();
     await level?.writes.drain(timers);
+    await level?.leases.close();
     await level?.store.close();
   }
 
@@ -244,14 +265,35 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     send: typeof sendBatch,
   ): Promise<void> {
     const { store, writes } = this.#opened();
-    const { operations, conditions, signal } = checkedWrite(encoded, this.#deps.clock, options);
+    const checked = checkedWrite(encoded, this[expiryClock], options);
+    const { operations, conditions, fences, signal } = checked;
+    const timed = store.expiryClock === undefined ? unchanged : this.#timing(encoded);
     return abortable(signal, (sending) => {
-      if (conditions.length > 0) return writes.writeIf(conditions, operations, sending);
+      if (conditions.length + fences.length > 0) return writes.writeIf(checked, sending, timed);
       return writes.write(operations, (own) => {
         sending();
-        return send(store, own);
+        return send(store, timed(own));
       });
     });
+  }
+
+  /** Holds the write back while the nodes' clock is unknown; its times to live begin after that. */
+  #timing(encoded: readonly EncodedOperation[]): typeof unchanged {
+    const { store, writes } = this.#opened();
+    const set = encoded.some(({ ttlMs }) => ttlMs !== undefined) && store.expiryClock?.whenSet();
+    if (!set) return unchanged;
+    writes.holdUntil(
+      encoded.map(({ key }) => key),
+      set,
+    );
+    const lifetimes = encoded.map(({ ttlMs, expiresMs }) => ({ ttlMs, expiresMs }));
+    const clock = store.expiryClock as RemoteClock;
+    return (operations) =>
+      operations.map((one, at) => {
+        return one.type === 'del'
+          ? one
+          : { ...one, expiresMs: expiryOf(lifetimes[at] ?? {}, clock) };
+      });
   }
 
   #opened(): OpenedLevel {
@@ -262,9 +304,15 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 }
 
-function isPlain({ ttlMs, expiresMs, ifVersion, ifAbsent, signal }: SingleOptions): boolean {
+function unchanged(operations: readonly TransactionOperation[]): readonly TransactionOperation[] {
+  return operations;
+}
+
+function isPlain(options: SingleOptions): boolean {
+  const { ttlMs, expiresMs, ifVersion, ifAbsent, lease, signal } = options;
   const isTimed = ttlMs !== undefined || expiresMs !== undefined;
-  return !isTimed && ifVersion === undefined && ifAbsent === undefined && signal === undefined;
+  const isConditional = ifVersion !== undefined || ifAbsent !== undefined || lease !== undefined;
+  return !isTimed && !isConditional && signal === undefined;
 }
 
 function sendBatch(store: PublicStore, operations: readonly TransactionOperation[]): Promise<void> {

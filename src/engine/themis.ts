@@ -5,6 +5,7 @@ import type { AbstractLevel, AbstractSublevel, AbstractSublevelOptions } from 'a
 import type { RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
 import { checkEventQuery, type EventQuery, type ThemisEvent } from '../events/index.js';
+import type { Lease } from '../fencing/index.js';
 import {
   type Clock,
   folderBytes,
@@ -39,6 +40,7 @@ import type {
   UpdateOptions,
   ValueEntry,
 } from './entry-methods.js';
+import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './leases.js';
 import { levelManifest } from './level-manifest.js';
 import {
   checkedRange,
@@ -57,6 +59,8 @@ import { abortable, checkSignal, failOnAbort, type SignalOptions } from './signa
 import type { ThemisSnapshot } from './snapshot.js';
 import {
   currentStore,
+  expiryClock,
+  heldLeases,
   type OpenFlags,
   openedStore,
   orderedWrites,
@@ -101,7 +105,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     const open = (flags: OpenFlags) => openWith({ ...validated, ...flags });
     super(new.target.features, options, { location: validated.location, open, clock });
     this.#location = validated.location;
-    this.#clock = clock;
+    this.#clock = this[expiryClock];
     this.#options = validated;
   }
 
@@ -143,9 +147,14 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
       refuseConditions('putStream', options as object);
       checkStreamEncoding(level, options);
       const { expiresMs, ttlMs = expiresMs === undefined ? ttlOf(level) : undefined } = options;
-      const expiry = expiryOf({ ttlMs, expiresMs }, this.#clock);
+      const expiry = () => expiryOf({ ttlMs, expiresMs }, this.#clock);
+      expiry();
       const own = ownKey(this.#encoded(key, options));
-      const put = async () => this[orderedWrites]().putStream(own, chunks, expiry);
+      const put = async () => {
+        const set = ttlMs !== undefined && this[openedStore]().expiryClock?.whenSet();
+        if (set) this[orderedWrites]().holdUntil([own], set);
+        return this[orderedWrites]().putStream(own, chunks, expiry);
+      };
       // In the queue of abstract-level, so that it keeps its place among the other writes.
       await (this.status === 'opening'
         ? Promise.all([this.#deferred(), this.deferAsync(put)])
@@ -214,9 +223,8 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     callback: (tx: Transaction<K, V>) => Promise<T> | T,
     options: TransactionOptions = {},
   ): Promise<T> {
-    const transactions = () => this[openedStore]().transactions;
-    const run = () =>
-      runTransaction({ db: this, clock: this.#clock, transactions, callback, options });
+    const store = () => this[openedStore]();
+    const run = () => runTransaction({ db: this, clock: this.#clock, store, callback, options });
     return this[runningCalls].begin(() => {
       if (this.status !== 'opening') return run();
       return abortable(options?.signal, () => this.#deferred()).then(run);
@@ -233,6 +241,19 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
     return this.transaction((tx) => tx[soleUpdate](key, change, options), options);
+  }
+
+  /**
+   * Takes a lease, which renews itself until it is released. Waiters are served in order. Writes
+   * with the option `lease` take effect only while it is held. Rejects with THEMIS_LEASE_HELD.
+   */
+  lease(name: string, options: LeaseOptions = {}): Promise<Lease> {
+    return takeLease(() => this.#deferred().then(() => this[heldLeases]()), name, options);
+  }
+
+  /** Lists the leases that are held or waited for. */
+  get leases(): LeaseList {
+    return leaseList(() => this.#ready());
   }
 
   /** Defines the steps of a saga. Sagas that an earlier process left unfinished resume at once. */
@@ -271,12 +292,7 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
     const read = (store: PublicStore) => {
-      const entry = readEntry(
-        { db: this, clock: this.#clock },
-        store.transactions,
-        key,
-        optionsOf(options),
-      );
+      const entry = readEntry({ db: this, clock: this.#clock }, store, key, optionsOf(options));
       return store.bounded?.(entry) ?? entry;
     };
     return this.#call(options, read, optionNames.read);

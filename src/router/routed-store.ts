@@ -37,6 +37,7 @@ import { RoutedChanges } from './routed-changes.js';
 import { type ClearedShards, clearRange, clearScanned } from './routed-clear.js';
 import { unfinishedAt } from './routed-commits.js';
 import { RoutedCuts } from './routed-cuts.js';
+import { RoutedLeases } from './routed-leases.js';
 import { type ReadNear, RoutedReads } from './routed-reads.js';
 import { RoutedRepair } from './routed-repair.js';
 import { spaceOf } from './routed-space.js';
@@ -84,6 +85,7 @@ export class RoutedStore implements Routed {
   readonly #runner: Transactions;
   #knownPlaces: KeyPlaces | null = null;
   readonly transactions: Transactions;
+  readonly arbitration: RoutedLeases;
   /** A node's service to its clients. */
   readonly coordinator: NodeCoordinator = {
     cut: (range) => this.#cuts.take(range),
@@ -92,6 +94,7 @@ export class RoutedStore implements Routed {
       return this.#commits.once(transaction.name, commit);
     },
     outcomeOf: (name) => this.#commits.outcomeOf(name),
+    arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
   };
   readonly unfinished = unfinishedAt(() => this.leaders);
   readonly sagaMeter: SagaMeter;
@@ -158,6 +161,7 @@ export class RoutedStore implements Routed {
     this.#values = new RoutedValues(leaderOf);
     this.#repair = new RoutedRepair({ clock: deps.clock, leaders: () => this.leaders, leaderOf });
     this.#writer = this.#createWriter();
+    this.arbitration = this.#createArbitration();
   }
 
   /** Resolves when every shard has a leader. */
@@ -357,6 +361,7 @@ export class RoutedStore implements Routed {
   /** Waits for the answers to pending writes, as far as there are leaders. */
   async close(): Promise<void> {
     this.watches.close();
+    this.arbitration.close();
     this.transactions.close();
     await this.#writer.close();
     const routes = [...this.#routes.values()];
@@ -381,6 +386,16 @@ export class RoutedStore implements Routed {
       timers: this.#deps.timers,
       inlineBytesMax: limits.clusterInlineBytesMax,
       rejected: () => undefined,
+    });
+  }
+
+  #createArbitration(): RoutedLeases {
+    return new RoutedLeases({
+      ...this.#deps,
+      transactions: this.transactions,
+      followed: this.#followed,
+      shardOf: (key) => this.shardOf(key),
+      leaderOf: (shard) => this.routeTo(shard).leader,
     });
   }
 

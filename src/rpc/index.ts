@@ -27,6 +27,7 @@ export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
 export { peerText } from './server-stream.js';
 export { healthService, ServingStatus } from './services/health-service.js';
+export { type LeaseHandlers, leaseService } from './services/lease-service.js';
 export { metadataService } from './services/metadata-service.js';
 export { startOf, startText } from './services/node-start.js';
 export { reflectionService } from './services/reflection-service.js';

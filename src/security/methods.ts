@@ -11,6 +11,11 @@ type Right = 'peer' | 'node' | readonly Role[];
 
 const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/themis.v1.ConsensusService/Deliver', 'node'],
+  ['/themis.v1.LeaseService/Acquire', ['read', 'write']],
+  ['/themis.v1.LeaseService/List', ['read']],
+  ['/themis.v1.LeaseService/Release', ['read', 'write']],
+  ['/themis.v1.LeaseService/Renew', ['read', 'write']],
+  ['/themis.v1.LeaseService/Write', ['read', 'write']],
   ['/themis.v1.MetadataService/DrainNode', ['admin']],
   ['/themis.v1.MetadataService/FenceNode', ['admin']],
   ['/themis.v1.MetadataService/Introduce', 'node'],
@@ -103,6 +108,9 @@ const sessionRights: Readonly<Record<string, Right>> = {
   leaveTurn: ['read', 'write'],
   commit: ['read', 'write'],
   commitOutcome: ['read', 'write'],
+  lease: ['read', 'write'],
+  leaseStatus: ['read'],
+  wallClock: 'peer',
   openCut: ['read'],
   readCut: ['read'],
   cursorInCut: ['read'],

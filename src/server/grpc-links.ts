@@ -20,6 +20,7 @@ import {
   failureLog,
   GrpcNetwork,
   healthService,
+  leaseService,
   MetadataClient,
   metadataService,
   RpcClient,
@@ -35,6 +36,7 @@ import {
 import { type AuditEntry, AuditLog, CertificateFolder } from '../security/index.js';
 import { arenaText } from '../store/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
+import { leaseHandlers } from './lease-handlers.js';
 import { dataHandlers } from './sharding-handlers.js';
 import { transactionHandlers } from './transaction-handlers.js';
 
@@ -120,6 +122,7 @@ export class GrpcLinks implements NodeLinks {
         },
       }),
       ...transactionService(transactionHandlers(handlers.store, clock)),
+      ...leaseService(leaseHandlers(handlers.store, clock)),
       ...this.#network.methods,
     ];
     methods.push(...healthService(this.#health, methods));

@@ -9,7 +9,7 @@
 import { createHash } from 'node:crypto';
 import { bufferOf, isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { writeUnder } from '../engine/index.js';
+import { type Fencing, writeUnder } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
 import { requestKeysStart } from '../state/index.js';
@@ -30,6 +30,7 @@ export async function writeOnce(
   store: Pick<RoutedStore, 'transactions' | 'get'>,
   request: IdempotentRequest,
   clock: Clock,
+  fencing?: Fencing,
 ): Promise<void> {
   const { idempotencyKey, conditions } = request;
   const bytes = Buffer.byteLength(idempotencyKey);
@@ -39,16 +40,20 @@ export async function writeOnce(
   }
   const writes = writesOf(request.operations, clock);
   const [first] = writes;
-  if (first === undefined) return writeUnder(store.transactions, conditions, writes);
+  const write = (under: readonly VersionRead[], all: typeof writes) =>
+    writeUnder(store.transactions, under, all, undefined, fencing);
+  if (first === undefined) return write(conditions, writes);
   const key = recordKeyOf(bufferOf(first.key), idempotencyKey);
   const value = digestOf(request);
   const expiresMs = clock.wallMs() + limits.idempotencyMs;
   try {
     const all = [...writes, { type: 'put', key, value, expiresMs } as const];
-    await writeUnder(store.transactions, [{ key, version: 0 }, ...conditions], all);
+    await write([{ key, version: 0 }, ...conditions], all);
   } catch (error) {
-    // The first call may also have changed the versions that the caller's conditions name.
-    const isConflict = isThemisError(error, 'THEMIS_VERSION_CONFLICT');
+    // The first call may also have changed the versions that the caller's conditions name, and its
+    // lease may have ended since.
+    const isConflict =
+      isThemisError(error, 'THEMIS_VERSION_CONFLICT') || isThemisError(error, 'THEMIS_FENCED');
     const recorded = isConflict ? await store.get(key) : undefined;
     if (recorded === undefined) throw error;
     if (recorded.equals(value)) return;

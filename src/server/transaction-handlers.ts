@@ -2,6 +2,7 @@
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { writeUnder } from '../engine/index.js';
+import type { Fence } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { TransactionHandlers } from '../rpc/index.js';
@@ -30,14 +31,7 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
       const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', `${message} Read fewer keys at once.`);
     },
-    write: ({ conditions, operations, idempotencyKey }) => {
-      checkCount('conditions', conditions.length);
-      for (const { key } of conditions) checkedKey(key);
-      if (idempotencyKey !== undefined) {
-        return writeOnce(store(), { idempotencyKey, operations, conditions }, clock);
-      }
-      return writeUnder(store().transactions, conditions, writesOf(operations, clock));
-    },
+    write: (request) => writeRequested(store(), request, clock),
     listUnfinished: async ({ limit }) => {
       const transactions = await store().unfinished.list();
       const listed = limit === 0 ? transactions : transactions.slice(0, limit);
@@ -48,6 +42,23 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
       return { isCommitted: (await store().unfinished.resolve(id)) === 'committed' };
     },
   };
+}
+
+/** With `fence`, only while that lease is held. */
+export function writeRequested(
+  store: RoutedStore,
+  { conditions, operations, idempotencyKey }: Parameters<TransactionHandlers['write']>[0],
+  clock: Clock,
+  fence?: Fence,
+): Promise<void> {
+  checkCount('conditions', conditions.length);
+  for (const { key } of conditions) checkedKey(key);
+  const fencing = fence && { fences: [fence], arbitration: store.arbitration };
+  if (idempotencyKey !== undefined) {
+    return writeOnce(store, { idempotencyKey, operations, conditions }, clock, fencing);
+  }
+  const writes = writesOf(operations, clock);
+  return writeUnder(store.transactions, conditions, writes, undefined, fencing);
 }
 
 function checkCount(what: string, count: number): void {

@@ -141,6 +141,11 @@ export const methods = {
 
   /** Recent events of a node. */
   events: 190,
+
+  /** Leases, and the clock by which values expire. */
+  lease: 170,
+  leaseStatus: 171,
+  wallClock: 172,
 } as const;
 
 /** The shards of a `commit` come first, so that a relay can check them. */

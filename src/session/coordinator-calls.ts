@@ -37,6 +37,7 @@ import {
   writeRange,
   writeValues,
 } from './calls.js';
+import { leaseHandlers, remoteArbiter } from './lease-calls.js';
 import { partFields, transactionName } from './remote-commits.js';
 import { RemoteCursor } from './remote-cursor.js';
 import type { ServedCalls } from './served-calls.js';
@@ -51,6 +52,7 @@ export function remoteCoordinator(caller: () => Caller, answered: Answered): Nod
   return {
     cut: (range) => new RemoteCut(caller(), answered, range),
     commit: (transaction) => answered((current) => commitAt(current, transaction)),
+    arbiterOf: (shard) => remoteArbiter(answered, shard),
     outcomeOf: (name) => {
       return answered((current) => {
         transactionName.write(current.begin(methods.commitOutcome), name);
@@ -167,6 +169,7 @@ export function coordinatorHandlers(
 ): Handlers {
   const cutOf = (body: BodyReader) => calls.resources.get(body.varint(), ServedCut);
   return {
+    ...leaseHandlers((shard) => coordinator().arbiterOf(shard)),
     [methods.commit]: async (body) => {
       const parts = committedShards.read(body).map((shard) => ({ shard, ...part.read(body) }));
       for (const { shard } of parts) useShard(shard);

@@ -70,6 +70,13 @@ export class RemoteNode {
     return caller.read((answer) => answer?.json() as ThemisEvent[]);
   }
 
+  /** The node's time in milliseconds since 1970. */
+  async wallClock(): Promise<number> {
+    const caller = this.caller();
+    caller.begin(methods.wallClock);
+    return caller.read((answer) => answer?.json() as number);
+  }
+
   async takeSnapshot(): Promise<void> {
     const caller = this.caller();
     caller.begin(methods.takeSnapshot);

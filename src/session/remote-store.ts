@@ -3,6 +3,7 @@
 import { ThemisError } from '../base/index.js';
 import type { ByteRange, RepairJob } from '../blob/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
+import type { LeaseArbitration } from '../fencing/index.js';
 import type { Caller } from '../frames/index.js';
 import { holdProcess, nodeClock, nodeTimers } from '../io/index.js';
 import { silentSagaMeter } from '../saga/index.js';
@@ -35,6 +36,7 @@ import {
 } from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import { methods, writeOperations, writePoint, writeRange, writeRepair } from './calls.js';
+import { remoteArbiter } from './lease-calls.js';
 import { RemoteReads } from './remote-reads.js';
 import { readChunks, sendChunks } from './remote-streams.js';
 import type { BlobsAnswer, QuestionName, StoreQuestions } from './store-questions.js';
@@ -57,6 +59,7 @@ export class RemoteStore implements PublicStore {
   readonly #snapshots = new Map<number, RemoteSnapshot>();
   readonly transactions: Transactions;
   readonly unfinished: UnfinishedTransactions;
+  readonly arbitration: LeaseArbitration;
   readonly sagaMeter = silentSagaMeter;
   /** The process that has the store open expires the leases. */
   readonly leases = new SnapshotLeases({
@@ -76,6 +79,7 @@ export class RemoteStore implements PublicStore {
     this.#blobs = blobs;
     this.#reads = new RemoteReads(caller, 0);
     this.transactions = this.#reads.transactions;
+    this.arbitration = remoteArbiter(async (call) => call(caller), 0);
     const list = () => ask(caller, 'unfinished', {});
     this.unfinished = {
       list,

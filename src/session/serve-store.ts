@@ -8,6 +8,7 @@ import { type FramePort, nodeTimers, packageVersion } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { methods, readOperations, readRange, readRepair } from './calls.js';
 import { greetCaller, removeCaller, restCaller } from './command-callers.js';
+import { leaseHandlers } from './lease-calls.js';
 import { ServedCalls } from './served-calls.js';
 import { versionAt, wholeStoreAsShard } from './served-shard.js';
 import { valueHandlers } from './served-values.js';
@@ -24,6 +25,7 @@ export function serveStore(store: PublicStore, port: FramePort): void {
   const handlers: Handlers = {
     ...calls.handlers,
     ...valueHandlers(store, calls),
+    ...leaseHandlers(() => store.arbitration),
     ...storeHandlers(store, calls, port),
   };
   new Answerer(port, {

@@ -4,7 +4,14 @@ import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkEventQuery, type EventLog, selectEvents } from '../events/index.js';
 import { Answerer, type Handlers, jsonBody } from '../frames/index.js';
-import { type FramePort, memoryFramePorts, packageVersion, type Timers } from '../io/index.js';
+import {
+  type Clock,
+  type FramePort,
+  memoryFramePorts,
+  nodeClock,
+  packageVersion,
+  type Timers,
+} from '../io/index.js';
 import type {
   NodeCoordinator,
   NodeReport,
@@ -31,6 +38,8 @@ import { answerSpace } from './space-calls.js';
 
 export interface ServedNodeDeps {
   readonly timers: Timers;
+  /** The clock by which values expire. Default: that of this machine. */
+  readonly clock?: Clock;
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
   /** Null before the node has joined a cluster. */
@@ -159,6 +168,7 @@ export class ServedNode {
         const query = checkEventQuery({ ...(body.json() as object) });
         return jsonBody(selectEvents(this.#deps.events?.all ?? [], query));
       },
+      [methods.wallClock]: async () => jsonBody((this.#deps.clock ?? nodeClock()).wallMs()),
       [methods.takeSnapshot]: async () => {
         try {
           await this.#deps.engine().takeSnapshot();

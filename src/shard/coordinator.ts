@@ -3,6 +3,7 @@
  * that is slow, far away or dead.
  */
 import type { ThemisError } from '../base/index.js';
+import type { LeaseArbitration } from '../fencing/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
 import type { ProtocolName, ShardPart } from '../transaction/index.js';
 
@@ -56,4 +57,6 @@ export interface NodeCoordinator {
   commit(transaction: TransactionCommit): Promise<ThemisError | null>;
   /** For a caller that has lost the answer. A commit that has yet to come is refused then. */
   outcomeOf(name: string): Promise<CommitOutcome>;
+  /** For the leases of a shard. Calls reject with THEMIS_NOT_LEADER unless this node leads it. */
+  arbiterOf(shard: number): LeaseArbitration;
 }

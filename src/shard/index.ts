@@ -47,6 +47,7 @@ export { orInline } from './or-inline.js';
 export {
   type OpenStore,
   type PublicStore,
+  type RemoteClock,
   type StoreUse,
   writeVersionFloor,
 } from './public-store.js';

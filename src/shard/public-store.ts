@@ -3,6 +3,8 @@
 import type { ByteRange } from '../blob/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
+import type { LeaseArbitration } from '../fencing/index.js';
+import type { Clock } from '../io/index.js';
 import type { SagaMeter } from '../saga/index.js';
 import {
   type BlobReference,
@@ -67,6 +69,10 @@ export interface PublicStore {
   /** Of the snapshots, iterators and streams that callers have open. */
   readonly leases: SnapshotLeases;
   readonly transactions: Transactions;
+  /** Of the leases that users take by name. */
+  readonly arbitration: LeaseArbitration;
+  /** The clock by which values expire; absent where it is that of this machine. */
+  readonly expiryClock?: RemoteClock;
   /** Transactions over several shards; absent where there is one. */
   readonly unfinished?: UnfinishedTransactions;
   /** Sagas run where their functions are; the metrics of the store count them. */
@@ -83,9 +89,14 @@ export interface PublicStore {
   drain?(): Promise<void>;
   close(): Promise<void>;
 }
-
 export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promise<void> {
   return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);
+}
+
+/** The wall clock of other machines, as this one estimates it. */
+export interface RemoteClock extends Pick<Clock, 'wallMs'> {
+  /** Null while the estimate is good; otherwise resolves when it is, or cannot be renewed. */
+  whenSet(): Promise<void> | null;
 }
 
 export interface StoreUse {

@@ -44,7 +44,10 @@ export function checkTtl(ttlMs: unknown): asserts ttlMs is number | undefined {
 }
 
 /** When a value expires that is written now; undefined for never. Throws THEMIS_CONFIG_INVALID. */
-export function expiryOf({ ttlMs, expiresMs }: Lifetime, clock: Clock): number | undefined {
+export function expiryOf(
+  { ttlMs, expiresMs }: Lifetime,
+  clock: Pick<Clock, 'wallMs'>,
+): number | undefined {
   checkTtl(ttlMs);
   if (expiresMs === undefined) {
     return ttlMs === undefined ? undefined : Math.ceil(clock.wallMs() + ttlMs);

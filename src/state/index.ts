@@ -54,6 +54,7 @@ export {
   belongsToData,
   checkUserKey,
   isReserved,
+  leaseKeysStart,
   localKeysStart,
   ownKey,
   ownRange,

@@ -20,6 +20,9 @@ export const territoryKey: Uint8Array = Buffer.concat([
 /** The first key of a command of expiries that says which of them take effect; it has no value. */
 export const lapsedKey: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lapsed')]);
 
+/** Prefix of the records of leases. */
+export const leaseKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('lease/')]);
+
 /** Prefix of the records of writes that had an idempotency key. */
 export const requestKeysStart: Uint8Array = Buffer.concat([
   reservedKeysStart,

@@ -62,6 +62,7 @@ export class StoreShard implements TransactionShard {
   readonly participant: Participant;
   readonly turns: LeaderTurns;
   readonly recorded: RecordedFor;
+  #term: { readonly index: number; readonly sinceMs: number };
   #isOver = false;
   #floor: { ballot: number; writes: number; floor: number } | null = null;
 
@@ -70,6 +71,7 @@ export class StoreShard implements TransactionShard {
     this.#store = store;
     this.#deps = parts;
     this.#openedIndex = former?.openedIndex ?? log.committedIndex;
+    this.#term = former === undefined ? this.#termFromNow() : former.#term;
     this.turns = former?.turns ?? new LeaderTurns(committer.locks, backend.timers);
     this.recorded =
       former?.recorded ??
@@ -95,6 +97,21 @@ export class StoreShard implements TransactionShard {
         nowMs: () => backend.clock.monotonicMs(),
       });
     committer.locks.blocked = (change) => metrics.transactions.blocked(change);
+  }
+
+  /** Called when the replica begins to lead. */
+  beginTerm(): void {
+    this.#term = this.#termFromNow();
+  }
+
+  async term(): Promise<{ version: number; sinceMs: number }> {
+    const { index, sinceMs } = this.#term;
+    return { version: index + (await this.#versionFloor()), sinceMs };
+  }
+
+  #termFromNow() {
+    const { log, backend } = this.#deps;
+    return { index: log.committedIndex, sinceMs: backend.clock.monotonicMs() };
   }
 
   get locks(): KeyLocks {

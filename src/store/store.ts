@@ -10,6 +10,7 @@ import { inLanes, must, type ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
+import { LeaseArbiter } from '../fencing/index.js';
 import {
   type BlobSource,
   type ChangeFeed,
@@ -59,6 +60,7 @@ export class Store {
   transactionShard: StoreShard;
   /** Runs transactions on this store alone. */
   readonly transactions: TransactionRunner<TransactionAttempt>;
+  readonly arbitration: LeaseArbiter;
   readonly sagaMeter: EngineMetrics['sagas'];
   readonly leases: SnapshotLeases;
   #failure: ThemisError | null = null;
@@ -94,6 +96,9 @@ export class Store {
     const { conflicted } = deps.metrics.transactions.percolator;
     const attempts = localAttempts(shards);
     this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted });
+    const { clock, timers } = deps.backend;
+    const { transactions } = this;
+    this.arbitration = new LeaseArbiter({ transactions, clock, timers, termOf: null });
     deps.log.listener = {
       committed: (index, position) => {
         this.feed.committed(index, position);
@@ -357,6 +362,7 @@ export class Store {
     expiries.stop();
     this.watches.close();
     this.feed.close();
+    this.arbitration.close();
     this.transactions.close();
     await state.stopWaiting();
     await writer.close();

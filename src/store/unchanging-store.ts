@@ -28,6 +28,7 @@ export function unchangingStore(
       },
       close: () => transactions.close(),
     },
+    arbitration: { ask: refuse, statusOf: (name) => store.arbitration.statusOf(name) },
     getSync: (...read) => store.getSync(...read),
     get: (...read) => store.get(...read),
     getStream: (...read) => store.getStream(...read),

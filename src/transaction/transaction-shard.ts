@@ -20,6 +20,8 @@ export interface TransactionShard {
   readonly recorded: RecordedFor;
   /** The newest version, which may not be committed yet. */
   readonly proposedVersion: number;
+  /** A version, and a monotonic time by which it was committed: when this replica began to lead. */
+  term(): Promise<{ readonly version: number; readonly sinceMs: number }>;
   /** Records writes from now on, until `recentWrites.end`. */
   beginTransaction(): Reader;
   /**

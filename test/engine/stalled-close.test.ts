@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
+import { checkedWrite } from '../../src/engine/checked-write.js';
 import { drainStalledMs, OrderedWrites } from '../../src/engine/ordered-writes.js';
 import { RunningCalls } from '../../src/engine/running-calls.js';
 import { noSignal } from '../../src/engine/signals.js';
@@ -31,7 +32,8 @@ test('a conditional write without an answer delays the close by drainStalledMs',
   };
   const writes = new OrderedWrites(stalled as PublicStore);
   const key = Buffer.from('key');
-  void writes.writeIf([{ key, version: 0 }], [{ type: 'del', key }], noSignal);
+  const write = checkedWrite([{ type: 'del', key, ifAbsent: true }], clock);
+  void writes.writeIf(write, noSignal, (own) => own);
   let isDrained = false;
   void writes.drain(memoryTimers(clock)).then(() => {
     isDrained = true;

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { plantedBugs } from './bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
+import { leaseBugs } from './lease-bugs.js';
 import { momentBugs } from './moment-bugs.js';
 import { nodeBugs } from './node-bugs.js';
 import { percolatorBugs } from './percolator-bugs.js';
@@ -35,9 +36,14 @@ test('every bug has its place in the code of today, which still parses', async (
   const simulated = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs].map(
     (bug) => bug.edits,
   );
-  const tested = [...plantedBugs, ...percolatorBugs, ...sagaBugs, ...momentBugs, ...votingBugs].map(
-    (bug) => [bug],
-  );
+  const tested = [
+    ...plantedBugs,
+    ...percolatorBugs,
+    ...sagaBugs,
+    ...leaseBugs,
+    ...momentBugs,
+    ...votingBugs,
+  ].map((bug) => [bug]);
   const all = [...tested, ...simulated];
   const edited = all.map((edits) => plantation.edited(edits));
   const sources = edited.flatMap((one) => (typeof one === 'string' ? [] : [...one.values()]));

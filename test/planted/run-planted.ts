@@ -17,6 +17,8 @@ export interface PlantedBug {
   readonly replace: string;
   /** A compiled test file, below the output folder. */
   readonly test: string;
+  /** Argument that makes the test run only some of its cases. */
+  readonly filter?: string;
   /** The name, or the beginning of it, of the test that must fail. */
   readonly expects: string;
 }
@@ -119,12 +121,13 @@ export class Plantation {
   }
 
   async #problemOf(bug: PlantedBug): Promise<string | null> {
+    const filter = bug.filter === undefined ? [] : [bug.filter];
     if (!this.#sound.has(bug.test)) {
-      const { failed, output } = await this.#run(bug.test);
+      const { failed, output } = await this.#run(bug.test, filter);
       if (failed) return `${bug.test} fails without it: ${output.slice(-1500)}`;
       this.#sound.add(bug.test);
     }
-    const run = await this.runWith([bug], bug.test);
+    const run = await this.runWith([bug], bug.test, filter);
     if (typeof run === 'string') return run;
     const { failed, output } = run;
     if (!failed) return `it survived ${bug.test}`;

@@ -157,6 +157,21 @@ const conflict = 'THEMIS_VERSION_CONFLICT';
 const hex = (text: string) => Buffer.from(text).toString('hex');
 
 export const optionChecks = {
+  lease: {
+    ...conditional,
+    async check(cell, { db, prefix }) {
+      const lease = await db.lease(`${prefix}${cell.key}`);
+      const stale = { name: lease.name, token: lease.token + 1 };
+      try {
+        await gives('THEMIS_FENCED', cell.write({ lease: stale }));
+        await holds(cell, 'old');
+        await gives('ok', cell.write({ lease }));
+        await holds(cell, cell.written);
+      } finally {
+        await lease.release();
+      }
+    },
+  },
   ttlMs: {
     ...timed,
     async check(cell) {

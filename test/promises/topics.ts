@@ -7,6 +7,7 @@ import { differences } from './differences.js';
 import { durability } from './durability.js';
 import { expiry } from './expiry.js';
 import { isolation } from './isolation.js';
+import { leases } from './leases.js';
 import { options } from './options.js';
 import { reads } from './reads.js';
 import { sagas } from './sagas.js';
@@ -23,6 +24,7 @@ const topics = {
   watch,
   differences,
   transactions,
+  leases,
   'call order': callOrder,
   isolation,
   reads,

@@ -39,6 +39,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'transaction', what: 'serializable transactions within a shard' },
     { folder: 'saga', what: 'steps with compensations, resumed after a crash' },
   ],
+  [{ folder: 'fencing', what: 'leases: tokens, queues of waiters, the check inside a write' }],
   [{ folder: 'shard', what: 'what every store offers: interfaces, operations, cursors, status' }],
   [
     { folder: 'store', what: 'one log and its state, with their threads, folder and metrics' },

@@ -12,6 +12,7 @@ import type { Flag } from './common/flag.js';
 import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.js';
 import { storeCommand } from './common/store-command.js';
 import { deviceCommands } from './device/commands.js';
+import { leaseCommands } from './lease/commands.js';
 import { nodeCommands } from './node/commands.js';
 import { objectCommands } from './object/commands.js';
 import { sagaCommands } from './saga/commands.js';
@@ -243,6 +244,7 @@ export const commands: readonly Command[] = [
   ...deviceCommands,
   ...backupCommands,
   ...sagaCommands,
+  ...leaseCommands,
   ...transactionCommands,
   ...certCommands,
   status,

@@ -343,6 +343,7 @@ export class ShardReplica {
       return;
     }
     this.log.serve(ballot);
+    this.store.transactionShard.beginTerm();
     this.#cache.resume();
     this.#expiries.start();
     this.#values.upkeep.start();

@@ -1,0 +1,28 @@
+/** The commands `themis lease ...`, as data. */
+import type { Command } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import { storeCommand } from '../common/store-command.js';
+
+const list = storeCommand('lease list', async () => (await import('./run.js')).list, {
+  summary: 'list the leases that are held or waited for',
+  about:
+    'Shows each lease with its holder and token, the time until it expires without a renewal, ' +
+    'and the number of its waiters.',
+  examples: [
+    { line: 'themis lease list --dir ./data', what: 'for people' },
+    { line: 'themis lease list --dir ./data -o json', what: 'for programs' },
+  ],
+});
+
+const show = storeCommand('lease show', async () => (await import('./run.js')).show, {
+  summary: 'show the holder of one lease',
+  about: 'Shows one lease as the list does. A lease without holder and waiters does not exist.',
+  arguments: [{ name: 'name', description: 'the name of the lease', isOptional: false }],
+  examples: [
+    { line: 'themis lease show indexer --dir ./data', what: 'of an embedded store' },
+    { line: 'themis lease show indexer --endpoints 10.0.0.1:7101', what: 'in a cluster' },
+  ],
+  exits: [exitCodes.notFound],
+});
+
+export const leaseCommands: readonly Command[] = [list, show];

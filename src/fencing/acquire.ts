@@ -1,0 +1,50 @@
+/** Waits for a lease by one request after another. */
+import { isThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock } from '../io/index.js';
+import { type AcquireRequest, type LeaseArbitration, notGranted } from './lease-request.js';
+
+export interface LeaseGrant {
+  readonly token: number;
+  /** Monotonic time before which the time to live has not begun. */
+  readonly sinceMs: number;
+}
+
+interface AcquireDeps {
+  readonly arbitration: LeaseArbitration;
+  readonly clock: Clock;
+  /** The caller may repeat the id after an error: a late withdrawal would end its lease. */
+  readonly keepsPlace?: boolean;
+}
+
+/** Throws THEMIS_LEASE_HELD, and the reason of the signal. */
+export async function acquire(
+  { arbitration, clock, keepsPlace = false }: AcquireDeps,
+  request: AcquireRequest,
+  signal: AbortSignal,
+): Promise<LeaseGrant> {
+  const { name, id } = request;
+  const endMs = clock.monotonicMs() + request.waitMs;
+  const withdraw = (): void => {
+    // A place that is not withdrawn expires.
+    if (!keepsPlace) arbitration.ask({ kind: 'withdraw', name, id }).catch(() => null);
+  };
+  signal.throwIfAborted();
+  signal.addEventListener('abort', withdraw);
+  try {
+    for (;;) {
+      const sentMs = clock.monotonicMs();
+      // JSON has no infinity.
+      const waitMs = Math.min(Math.max(0, endMs - sentMs), 2 * limits.leaseRequestMs);
+      const answer = await arbitration.ask({ ...request, waitMs });
+      signal.throwIfAborted();
+      if (answer.kind === 'held') return { token: answer.token, sinceMs: sentMs + answer.waitedMs };
+      if (answer.kind !== 'queued') throw notGranted(request, answer);
+    }
+  } catch (error) {
+    if (!isThemisError(error, 'THEMIS_LEASE_HELD')) withdraw();
+    throw error;
+  } finally {
+    signal.removeEventListener('abort', withdraw);
+  }
+}

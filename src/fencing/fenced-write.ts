@@ -1,0 +1,33 @@
+/**
+ * The check of a lease inside a write. The write is a transaction that reads the lease's fence, so
+ * it commits only while the fence has its token, whichever shards have its keys.
+ */
+import type { Attempt } from '../transaction/index.js';
+import { HeldLease } from './held-lease.js';
+import { fenceKeyOf, fenceValueOf } from './lease-keys.js';
+import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
+
+/** Throws THEMIS_FENCED. */
+export async function readFence(
+  attempt: Attempt,
+  arbitration: LeaseArbitration,
+  fence: Fence,
+): Promise<void> {
+  checkUnexpired(fence);
+  // The fence of an expired lease stays until the arbiter's next step.
+  if (!(fence instanceof HeldLease) || !fence.isOf(arbitration)) {
+    if ((await arbitration.statusOf(fence.name))?.token !== fence.token) throw fenced(fence);
+  }
+  const stored = await attempt.get(fenceKeyOf(fence.name));
+  if (stored?.equals(fenceValueOf(fence.token)) !== true) throw fenced(fence);
+}
+
+/** Throws THEMIS_FENCED for a lease of this process whose signal has aborted. */
+export function checkUnexpired(fence: Fence): void {
+  if (fence instanceof HeldLease) fence.signal.throwIfAborted();
+}
+
+/** Snapshot isolation validates only written keys, so such a transaction writes the fence back. */
+export function fenceWrite({ name, token }: Fence) {
+  return { type: 'put', key: fenceKeyOf(name), value: fenceValueOf(token) } as const;
+}

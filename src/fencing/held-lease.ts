@@ -1,0 +1,117 @@
+/**
+ * A lease at its holder. The holder counts the time to live from the moment when it sent a request,
+ * and the arbiter from when it decided it: so the signal aborts first.
+ */
+import type { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Clock, TimerHandle, Timers } from '../io/index.js';
+import type { LeaseGrant } from './acquire.js';
+import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
+
+export interface Lease extends Fence {
+  /** Aborts before anyone else can have the lease. Its reason has the code THEMIS_FENCED. */
+  readonly signal: AbortSignal;
+  /** Aborts the signal, and hands the lease to the next waiter. May be called again. */
+  release(): Promise<void>;
+}
+
+export interface HeldLeaseDeps {
+  readonly arbitration: LeaseArbitration;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Called once, when the signal aborts. */
+  readonly ended: (lease: HeldLease) => void;
+}
+
+export class HeldLease implements Lease {
+  readonly name: string;
+  readonly token: number;
+  readonly #deps: HeldLeaseDeps;
+  readonly #validMs: number;
+  readonly #abort = new AbortController();
+  readonly #renewals: TimerHandle;
+  #expiry: TimerHandle | null = null;
+  #untilMs = Number.NEGATIVE_INFINITY;
+  /** Why the last renewal failed. */
+  #failure: unknown;
+  #released: Promise<void> | null = null;
+
+  constructor(deps: HeldLeaseDeps, lease: LeaseGrant & { name: string; ttlMs: number }) {
+    const { name, token, ttlMs, sinceMs } = lease;
+    this.name = name;
+    this.token = token;
+    this.#deps = deps;
+    this.#validMs = ttlMs * (1 - limits.leaseMarginShare);
+    const periodMs = Math.floor(ttlMs / limits.leaseRenewals);
+    this.#renewals = deps.timers.every(periodMs, () => void this.#renew());
+    this.#extend(sinceMs);
+    // The grant was long on its way.
+    if (deps.clock.monotonicMs() - sinceMs > periodMs) void this.#renew();
+  }
+
+  get signal(): AbortSignal {
+    this.expireIfDue();
+    return this.#abort.signal;
+  }
+
+  /** Timers are late after a pause, so every use looks at the clock. */
+  expireIfDue(): void {
+    if (this.#deps.clock.monotonicMs() >= this.#untilMs) this.#expire();
+  }
+
+  /** Whether this arbitration granted it. */
+  isOf(arbitration: LeaseArbitration): boolean {
+    return this.#deps.arbitration === arbitration;
+  }
+
+  release(): Promise<void> {
+    // Listeners of the signal may call this again.
+    this.#released ??= Promise.resolve().then(async () => {
+      await this.#deps.arbitration.ask({ kind: 'release', name: this.name, token: this.token });
+    });
+    this.#end(fenced(this, 'was released'));
+    return this.#released;
+  }
+
+  async #renew(): Promise<void> {
+    if (this.signal.aborted) return;
+    const { arbitration, clock } = this.#deps;
+    const sentMs = clock.monotonicMs();
+    try {
+      const answer = await arbitration.ask({ kind: 'renew', name: this.name, token: this.token });
+      this.#failure = undefined;
+      if (answer.kind !== 'held') this.#expire();
+      else if (!this.signal.aborted) this.#extend(sentMs + answer.waitedMs);
+    } catch (error) {
+      this.#failure = error;
+    }
+  }
+
+  #extend(sinceMs: number): void {
+    const { clock, timers } = this.#deps;
+    this.#untilMs = Math.max(this.#untilMs, sinceMs + this.#validMs);
+    this.#expiry?.cancel();
+    const delayMs = Math.max(0, Math.floor(this.#untilMs - clock.monotonicMs()));
+    this.#expiry = timers.after(delayMs, () => this.#expire());
+  }
+
+  /** The arbiter may still count it as held, so it is released, too. */
+  #expire(): void {
+    if (this.#abort.signal.aborted) return;
+    const { arbitration } = this.#deps;
+    const reason = fenced(this, 'was not renewed in time');
+    if (this.#failure !== undefined) reason.cause = this.#failure;
+    this.#released = Promise.resolve();
+    this.#end(reason);
+    // The lease expires if the release fails.
+    arbitration.ask({ kind: 'release', name: this.name, token: this.token }).catch(() => null);
+  }
+
+  #end(reason: ThemisError): void {
+    if (this.#abort.signal.aborted) return;
+    this.#renewals.cancel();
+    this.#expiry?.cancel();
+    this.#deps.ended(this);
+    this.#abort.abort(reason);
+  }
+}

@@ -1,0 +1,19 @@
+/** Leases: tokens, queues of waiters, and the check inside a write. */
+export { acquire } from './acquire.js';
+export { checkUnexpired, fenceWrite, readFence } from './fenced-write.js';
+export type { Lease } from './held-lease.js';
+export { HeldLeases } from './held-leases.js';
+export { LeaseArbiter, uniqueId } from './lease-arbiter.js';
+export { leaseNameOf, leaseRecordKeys, recordKeyOf } from './lease-keys.js';
+export {
+  type AcquireRequest,
+  checkFence,
+  checkName,
+  checkRequest,
+  type Fence,
+  fenced,
+  type LeaseAnswer,
+  type LeaseArbitration,
+  type LeaseRequest,
+  type LeaseStatus,
+} from './lease-request.js';

@@ -1,0 +1,197 @@
+/** docs/LEASES.md. The table of options covers which methods take a lease. */
+import { once as fired } from 'node:events';
+import * as assert from 'uvu/assert';
+import type { Lease, Themis } from '../../src/index.js';
+import {
+  all,
+  codeOf,
+  hourMs,
+  large,
+  once,
+  protocols,
+  put,
+  refused,
+  type Topic,
+  times,
+  until,
+  wrong,
+} from './trial.js';
+
+const fenced = 'THEMIS_FENCED';
+const held = 'THEMIS_LEASE_HELD';
+const lasting = { ttlMs: hourMs };
+
+/** Blocks the event loop, as a stopped process or a long collection does. */
+function stall(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+function waiters(db: Themis, name: string, count: number): Promise<void> {
+  return until(`${count} wait`, async () => (await db.leases.get(name))?.waiting === count);
+}
+
+export const leases: Topic = {
+  'one holder at a time, and each has a higher token': async ({ db, another, prefix }) => {
+    const other = await another();
+    const tokens: number[] = [];
+    let holders = 0;
+    const work = async (handle: Themis) => {
+      const lease = await handle.lease(prefix, lasting);
+      assert.is(++holders, 1);
+      tokens.push(lease.token);
+      await handle.put(prefix, `${lease.token}`, { lease });
+      holders--;
+      await lease.release();
+    };
+    await all(times(6, (at) => work(at % 2 === 0 ? db : other)));
+    await work(db);
+    assert.equal(
+      tokens,
+      [...new Set(tokens)].sort((a, b) => a - b),
+    );
+    assert.is(await db.leases.get(prefix), undefined);
+  },
+
+  'waiters are served in order, and one that gives up is passed over': async (trial) => {
+    const { db, prefix } = trial;
+    const other = await trial.another();
+    const first = await db.lease(prefix, lasting);
+    const served: number[] = [];
+    const giveUp = new AbortController();
+    const waits: Promise<unknown>[] = [];
+    for (const at of [0, 1, 2, 3]) {
+      const signal = at === 1 ? giveUp.signal : undefined;
+      const wait = (at % 2 === 0 ? other : db).lease(prefix, { ...lasting, signal });
+      const use = (lease: Lease) => {
+        served.push(at);
+        return lease.release();
+      };
+      waits.push(wait.then(use, codeOf));
+      await waiters(db, prefix, at + 1);
+    }
+    giveUp.abort();
+    await refused(held, other.lease(prefix, { waitMs: 0 }));
+    await refused(held, other.lease(prefix, { waitMs: 30 }));
+    await first.release();
+    assert.is((await all(waits))[1], 'THEMIS_ABORTED');
+    assert.equal(served, [0, 2, 3]);
+  },
+
+  'a lease renews itself, and is listed': async ({ db, prefix }) => {
+    const lease = await db.lease(prefix, { ttlMs: 8_000, holder: 'ada' });
+    let leftMs = Number.POSITIVE_INFINITY;
+    await until('it is renewed', async () => {
+      const before = leftMs;
+      leftMs = (await db.leases.get(prefix))?.remainingMs ?? 0;
+      return leftMs > before;
+    });
+    const listed = (await db.leases.list()).find(({ name }) => name === prefix);
+    const expected = { name: prefix, token: lease.token, holder: 'ada', ttlMs: 8_000, waiting: 0 };
+    assert.equal({ ...listed, remainingMs: 0 }, { ...expected, remainingMs: 0 });
+    assert.equal(await db.keys({ gte: '\u{ff}' }).all(), []);
+    assert.not(lease.signal.aborted);
+    await lease.release();
+    await lease.release();
+    assert.is(codeOf(lease.signal.reason), fenced);
+  },
+
+  'a holder that was paused is fenced, and its signal aborts first': async (trial) => {
+    const { db, prefix, keys } = trial;
+    const other = await trial.another();
+    const lease = await db.lease(prefix, { ttlMs: 200 });
+    const { signal, name, token } = lease;
+    const next = other.lease(prefix, lasting);
+    stall(250);
+    const successor = await next;
+    assert.ok(signal.aborted);
+    assert.ok(successor.token > token);
+    await refused(fenced, db.put(keys[0], 'late', { lease }));
+    await refused(fenced, other.put(keys[0], 'late', { lease: { name, token } }));
+    await lease.release();
+    await db.put(keys[1], 'v', { lease: { name, token: successor.token } });
+    assert.equal(await db.getMany([keys[0], keys[1]]), [undefined, 'v']);
+    await successor.release();
+  },
+
+  'a lease that expires without a successor is fenced, too': async ({ db, prefix }) => {
+    const { signal, name, token } = await db.lease(prefix, { ttlMs: 100 });
+    stall(120);
+    await refused(fenced, db.put(prefix, 'late', { lease: { name, token } }));
+    if (!signal.aborted) await fired(signal, 'abort');
+  },
+
+  'the storage refuses a commit whose lease ended after its check': async (trial) => {
+    const { db, prefix, keys } = trial;
+    const other = await trial.another();
+    for (const protocol of protocols) {
+      for (const written of [[keys[0]], [keys[1]], [...keys]]) {
+        const lease = await db.lease(prefix, lasting);
+        const { name, token } = lease;
+        const release = once(() => lease.release());
+        const commit = other.transaction(
+          async (tx) => {
+            await tx.batch(written.map((key) => put(key)));
+            await release();
+          },
+          { lease: { name, token }, protocol },
+        );
+        await refused(fenced, commit);
+      }
+    }
+    assert.equal(await db.keys(trial.range).all(), []);
+  },
+
+  'writes under a lease reach every shard, with every protocol': async ({ db, prefix, keys }) => {
+    const lease = await db.lease(prefix, lasting);
+    await db.put(keys[0], large, { lease });
+    assert.is((await db.get(keys[0]))?.length, large.length);
+    await db.batch(
+      keys.map((key) => put(key, '')),
+      { lease },
+    );
+    const append = (key: string, protocol: (typeof protocols)[number]) =>
+      db.update(key, (value) => `${value}|`, { lease, protocol });
+    await all(protocols.flatMap((protocol) => keys.map((key) => append(key, protocol))));
+    assert.equal(
+      await db.getMany([...keys]),
+      keys.map(() => '|||'),
+    );
+    await lease.release();
+  },
+
+  'close releases, ends waits, and tokens rise after it': async ({ db, site, prefix }) => {
+    const lease = await db.lease(prefix, lasting);
+    const wait = db.lease(prefix).catch(codeOf);
+    await waiters(db, prefix, 1);
+    const again = await site.reopen();
+    assert.equal([lease.signal.aborted, await wait], [true, 'THEMIS_CLOSED']);
+    const next = await again.lease(prefix, { waitMs: 0 });
+    assert.ok(next.token > lease.token);
+    await next.release();
+  },
+
+  'names and options that are none are refused': async ({ db, prefix }) => {
+    const invalid = 'THEMIS_CONFIG_INVALID';
+    for (const name of ['', 'x'.repeat(257), '\ud800', 5, undefined]) {
+      await refused(invalid, db.lease(wrong(name)));
+      await refused(invalid, db.leases.get(wrong(name)));
+    }
+    const times = [{ ttlMs: 99 }, { ttlMs: '500' }, { ttlMs: Infinity }, { waitMs: -1 }];
+    for (const options of [...times, { ttl: 500 }, { holder: '' }, { signal: 1 }, null]) {
+      await refused(invalid, db.lease(prefix, wrong(options)));
+    }
+    await refused('THEMIS_ABORTED', db.lease(prefix, { signal: AbortSignal.abort() }));
+    for (const lease of [null, 7, prefix, Promise.resolve(), { name: prefix, token: '1' }]) {
+      await refused(invalid, db.put(prefix, 'v', { lease: wrong(lease) }));
+      await refused(
+        invalid,
+        db.transaction(() => 0, { lease: wrong(lease) }),
+      );
+    }
+    for (const name of [`}${prefix}`, `${prefix}{}`, `${prefix}{é}}`]) {
+      const lease = await db.lease(name, { waitMs: 0 });
+      assert.ok((await db.leases.list()).some((one) => one.name === name));
+      await lease.release();
+    }
+  },
+};
