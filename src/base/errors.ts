@@ -56,8 +56,8 @@ const registry = {
   THEMIS_DEVICE_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A device has no room for a fragment; deleting frees some.
   THEMIS_DISK_FULL: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // No space is left; the write was refused, nothing was lost.
   THEMIS_EPOCH_STALE: { retryable: false, status: 'FAILED_PRECONDITION' }, // A resource has seen a higher epoch, or has not seen this one.
-  THEMIS_FENCE_REFUSED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Without that node a shard would lose its majority, or a value its only copy.
   THEMIS_FENCED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The lease of a write has expired or was released; nothing was written.
+  THEMIS_FENCE_REFUSED: { retryable: false, status: 'FAILED_PRECONDITION' }, // Without that node a shard would lose its majority, or a value its only copy.
   THEMIS_FOLDER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The folder's files belong to another cluster or node.
   THEMIS_FOLDER_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // Not a folder, not writable, or not a Themis folder.
   THEMIS_FORMAT_NEWER: { retryable: false, status: 'FAILED_PRECONDITION' }, // Written by a newer Themis; upgrade to open it.

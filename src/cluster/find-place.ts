@@ -178,7 +178,7 @@ export class PlaceFinder {
 
   /** Opens the folder and announces this start; null when the answers changed the next step. */
   async #open(): Promise<NodeEngine | null> {
-    const { record, gossip, openEngine, waits, isStopped } = this.#deps;
+    const { address, record, gossip, openEngine, waits, isStopped } = this.#deps;
     const { own } = this.#state();
     waits('it reads its log');
     let engine: NodeEngine;
@@ -199,7 +199,7 @@ export class PlaceFinder {
       await record.update((now) => {
         if (now === null || isStopped()) return now;
         const self = { ...now.self, boot };
-        return { ...now, self, starts: newestStarts(now.starts, [self]) };
+        return { ...now, self, starts: newestStarts(now.starts, [{ ...self, address }]) };
       });
       while (!isStopped() && !isReplaced(record.membership)) {
         await gossip.round();

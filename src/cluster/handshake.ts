@@ -259,13 +259,18 @@ export function newestStarts(
   known: readonly NodeStart[],
   received: readonly NodeStart[],
 ): readonly NodeStart[] {
-  const newer = received.filter((start) => {
-    const own = known.find(({ node }) => node === start.node);
-    return start.boot > 0 && (own === undefined || isOlderStart(own, start));
-  });
-  if (newer.length === 0) return known;
-  const kept = known.filter(({ node }) => !newer.some((start) => start.node === node));
-  return [...kept, ...newer].sort((a, b) => a.node - b.node);
+  let starts = known;
+  for (const start of received) {
+    const own = starts.find(({ node }) => node === start.node);
+    if (start.boot === 0 || (own !== undefined && !replaces(start, own))) continue;
+    starts = [...starts.filter(({ node }) => node !== start.node), start];
+  }
+  return starts === known ? known : starts.toSorted((a, b) => a.node - b.node);
+}
+
+function replaces(start: NodeStart, own: NodeStart): boolean {
+  if (isOlderStart(start, own)) return false;
+  return isOlderStart(own, start) || (own.address === undefined && start.address !== undefined);
 }
 
 /** The newer topology, and the newest starts, of two nodes of one cluster. */

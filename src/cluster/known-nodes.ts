@@ -18,6 +18,19 @@ export function addressOf(known: NodeMembership | null, node: number): string | 
   return known?.nodes.find((record) => record.node === node)?.address ?? null;
 }
 
+/**
+ * The membership with each node at the address of its newest start. The directory follows later: it
+ * needs a leader, and an election needs the addresses. Returns the argument if nothing differs.
+ */
+export function atNewestAddresses(known: NodeMembership): NodeMembership {
+  const nodes = known.nodes.map((record) => {
+    const start = known.starts.find(({ node }) => node === record.node);
+    if (start?.address === undefined || start.incarnation < record.incarnation) return record;
+    return start.address === record.address ? record : { ...record, address: start.address };
+  });
+  return nodes.every((record, at) => record === known.nodes[at]) ? known : { ...known, nodes };
+}
+
 /** Heartbeats pass only between nodes that have a shard in common. */
 export function sharesShard(
   { self, shards }: Pick<NodeMembership, 'self' | 'shards'>,

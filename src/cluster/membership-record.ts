@@ -1,6 +1,7 @@
 /** The node's stored membership. Updates run one at a time and take effect when durable. */
 import { must, SerialQueue } from '../base/index.js';
 import type { NodeMembership } from '../metadata/index.js';
+import { atNewestAddresses } from './known-nodes.js';
 
 export class MembershipRecord {
   readonly #write: (membership: NodeMembership) => Promise<void>;
@@ -34,8 +35,9 @@ export class MembershipRecord {
   /** Applies `next` to the newest version, and writes the result if it differs. */
   update(next: (current: NodeMembership | null) => NodeMembership | null): Promise<void> {
     return this.#updates.take(async () => {
-      const membership = next(this.#current);
-      if (membership === null || membership === this.#current) return;
+      const changed = next(this.#current);
+      if (changed === null || changed === this.#current) return;
+      const membership = atNewestAddresses(changed);
       await this.#write(membership);
       this.#current = membership;
       this.changed();

@@ -11,6 +11,8 @@ export interface NodeBoot {
 
 export interface NodeStart extends NodeBoot {
   readonly node: number;
+  /** At which that process is called. Absent where an earlier release passed it on. */
+  readonly address?: string | undefined;
 }
 
 /**
