@@ -1,7 +1,7 @@
 /** The health of a cluster, computed from the reports of its nodes. */
 import { type ShardHealthReport, sumOfReports } from '../blob/index.js';
 import type { GroupStatus, Health } from '../shard/index.js';
-import { blobFindings } from '../store/index.js';
+import { blobFindings } from '../shard/index.js';
 
 /** `shards`: each leader's report on large values, for the shards that have any. */
 export function clusterHealth(

@@ -38,6 +38,7 @@ export type {
   SealedRoom,
   ServedFragments,
 } from './fragment-node.js';
+export { blobFindings } from './health/blob-findings.js';
 export { groupName } from './health/words.js';
 export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';

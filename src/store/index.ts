@@ -35,7 +35,6 @@ export { StateOpener } from './backend/state-opener.js';
 export { StateReader } from './backend/state-reader.js';
 export { type PreparedState, stateDirectory } from './backend/state-service.js';
 export { BlobCatalog } from './blob-catalog.js';
-export { blobFindings } from './blob-findings.js';
 export { Checkpoint, type CheckpointResult } from './checkpoint.js';
 export { recordedClear } from './clear-event.js';
 export { Committer } from './committer.js';

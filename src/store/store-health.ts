@@ -1,7 +1,6 @@
 /** Collects the findings of the parts of a store into one verdict. */
 import type { ThemisError } from '../base/index.js';
-import { caveatsOf, type Health } from '../shard/index.js';
-import { blobFindings } from './blob-findings.js';
+import { blobFindings, caveatsOf, type Health } from '../shard/index.js';
 
 import type { StoreDeps } from './store-deps.js';
 

@@ -1,7 +1,7 @@
 /** The findings of `health` about large values and their devices. */
-import type { ThemisError } from '../base/index.js';
-import type { ShardHealthReport } from '../blob/index.js';
-import type { DeviceStatus } from '../shard/index.js';
+import type { ThemisError } from '../../base/index.js';
+import type { ShardHealthReport } from '../../blob/index.js';
+import type { DeviceStatus } from '../status.js';
 
 interface BlobHealth {
   readonly devices: readonly DeviceStatus[];
