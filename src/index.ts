@@ -37,9 +37,13 @@ export type {
 } from './saga/index.js';
 export { startNode } from './server/index.js';
 export type {
+  Activity,
   DeviceStatus,
+  GroupHealth,
   Health,
+  NodeHealth,
   RecoveryReport,
+  ReplicaHealth,
   StoreContents,
   StoreStatus,
   ValueStat,

@@ -11,6 +11,7 @@ import { askEvents, askReport, type RemoteShard } from '../session/index.js';
 import {
   decodeRestore,
   type Health,
+  judge,
   type NodeAnswer,
   refuseHalfRestored,
   restoreKey,
@@ -22,7 +23,7 @@ import { arenaText } from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { CallTimeout } from './call-timeout.js';
-import { healthOf, statusOf } from './cluster-report.js';
+import { reportOf, statusOf } from './cluster-report.js';
 import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
 import { NodeClock } from './node-clock.js';
@@ -170,7 +171,8 @@ export class ClientStore extends RoutedStore {
   }
 
   async health(): Promise<Health> {
-    return healthOf(await this.#reports());
+    const answers = await this.#reports();
+    return judge(reportOf(this.#deps.view.newest, answers));
   }
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {

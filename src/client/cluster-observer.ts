@@ -1,42 +1,50 @@
-/** Reads the events of a cluster from each of its nodes. It needs no majority. */
+/** Reads the health and the events of a cluster from each of its nodes. It needs no majority. */
 import type { EventQuery } from '../events/index.js';
 import { type FramePort, holdProcess, type Timers } from '../io/index.js';
-import type { KnownCluster } from '../rpc/index.js';
-import { askEvents, type GatheredEvents, peerPort, RemoteNode } from '../session/index.js';
-
-export interface ClusterObserverDeps {
-  readonly timers: Timers;
-  /** The directory, as any node has it. */
-  readonly describe: () => Promise<KnownCluster>;
-  readonly openSession: (address: string) => FramePort;
-}
+import {
+  askEvents,
+  askReportInTime,
+  type GatheredEvents,
+  NodeSessions,
+  peerPort,
+  type RemoteNode,
+} from '../session/index.js';
+import type { ClusterReport } from '../shard/index.js';
+import { reportOf } from './cluster-report.js';
+import type { ClusterDescription } from './cluster-tracker.js';
 
 export class ClusterObserver {
-  readonly #deps: ClusterObserverDeps;
-  readonly #nodes = new Map<string, RemoteNode>();
+  readonly #timers: Timers;
+  readonly #sessions: NodeSessions;
+  #clusterId = '';
 
-  constructor(deps: ClusterObserverDeps) {
-    this.#deps = deps;
+  constructor(timers: Timers, openSession: (address: string) => FramePort) {
+    this.#timers = timers;
+    this.#sessions = new NodeSessions({
+      timers,
+      hold: holdProcess,
+      openSession: ({ node, address }) => {
+        return peerPort(timers, { clusterId: this.#clusterId, node }, () => openSession(address));
+      },
+    });
   }
 
-  async events(query: EventQuery): Promise<GatheredEvents> {
-    return askEvents(this.#nodesOf(await this.#deps.describe()), query);
+  /** `cluster`: the directory, as any node has it. */
+  async report(cluster: ClusterDescription): Promise<ClusterReport> {
+    const asked = this.#nodesOf(cluster).map((node) => askReportInTime(node, this.#timers));
+    return reportOf(cluster, await Promise.all(asked));
+  }
+
+  events(cluster: ClusterDescription, query: EventQuery): Promise<GatheredEvents> {
+    return askEvents(this.#nodesOf(cluster), query);
+  }
+
+  #nodesOf({ clusterId, nodes }: ClusterDescription): RemoteNode[] {
+    this.#clusterId = clusterId;
+    return this.#sessions.to(nodes);
   }
 
   close(): void {
-    for (const node of this.#nodes.values()) node.close();
-  }
-
-  #nodesOf({ clusterId, nodes }: KnownCluster): RemoteNode[] {
-    const { timers, openSession } = this.#deps;
-    return nodes.map(({ node: number, address }) => {
-      const key = `${number} ${address}`;
-      const connect = () =>
-        peerPort(timers, { clusterId, node: number }, () => openSession(address));
-      const deps = { number, timers, hold: holdProcess, connect, lost: () => undefined };
-      const node = this.#nodes.get(key) ?? new RemoteNode(deps);
-      this.#nodes.set(key, node);
-      return node;
-    });
+    this.#sessions.close();
   }
 }

@@ -1,28 +1,27 @@
 /** Status and health of a cluster, assembled from the reports of its nodes. */
-import { clusterHealth } from '../cluster/index.js';
-import {
-  caveatsOf,
-  type GroupStatus,
-  type Health,
-  type NodeAnswer,
-  type OldestSnapshot,
-  type StoreStatus,
-} from '../shard/index.js';
 
-export function healthOf(answers: readonly NodeAnswer[]): Health {
-  const findings = answers.flatMap((answer) => {
-    if (answer.report === null) return [`Node ${answer.node} does not answer: ${answer.why}`];
-    return answer.report.findings;
+import type {
+  ClusterReport,
+  GroupStatus,
+  NodeAnswer,
+  OldestSnapshot,
+  StoreStatus,
+} from '../shard/index.js';
+import type { ClusterDescription } from './cluster-tracker.js';
+
+export function reportOf(
+  cluster: ClusterDescription,
+  answers: readonly NodeAnswer[],
+): ClusterReport {
+  const nodes = cluster.nodes.flatMap(({ state = 'ACTIVE', incarnation = 1, ...record }) => {
+    const answer = answers.find(({ node }) => node === record.node);
+    return answer === undefined ? [] : [{ ...record, state, incarnation, ...answer }];
   });
-  const groups = groupsOf(answers);
-  for (const { group, leader } of groups) {
-    if (leader === null) findings.push(`Group ${group} has no leader.`);
-  }
-  const shards = answers.flatMap(({ report }) => report?.shards ?? []);
-  const caveats = answers.flatMap(({ node, report }) =>
-    report === null ? [] : caveatsOf(report.kernel, `Node ${node}`),
-  );
-  return clusterHealth(findings, groups, shards, caveats);
+  const shards = cluster.shards.map(({ shard, nodes, slots }) => {
+    const count = slots?.reduce((sum, { first, last }) => sum + last - first + 1, 0);
+    return { shard, nodes, slots: count ?? 1 };
+  });
+  return { kind: 'cluster', nodes, shards };
 }
 
 /** Fields of a single log (rings, recovery) are empty: each node reports its own. */

@@ -1,7 +1,9 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
+
 import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
+import type { NodeState } from '../metadata/index.js';
 
 /** A node's description of its cluster. */
 export interface ClusterDescription {
@@ -12,8 +14,14 @@ export interface ClusterDescription {
     readonly node: number;
     readonly address: string;
     readonly zone: string;
+    readonly state?: NodeState;
+    readonly incarnation?: number;
   }[];
-  readonly shards: readonly { readonly shard: number; readonly nodes: readonly number[] }[];
+  readonly shards: readonly {
+    readonly shard: number;
+    readonly nodes: readonly number[];
+    readonly slots?: readonly { readonly first: number; readonly last: number }[];
+  }[];
 }
 
 export interface ClusterTrackerDeps {

@@ -15,3 +15,4 @@
 export { ClusterObserver } from './cluster-observer.js';
 export { connect, connectWithin } from './connect.js';
 export type { ConnectOptions } from './connect-options.js';
+export { observeCluster } from './observe-cluster.js';

@@ -4,7 +4,6 @@
  * it made under that name.
  */
 
-export { clusterHealth } from './cluster-health.js';
 export {
   clusterName,
   holdsCluster,
@@ -27,6 +26,7 @@ export type {
   NodeStoreOptions,
   RunningNode,
 } from './node.js';
+export { readinessOf } from './node-checks.js';
 export type { NodeData, NodeHandlers, NodeLinks } from './node-links.js';
 export { validateNodeOptions } from './node-options.js';
 export { startNodeOn } from './start-node-on.js';

@@ -1,9 +1,11 @@
 /** Pure questions about the cluster, answered from a node's copy of the directory. */
+
 import type { MemberName } from '../consensus/index.js';
-import type { NodeMembership, NodeRecord } from '../metadata/index.js';
+import type { FoundingPlan, NodeMembership, NodeRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
 import type { NodeIdentity } from '../session/index.js';
 import { membersOf } from './directory-upkeep.js';
+import type { NodeOptions } from './node.js';
 
 export function otherNodes(known: NodeMembership | null): readonly NodeRecord[] {
   return known?.nodes.filter(({ node }) => node !== known.self.node) ?? [];
@@ -63,4 +65,11 @@ export function placedGroups(
 
 export function identityOf(membership: NodeMembership | null): NodeIdentity | null {
   return membership && { clusterId: membership.clusterId, node: membership.self.node };
+}
+
+/** Null for a node that joins. */
+export function foundingPlanOf(options: NodeOptions, address: string): FoundingPlan | null {
+  const { peers = [], shards = null } = options;
+  if (peers.length === 0) return { peers: [address], shards };
+  return peers.includes(address) ? { peers, shards } : null;
 }

@@ -2,6 +2,7 @@
 
 import type { NodeRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
+import type { Health } from '../shard/index.js';
 import type { NodeCheck, NodePhase } from './node.js';
 
 export interface CheckedNode {
@@ -16,6 +17,11 @@ export interface CheckedNode {
   readonly findings: readonly string[];
   /** Findings about certificates and the audit log. */
   readonly security: readonly string[];
+  readonly isExpired: boolean;
+  /** Why the node has not caught up since its start; empty once it has. */
+  readonly catchingUp: string;
+  /** Why it falls behind for lack of a disk; empty otherwise. */
+  readonly notStoring: string;
 }
 
 /** The nodes that are expected to answer gossip, and do not. */
@@ -38,6 +44,9 @@ export function nodeChecks(node: CheckedNode): NodeCheck[] {
   return [
     check('serving', phase === 'ready' ? '' : phase === 'starting' ? waitsFor : `it is ${phase}`),
     check('leaders', sentence('no leader of shard', leaderless)),
+    check('caught-up', phase === 'ready' ? node.catchingUp : ''),
+    check('storage', node.notStoring),
+    check('certificate', node.isExpired ? 'its certificate has expired' : ''),
     check('replicas', sentence('still copying shard', learning) || findings.join(' ')),
     check('security', security.join(' ')),
     check('peers', away.map(({ node: n, address }) => `node ${n} (${address}) is away`).join(', ')),
@@ -50,4 +59,48 @@ function check(name: string, why: string): NodeCheck {
 
 function sentence(what: string, groups: readonly number[]): string {
   return groups.length === 0 ? '' : `${what} ${groups.join(', ')}`;
+}
+
+export interface Readiness {
+  /** Why clients should use other nodes; empty when the node serves. */
+  readonly reasons: readonly string[];
+  /** Problems that do not affect readiness, such as another node being unreachable. */
+  readonly notes: readonly string[];
+}
+
+/** Checks that decide readiness. One unreachable node must not take the others out of service. */
+const decisive = new Set(['serving', 'leaders', 'caught-up', 'storage', 'certificate']);
+
+export function readinessOf(checks: readonly NodeCheck[]): Readiness {
+  const failing = checks.filter(({ isWell }) => !isWell);
+  const isDecisive = ({ name }: NodeCheck): boolean => decisive.has(name);
+  const why = (check: NodeCheck): string => check.why;
+  return {
+    reasons: failing.filter(isDecisive).map(why),
+    notes: failing.filter((check) => !isDecisive(check)).map(why),
+  };
+}
+
+/** Why a node does not hold all that it should, by a verdict; empty when it does. */
+export function whyCatchingUp(self: number, health: Health | null): string {
+  if (health === null) return 'it has not compared its log with the leaders yet';
+  const silent = health.nodes.filter(({ condition }) => condition === 'silent');
+  const lacking = health.groups.filter(({ nodes, leader, replicas }) => {
+    const problem = replicas.find(({ node }) => node === self)?.problem;
+    const isCompared = leader !== null && silent.every(({ node }) => node !== leader);
+    return nodes.includes(self) && !(isCompared && (problem === null || problem === 'not storing'));
+  });
+  return sentence(
+    'still catching up in shard',
+    lacking.map(({ group }) => group),
+  );
+}
+
+/** If no node stores, none falls behind, and all stay in service for reads and deletes. */
+export function whyNotStoring(self: number, health: Health | null): string {
+  const own = health?.nodes.find(({ node }) => node === self);
+  const isBehind = health?.groups.some(({ replicas }) => {
+    return replicas.some(({ node, problem }) => node === self && problem === 'behind');
+  });
+  return own?.condition === 'not storing' && isBehind === true ? own.why : '';
 }

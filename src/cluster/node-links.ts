@@ -40,6 +40,8 @@ export interface NodeLinks {
   findings(): readonly string[];
   /** Writes an action of this node to its audit log, if it has one. */
   audit(entry: AuditEntry): void;
+  /** Whether this node's certificate has expired. Absent: it has none. */
+  isExpired?(): boolean;
   /** In Prometheus' text format. */
   metricsText(): Promise<string>;
   /** Sets the status that health checks report. */
@@ -62,8 +64,8 @@ export interface NodeEnvironment {
   readonly timers: Timers;
   readonly random: Random;
   readonly events: EventLog;
-  /** Whether the node keeps its events in its folder, too. */
-  readonly storesEvents?: boolean;
+  /** Whether the node keeps its events in its folder, and collects the reports of the others. */
+  readonly isObserved?: boolean;
   /** See limits.nodeLostMs. */
   readonly nodeLostMs: number;
   /** Absent without a fence agent. */
@@ -76,6 +78,8 @@ export interface NodeEnvironment {
 export interface NodeOwner {
   /** Replaces `NodeEngine.open`. The node announces its start when this resolves. */
   openEngine(deps: NodeEngineDeps): Promise<NodeEngine>;
+  /** The commit index of a group's leader; null while it has none. */
+  committed(group: number): number | null;
   /** Called when the node cannot use its data and requests a new incarnation. */
   rejoins(why: string): void;
   /** Called when the node participates and every group has a journal there. */

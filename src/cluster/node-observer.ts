@@ -1,24 +1,30 @@
-/** A node as operators see it: its status, checks, report and events. */
+/** A node as operators see it: its status, checks, report, verdict and events. */
+import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { packageVersion } from '../io/index.js';
 import type { NodeEngine } from '../node/index.js';
-import type { NodeReport } from '../shard/index.js';
+import type { Health, NodeReport } from '../shard/index.js';
+import { arenaText } from '../store/index.js';
+import { MetricsArena } from '../telemetry/index.js';
+import { CatchUp } from './catch-up.js';
 import type { Gossip } from './gossip.js';
+import { HealthWatch, type HealthWatchDeps } from './health-watch.js';
 import { placedGroups } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 import type { NodeCheck, NodeFailure, NodePhase, NodeStatus } from './node.js';
-import { awayNodes, nodeChecks } from './node-checks.js';
+import { awayNodes, nodeChecks, readinessOf, whyCatchingUp, whyNotStoring } from './node-checks.js';
 import { NodeEvents } from './node-events.js';
 import type { NodeEnvironment } from './node-links.js';
 import type { NodeSlots } from './node-slots.js';
-import { reportOf } from './replica-statuses.js';
 
 export interface NodeObserverDeps {
   readonly environment: NodeEnvironment;
   readonly record: MembershipRecord;
   readonly gossip: Gossip;
   readonly slots: NodeSlots;
+  readonly openSession: HealthWatchDeps['openSession'];
+  readonly node: { readonly address: string; readonly phase: NodePhase };
   readonly state: () => {
-    readonly address: string;
-    readonly phase: NodePhase;
     /** Why the node does not serve yet. */
     readonly waitsFor: string;
     readonly engine: NodeEngine | null;
@@ -28,17 +34,69 @@ export interface NodeObserverDeps {
 export class NodeObserver {
   readonly #deps: NodeObserverDeps;
   readonly #events: NodeEvents;
+  readonly #watch: HealthWatch;
+  readonly #catchUps = new Map<number, CatchUp>();
+  readonly #arena = new MetricsArena();
+  readonly #ready = this.#arena.gauge('themis_node_ready', '1 while /readyz answers 200.');
+  readonly #mayStop = this.#arena.gauge(
+    'themis_node_may_stop',
+    '1 while all data stays available without this node.',
+  );
+  /** Stays true: under overload, lag must not take every node out of service. */
+  #hasCaughtUp: boolean;
 
   constructor(deps: NodeObserverDeps) {
     const { environment, record } = deps;
     this.#deps = deps;
     this.#events = new NodeEvents(environment.events, record.current);
     environment.events.node = record.current?.self.node ?? null;
+    this.#hasCaughtUp = environment.isObserved !== true;
+    this.#watch = new HealthWatch({
+      timers: environment.timers,
+      events: environment.events,
+      openSession: deps.openSession,
+      directory: () => (record.current?.revision === 0 ? null : record.current),
+      report: () => this.report(),
+      received: ({ groups }) => {
+        const led = groups.filter(({ role }) => role === 'leader');
+        this.#compare((group) => led.find((one) => one.group === group)?.commit ?? null);
+      },
+    });
+  }
+
+  /** The verdict of the last collection, about a second old; null before the first. */
+  get latest(): Health | null {
+    return this.#watch.latest;
+  }
+
+  start(): void {
+    if (this.#deps.environment.isObserved !== true) return;
+    this.#watch.start(() => {
+      const isCatchingUp = this.#state.phase === 'ready' && this.#catchingUp() !== '';
+      return isCatchingUp ? limits.healthPollStartMs : limits.healthPollMs;
+    });
+  }
+
+  async health(): Promise<Health> {
+    const health = await this.#watch.collect();
+    if (health !== null) return health;
+    const { phase, waitsFor } = this.#state;
+    const why = phase === 'starting' ? waitsFor : 'it is stopping';
+    throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
+  }
+
+  async metricsText(): Promise<string> {
+    const { engine } = this.#state;
+    const own = this.latest?.nodes.find(({ node }) => node === this.#self);
+    engine?.showHealth(this.latest);
+    this.#ready.set(readinessOf(this.checks()).reasons.length === 0 ? 1 : 0);
+    this.#mayStop.set(own?.whyNotStop === null ? 1 : 0);
+    return ((await engine?.metricsText()) ?? '') + (await arenaText(this.#arena));
   }
 
   status(): NodeStatus {
     const { current } = this.#deps.record;
-    const { address, phase, engine } = this.#deps.state();
+    const { address, phase, engine } = this.#state;
     return {
       clusterId: current?.clusterId ?? null,
       node: current?.self.node ?? null,
@@ -53,7 +111,7 @@ export class NodeObserver {
 
   checks(): readonly NodeCheck[] {
     const { slots, environment } = this.#deps;
-    const { phase, waitsFor, engine } = this.#deps.state();
+    const { phase, waitsFor, engine } = this.#state;
     return nodeChecks({
       ...this.#peers(),
       phase,
@@ -61,12 +119,43 @@ export class NodeObserver {
       groups: this.status().groups,
       findings: [...(engine?.findings() ?? []), ...slots.findings()],
       security: environment.links.findings(),
+      isExpired: environment.links.isExpired?.() === true,
+      catchingUp: this.#catchingUp(),
+      notStoring: whyNotStoring(this.#self, this.latest),
     });
   }
 
   report(): NodeReport {
-    const { phase, waitsFor, engine } = this.#deps.state();
-    return reportOf(this.status(), engine, phase === 'starting' ? waitsFor : null);
+    const { slots, environment, record } = this.#deps;
+    const { links, clock, owner } = environment;
+    const { phase, waitsFor, engine } = this.#state;
+    const subject = `Node ${this.#self}`;
+    // The nodes of an embedded store serve it before they have read the directory.
+    const isStarting = phase === 'starting' && owner === undefined;
+    const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
+    return {
+      kernel: engine?.kernel.name ?? '',
+      version: packageVersion(),
+      phase,
+      waitsFor: isStarting ? waitsFor : undefined,
+      // Clients of version 0.1 read only the findings.
+      findings: isStarting
+        ? [`${subject} does not serve yet: ${waitsFor}.`]
+        : [
+            ...(engine?.findings() ?? []),
+            ...slots.findings(),
+            ...links.findings().map((one) => `${subject}: ${one}`),
+          ],
+      groups: this.#replicaReports(),
+      shards: engine?.valueReports ?? [],
+      oldestSnapshot: engine?.leases.oldest ?? null,
+      notStoring: engine?.node.replicaNode?.fitness.finding(clock.monotonicMs()) ?? undefined,
+      isExpired: links.isExpired?.() === true,
+      ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),
+      fragments: engine?.largeValues.fragments.count ?? 0,
+      split: slots.report(),
+      hasVersionFloors: true,
+    };
   }
 
   directoryChanged(): void {
@@ -77,7 +166,10 @@ export class NodeObserver {
   }
 
   groupsChanged(): void {
-    if (this.#deps.state().phase !== 'stopped') this.#events.leaders(this.status().groups);
+    if (this.#state.phase === 'stopped') return;
+    const { owner } = this.#deps.environment;
+    this.#events.leaders(this.status().groups);
+    if (owner !== undefined) this.#compare((group) => owner.committed(group));
   }
 
   /** Call it once a round of gossip. */
@@ -90,10 +182,54 @@ export class NodeObserver {
 
   /** `why`: null when the node was asked to stop. */
   close(why: NodeFailure | null): void {
+    this.#watch.close();
     if (why === null) return;
     const { code, message } = why;
     this.#deps.environment.events.record('error', 'node failed', `The node stops: ${message}`, {
       code,
+    });
+  }
+
+  get #state() {
+    const { node, state } = this.#deps;
+    return { address: node.address, phase: node.phase, ...state() };
+  }
+
+  get #self(): number {
+    return this.#deps.record.current?.self.node ?? 0;
+  }
+
+  #catchingUp(): string {
+    const why = this.#hasCaughtUp ? '' : whyCatchingUp(this.#self, this.latest);
+    this.#hasCaughtUp ||= why === '' && this.#state.phase === 'ready';
+    return why;
+  }
+
+  /** `leaderIndex`: the commit index that a group's leader has now, or null if unknown. */
+  #compare(leaderIndex: (group: number) => number | null): void {
+    const nowMs = this.#deps.environment.clock.monotonicMs();
+    for (const { group, committed } of this.#state.engine?.groups() ?? []) {
+      const index = leaderIndex(group);
+      if (index === null) continue;
+      const catchUp = this.#catchUps.get(group) ?? new CatchUp();
+      this.#catchUps.set(group, catchUp);
+      catchUp.sample(index, committed, nowMs);
+    }
+  }
+
+  #replicaReports(): NodeReport['groups'] {
+    const { clock, isObserved, owner } = this.#deps.environment;
+    const { groups, incarnation } = this.status();
+    const isMeasured = isObserved === true || owner !== undefined;
+    return groups.flatMap(({ group, role, leader, committed: commit, applied, voters }) => {
+      if (role === 'none') return [];
+      const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, clock.monotonicMs());
+      return {
+        ...{ group, role, leader, commit, applied },
+        incarnation: incarnation ?? 0,
+        voters: voters.map(({ node }) => node),
+        isCaughtUp: isMeasured ? isCaughtUp === true : undefined,
+      };
     });
   }
 

@@ -4,13 +4,7 @@ import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { EventFile } from '../events/index.js';
 import { type FramePort, type Network, packageVersion, type TimerHandle } from '../io/index.js';
-import type {
-  FoundingPlan,
-  GroupMembers,
-  Introduction,
-  NodeMembership,
-  NodeRecord,
-} from '../metadata/index.js';
+import type { GroupMembers, Introduction, NodeMembership, NodeRecord } from '../metadata/index.js';
 import {
   NodeEngine,
   type NodeEngineDeps,
@@ -19,6 +13,7 @@ import {
 } from '../node/index.js';
 import { CallPolicy } from '../resilience/index.js';
 import { peerPort, ServedNode } from '../session/index.js';
+import type { Health } from '../shard/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { Deferred } from './deferred.js';
 import { DirectoryLeader } from './directory-leader.js';
@@ -30,6 +25,7 @@ import { KnownJournals } from './known-journals.js';
 import {
   addressesOf,
   addressOf,
+  foundingPlanOf,
   identityOf,
   otherNodes,
   placedGroups,
@@ -73,7 +69,7 @@ export class NodeProcess implements RunningNode {
   readonly #failover: Failover;
   readonly #slots: NodeSlots;
   readonly #watch: TopologyWatch;
-  readonly #observer: NodeObserver;
+  readonly observer: NodeObserver;
   readonly #ready = new Deferred<void>();
   readonly #stopped = new Deferred<NodeFailure | null>();
   readonly #calls: ServedNode;
@@ -119,7 +115,7 @@ export class NodeProcess implements RunningNode {
       serviceOf: (group) => this.#engine?.serviceOf(group),
       engine: () => this.#opened(),
       coordinator: () => this.#routed().coordinator,
-      report: () => this.#observer.report(),
+      report: () => this.observer.report(),
       events: environment.events,
       openPeer: (node) => this.#peers.open(node),
     });
@@ -152,15 +148,11 @@ export class NodeProcess implements RunningNode {
       engine: () => (this.#hasStarted ? this.#engine : null),
       isServing: () => this.#phase === 'ready',
     });
-    const state = () => {
-      return {
-        address: this.#address,
-        phase: this.#phase,
-        waitsFor: this.#waitsFor,
-        engine: this.#engine,
-      };
-    };
-    this.#observer = new NodeObserver({ environment, record, gossip, slots: this.#slots, state });
+    this.observer = new NodeObserver({
+      ...{ environment, record, gossip, slots: this.#slots, node: this },
+      state: () => ({ waitsFor: this.#waitsFor, engine: this.#engine }),
+      openSession: (peer) => this.#openSession(peer),
+    });
   }
 
   get address(): string {
@@ -181,6 +173,7 @@ export class NodeProcess implements RunningNode {
       start: () => this.#record.membership.self,
       isReplaced: (start) => isReplaced(this.#record.membership, start),
     });
+    this.observer.start();
     void this.#run().catch((error: unknown) => this.#fail(error));
   }
 
@@ -193,15 +186,19 @@ export class NodeProcess implements RunningNode {
   }
 
   checks(): readonly NodeCheck[] {
-    return this.#observer.checks();
+    return this.observer.checks();
+  }
+
+  health(): Promise<Health> {
+    return this.observer.health();
   }
 
   status(): NodeStatus {
-    return this.#observer.status();
+    return this.observer.status();
   }
 
   async metrics(): Promise<string> {
-    const own = (await this.#engine?.metricsText()) ?? '';
+    const own = await this.observer.metricsText();
     const failover = await this.#failover.metricsText();
     return own + failover + (await this.#deps.environment.links.metricsText());
   }
@@ -223,7 +220,7 @@ export class NodeProcess implements RunningNode {
     const finder = new PlaceFinder({
       address: this.#address,
       zone,
-      plan: this.#plan(),
+      plan: foundingPlanOf(this.#deps.options, this.#address),
       folder,
       record: this.#record,
       gossip: this.#gossip,
@@ -260,7 +257,7 @@ export class NodeProcess implements RunningNode {
       this.#poll();
       // Resumes membership changes that a leadership transfer postponed.
       this.#reconcileMembers();
-      this.#observer.poll();
+      this.observer.poll();
       this.#failover.poll();
       // Leaders in one process share its event loop, so balancing them gains nothing.
       if (environment.owner === undefined) this.#duties.spreadLeaders();
@@ -315,7 +312,7 @@ export class NodeProcess implements RunningNode {
 
   /** Reads and writes for clients that call any node. */
   #routed(): NodeStore {
-    const engine = this.#running();
+    const engine = this.#opened(this.#phase === 'starting' ? null : this.#engine);
     const { clock, timers } = this.#deps.environment;
     this.#store ??= new NodeStore({
       kernel: engine.kernel,
@@ -337,13 +334,8 @@ export class NodeProcess implements RunningNode {
   }
 
   /** Other nodes need its fragments while it waits for leaders. */
-  #opened(): NodeEngine {
-    if (this.#engine !== null) return this.#engine;
-    throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${this.#waitsFor}.`);
-  }
-
-  #running(): NodeEngine {
-    if (this.#phase !== 'starting') return this.#opened();
+  #opened(engine = this.#engine): NodeEngine {
+    if (engine !== null) return engine;
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${this.#waitsFor}.`);
   }
 
@@ -361,7 +353,7 @@ export class NodeProcess implements RunningNode {
       address: this.#address,
       zone: this.#deps.zone,
       membership,
-      plan: isFounded ? null : this.#plan(),
+      plan: isFounded ? null : foundingPlanOf(this.#deps.options, this.#address),
       heard: numbers.filter((node) => this.#engine?.hears(node)),
       led: this.#engine?.led() ?? [],
       fragments: this.#engine?.largeValues.fragments.count ?? 0,
@@ -369,12 +361,6 @@ export class NodeProcess implements RunningNode {
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),
     };
-  }
-
-  #plan(): FoundingPlan | null {
-    const { peers = [], shards = null } = this.#deps.options;
-    if (peers.length === 0) return { peers: [this.#address], shards };
-    return peers.includes(this.#address) ? { peers, shards } : null;
   }
 
   #others(): string[] {
@@ -410,7 +396,7 @@ export class NodeProcess implements RunningNode {
   /** Called when the membership record has changed. */
   #learned(): void {
     const { current } = this.#record;
-    this.#observer.directoryChanged();
+    this.observer.directoryChanged();
     if (this.#engine !== null && current !== null && isReplaced(current)) {
       this.#fail(replaced(current));
       return;
@@ -426,7 +412,7 @@ export class NodeProcess implements RunningNode {
   }
 
   #changed(group: number): void {
-    this.#observer.groupsChanged();
+    this.observer.groupsChanged();
     if (group === 0) this.#poll();
     this.#settle();
   }
@@ -477,7 +463,7 @@ export class NodeProcess implements RunningNode {
   async #close(why: NodeFailure | null): Promise<void> {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
-    this.#observer.close(why);
+    this.observer.close(why);
     this.#pollTimer?.cancel();
     this.#failover.close();
     if (why === null) await environment.links.finishCalls(limits.rpcFinishMs);

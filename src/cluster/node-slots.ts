@@ -2,10 +2,12 @@
  * Shards that are added while the nodes run. Each node hosts a new shard as soon as the directory
  * lists it; the metadata leader moves slots to it.
  */
+
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { systemFailure } from '../io/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
+import type { SplitReport } from '../shard/index.js';
 import type { MembershipRecord } from './membership-record.js';
 import { SlotMover } from './slot-mover.js';
 
@@ -27,6 +29,8 @@ export class NodeSlots {
   /** Consecutive failures of the current move. */
   #failures = 0;
   #failure = '';
+  /** Keys that the current attempt has copied. */
+  #copied = 0;
   #isAdding = false;
   #isMoving = false;
 
@@ -58,6 +62,14 @@ export class NodeSlots {
   findings(): string[] {
     if (this.#failures < failuresMin) return [];
     return [`Slots do not move to the new shard, and are tried again: ${this.#failure}`];
+  }
+
+  /** Undefined unless a shard is being split. */
+  report(): SplitReport | undefined {
+    const move = this.#deps.record.current?.move;
+    if (move === undefined || move.phase === 'done') return undefined;
+    const failure = this.#failures === 0 ? null : this.#failure;
+    return { from: move.from, to: move.to, phase: move.phase, keys: this.#copied, failure };
   }
 
   #watch(work: Promise<void>): void {
@@ -102,6 +114,10 @@ export class NodeSlots {
       throw new ThemisError('THEMIS_NOT_LEADER', 'Another node leads the metadata shard.');
     };
     const leaderOf = (shard: number) => store().routeTo(shard).leader;
-    await new SlotMover({ kernel: engine.kernel, directory, leaderOf }).run();
+    this.#copied = 0;
+    const copied = (keys: number): void => {
+      this.#copied += keys;
+    };
+    await new SlotMover({ kernel: engine.kernel, directory, leaderOf, copied }).run();
   }
 }

@@ -5,6 +5,7 @@ import type { ThemisEvent } from '../events/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type { NodeRecord, ShardRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
+import type { Health } from '../shard/index.js';
 import type { FailoverOptions } from './failover/failover-options.js';
 
 /** Engine options that a node accepts; the cluster decides the others. */
@@ -86,6 +87,11 @@ export interface RunningNode {
   /** Resolves when the node has stopped: with null after `stop`, or with the fatal error. */
   whenStopped(): Promise<NodeFailure | null>;
   checks(): readonly NodeCheck[];
+  /**
+   * Asks all nodes, and needs no majority. Throws THEMIS_UNAVAILABLE before the node belongs to a
+   * cluster.
+   */
+  health(): Promise<Health>;
   status(): NodeStatus;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;

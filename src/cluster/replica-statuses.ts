@@ -1,8 +1,6 @@
 /** The status that a node reports for its replicas. */
 import type { ShardHealthReport } from '../blob/index.js';
-import type { NodeEngine, ReplicaSummary } from '../node/index.js';
-import type { NodeReport } from '../shard/index.js';
-import type { NodeStatus } from './node.js';
+import type { ReplicaSummary } from '../node/index.js';
 
 /** A voting replica in the answer of `ShardingService.Status`. */
 export interface VoterStatus {
@@ -33,24 +31,4 @@ export function replicaStatuses(
         },
       };
     });
-}
-
-/** The node's report for status requests. `waitsFor`: why it does not serve yet, or null. */
-export function reportOf(
-  { node, incarnation, groups }: NodeStatus,
-  engine: NodeEngine | null,
-  waitsFor: string | null,
-): NodeReport {
-  const findings = engine?.findings() ?? [];
-  return {
-    kernel: engine?.kernel.name ?? '',
-    findings: waitsFor === null ? findings : [`Node ${node ?? 0} does not serve yet: ${waitsFor}.`],
-    groups: groups.flatMap(({ group, role, leader, committed, applied }) => {
-      if (role === 'none') return [];
-      return [{ group, role, leader, incarnation: incarnation ?? 0, commit: committed, applied }];
-    }),
-    shards: engine?.valueReports ?? [],
-    oldestSnapshot: engine?.leases.oldest ?? null,
-    hasVersionFloors: true,
-  };
 }

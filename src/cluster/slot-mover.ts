@@ -36,6 +36,8 @@ export interface SlotMoverDeps {
   readonly directory: () => Promise<ClusterDirectory>;
   /** Whether or not the slot map names the shard. */
   readonly leaderOf: (shard: number) => ShardLeader;
+  /** Called with the number of keys of each copied page. */
+  readonly copied?: (keys: number) => void;
 }
 
 /** Maximum catch-up rounds over the log before the shard closes. */
@@ -176,6 +178,7 @@ export class SlotMover {
       }
       for (const [key] of former.values()) writes.push({ type: 'del', key });
       await this.#write(to, writes);
+      this.#deps.copied?.(entries.length);
       after = upTo;
     } while (after !== null);
   }

@@ -12,7 +12,7 @@ import { resolve } from 'node:path';
 import { hostPortOf, isWildcard, ThemisError } from '../base/index.js';
 import { EventFile } from '../events/index.js';
 import { NodeFolder } from '../node/index.js';
-import type { NodeOptions, RunningNode } from './node.js';
+import type { NodeOptions } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 import { NodeProcess } from './node-process.js';
 
@@ -20,7 +20,7 @@ import { NodeProcess } from './node-process.js';
 export async function startNodeOn(
   options: NodeOptions,
   environment: NodeEnvironment,
-): Promise<RunningNode> {
+): Promise<NodeProcess> {
   const directory = resolve(options.directory);
   const folder = await NodeFolder.open(directory, environment.machine);
   try {
@@ -37,9 +37,9 @@ export async function startNodeOn(
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
     if (membership === null) checkSpare(options, advertised ?? listen);
-    const { events: log, machine, timers, storesEvents = false } = environment;
+    const { events: log, machine, timers, isObserved = false } = environment;
     const deps = { log, files: machine.files, timers };
-    const eventFile = storesEvents ? await EventFile.open(directory, deps) : null;
+    const eventFile = isObserved ? await EventFile.open(directory, deps) : null;
     const node = new NodeProcess({
       options,
       zone: options.zone ?? known?.zone ?? 'default',

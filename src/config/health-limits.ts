@@ -15,3 +15,19 @@ export const eventFilePauseMs = 250;
 export const eventFileCloseMs = 1_000;
 /** Bytes of a key that an event shows. */
 export const eventKeyBytesMax = 64;
+
+/** Interval at which a node collects the reports of the others; shorter until it is ready. */
+export const healthPollMs = 1_000;
+export const healthPollStartMs = 200;
+/** A node that does not report within this time counts as silent. */
+export const reportWaitMs = 2_000;
+/** A replica has caught up when it has all that its leader had committed this long ago. */
+export const caughtUpMs = 2_500;
+/** It has fallen behind when it lacks an entry that was committed this long ago. */
+export const behindMs = 5_000;
+/** A lag of so many entries never counts: followers learn of commits with the next message. */
+export const lagEntriesIgnored = 8;
+/** The same for nodes of version 0.1, which do not measure their lag in time. */
+export const lagEntriesOfUnmeasured = 1_000;
+/** Problems that the sentence of a verdict names; its findings have all. */
+export const problemsInSentenceMax = 3;

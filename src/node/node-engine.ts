@@ -105,6 +105,7 @@ export class NodeEngine {
   readonly #membership: NodeMembership;
   /** Leases on the snapshots that this node's callers have open, over all shards. */
   readonly leases: SnapshotLeases;
+  readonly showHealth: EngineMetrics['showHealth'];
   readonly #reconciler: MembershipReconciler;
   readonly #metrics: Metrics;
   readonly #machine: EngineMachine;
@@ -160,6 +161,7 @@ export class NodeEngine {
     this.node = node;
     this.#membership = membership;
     this.#machine = machine;
+    this.showHealth = metrics.showHealth;
     const { timers } = machine.own;
     this.leases = createLeases(machine.own, machine.options, metrics);
     this.#reconciler = new MembershipReconciler({

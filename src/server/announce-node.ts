@@ -41,6 +41,10 @@ export class AnnouncedNode implements RunningNode {
     return [...this.#node.checks(), { name: 'announce', isWell: why === '', why }];
   }
 
+  health(): ReturnType<RunningNode['health']> {
+    return this.#node.health();
+  }
+
   status(): NodeStatus {
     return this.#node.status();
   }

@@ -170,6 +170,10 @@ export class GrpcLinks implements NodeLinks {
     return [...(this.#certificates?.findings() ?? []), ...this.#audit.findings()];
   }
 
+  isExpired(): boolean {
+    return (this.#certificates?.expirySeconds() ?? 1) <= 0;
+  }
+
   metricsText(): Promise<string> {
     this.#expiry?.set(Math.floor(this.#certificates?.expirySeconds() ?? 0));
     return arenaText(this.#arena);

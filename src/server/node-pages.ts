@@ -3,26 +3,19 @@
  *
  *   /livez              200 while the process answers, in any state of the cluster
  *   /readyz             503 with the reasons while clients should use other nodes; ?verbose
+ *   /readyz?maintenance 503 with the reason unless all data stays available without this node
  *   /metrics            all metrics
  *   /metrics/sharding   consensus and redundancy alone
  */
 
-import type { NodeCheck, RunningNode } from '../cluster/index.js';
+import { escapedLine, isThemisError } from '../base/index.js';
+import { type NodeCheck, type RunningNode, readinessOf } from '../cluster/index.js';
 import type { HttpPages, HttpReply } from '../io/index.js';
 
-type Observed = Pick<RunningNode, 'checks' | 'metrics'>;
-
-export interface Readiness {
-  /** Why clients should use other nodes; empty when the node serves. */
-  readonly reasons: readonly string[];
-  /** Problems that do not affect readiness, such as another node being unreachable. */
-  readonly notes: readonly string[];
-}
+type Observed = Pick<RunningNode, 'checks' | 'health' | 'status' | 'metrics'>;
 
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 const shardingFamily = /^# HELP themis_(?:paxos|shard)_/;
-/** Checks that decide readiness. One unreachable node must not take the others out of service. */
-const decisive: ReadonlySet<string> = new Set(['serving', 'leaders']);
 const opening: NodeCheck = { name: 'serving', isWell: false, why: 'its folder is being opened' };
 
 /** `node` returns null until the node's folder is open. */
@@ -35,20 +28,31 @@ export function nodePages(node: () => Observed | null): HttpPages {
   };
   return {
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
-    '/readyz': async (query) => readyPage(node()?.checks() ?? [opening], query.has('verbose')),
+    '/readyz': async (query) => {
+      if (query.has('maintenance')) return maintenancePage(node());
+      return readyPage(node()?.checks() ?? [opening], query.has('verbose'));
+    },
     '/metrics': () => metrics(() => true),
     '/metrics/sharding': () => metrics((family) => shardingFamily.test(family)),
   };
 }
 
-export function readinessOf(checks: readonly NodeCheck[]): Readiness {
-  const failing = checks.filter(({ isWell }) => !isWell);
-  const isDecisive = ({ name }: NodeCheck): boolean => decisive.has(name);
-  const why = (check: NodeCheck): string => check.why;
-  return {
-    reasons: failing.filter(isDecisive).map(why),
-    notes: failing.filter((check) => !isDecisive(check)).map(why),
-  };
+async function maintenancePage(node: Observed | null): Promise<HttpReply> {
+  const why = node === null ? opening.why : await whyNotStop(node);
+  return why === null
+    ? { status: 200, body: 'ok\n' }
+    : { status: 503, body: `${escapedLine(why)}\n` };
+}
+
+async function whyNotStop(node: Observed): Promise<string | null> {
+  try {
+    const { nodes } = await node.health();
+    // The directory no longer lists a node that has left.
+    return nodes.find((one) => one.node === node.status().node)?.whyNotStop ?? null;
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    return error.message;
+  }
 }
 
 function readyPage(checks: readonly NodeCheck[], isVerbose: boolean): HttpReply {

@@ -54,7 +54,7 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   const nodeLostMs = (options.lostAfterSeconds ?? limits.nodeLostMs / 1000) * 1000;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const node = await startNodeOn(options, { ...environment, events, power, storesEvents: true });
+    const node = await startNodeOn(options, { ...environment, events, power, isObserved: true });
     if (etcd === null) return node;
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     return new AnnouncedNode(node, options.zone, etcd, deps);

@@ -1,8 +1,11 @@
 /** Questions to every node of a cluster. They need no quorum, and a silent node fails none. */
+
 import { isThemisError, type ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
+import { type FramePort, RunDeadline, type Timers } from '../io/index.js';
 import type { NodeAnswer } from '../shard/index.js';
-import type { RemoteNode } from './remote-node.js';
+import { RemoteNode, type RemoteNodeDeps } from './remote-node.js';
 
 export interface GatheredEvents {
   readonly events: ThemisEvent[];
@@ -43,4 +46,55 @@ export async function askEvents(
     events: selectEvents([...(own ?? []), ...all], query),
     missing: failures.map(({ node, error }) => ({ node, why: error.message })),
   };
+}
+
+/** A node that hangs counts as silent after `reportWaitMs`. */
+export function askReportInTime(node: RemoteNode, timers: Timers): Promise<NodeAnswer> {
+  return new Promise((resolve, reject) => {
+    const why = `It sent no report within ${limits.reportWaitMs / 1000} s.`;
+    const silent = () => resolve({ node: node.number, report: null, why });
+    const deadline = new RunDeadline(timers, limits.reportWaitMs, silent);
+    askReport(node)
+      .then(resolve, reject)
+      .finally(() => deadline.cancel());
+  });
+}
+
+interface NodePlace {
+  readonly node: number;
+  readonly address: string;
+}
+
+export interface NodeSessionsDeps extends Pick<RemoteNodeDeps, 'timers' | 'hold'> {
+  readonly openSession: (node: NodePlace) => FramePort;
+}
+
+/** A session with each node of a list that changes. */
+export class NodeSessions {
+  readonly #deps: NodeSessionsDeps;
+  #nodes = new Map<string, RemoteNode>();
+
+  constructor(deps: NodeSessionsDeps) {
+    this.#deps = deps;
+  }
+
+  /** Ends the sessions with all other nodes. */
+  to(places: readonly NodePlace[]): RemoteNode[] {
+    const { timers, hold, openSession } = this.#deps;
+    const before = this.#nodes;
+    this.#nodes = new Map(
+      places.map((place) => {
+        const key = `${place.node} ${place.address}`;
+        const connect = () => openSession(place);
+        const deps = { number: place.node, timers, hold, connect, lost: () => undefined };
+        return [key, before.get(key) ?? new RemoteNode(deps)];
+      }),
+    );
+    for (const [key, node] of before) if (!this.#nodes.has(key)) node.close();
+    return [...this.#nodes.values()];
+  }
+
+  close(): void {
+    this.to([]);
+  }
 }

@@ -3,7 +3,13 @@
  * Invariants: calls begin in their order; a write without an answer has an unknown outcome.
  */
 
-export { askEvents, askReport, type GatheredEvents } from './ask-nodes.js';
+export {
+  askEvents,
+  askReport,
+  askReportInTime,
+  type GatheredEvents,
+  NodeSessions,
+} from './ask-nodes.js';
 export { callerOver } from './caller-over.js';
 export { CheckedPort, type NodeRoute, peerPort } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';

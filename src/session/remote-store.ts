@@ -12,6 +12,7 @@ import {
   type ChangeFeed,
   type ChangeStream,
   type Health,
+  judge,
   logsOfOne,
   noDevices,
   type PublicStore,
@@ -228,8 +229,11 @@ export class RemoteStore implements PublicStore {
 
   async health(): Promise<Health> {
     const health = await ask(this.#caller, 'health', {});
-    // Earlier releases send none.
-    return { ...health, caveats: health.caveats ?? [] };
+    if (health.sentence !== undefined) return health;
+    // Version 0.1 sends only its verdict, findings, devices and shards.
+    const { verdict, findings, caveats = [], devices, shards } = health;
+    const facts = { isFailed: verdict === 'failed', findings, caveats, devices: [], values: [] };
+    return { ...judge({ kind: 'single', ...facts }), devices, shards };
   }
 
   events(query: EventQuery): Promise<ThemisEvent[]> {

@@ -38,11 +38,21 @@ export type {
   SealedRoom,
   ServedFragments,
 } from './fragment-node.js';
-export { blobFindings } from './health/blob-findings.js';
+export { judge, verdictCodes } from './health/judge.js';
 export { groupName } from './health/words.js';
+export type {
+  Activity,
+  ClusterReport,
+  GroupHealth,
+  Health,
+  NodeHealth,
+  PlacedShard,
+  ReplicaHealth,
+  ReportedNode,
+} from './health-report.js';
 export { LeasedCursor } from './leased-cursor.js';
 export { noDevices } from './no-devices.js';
-export type { NodeAnswer, NodeReport } from './node-report.js';
+export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
 export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
 export {
@@ -94,7 +104,6 @@ export { SpanIndex } from './span-index.js';
 export type {
   DeviceStatus,
   GroupStatus,
-  Health,
   RecoveryReport,
   RepairRequest,
   ReplicaStatus,

@@ -1,4 +1,4 @@
-/** A node's status report for clients. */
+/** A node's status report for clients. Version 0.1 leaves out the optional fields. */
 import type { ShardHealthReport } from '../blob/index.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
 import type { ReplicaStatus } from './status.js';
@@ -7,16 +7,44 @@ export interface NodeReport {
   readonly kernel: string;
   /** One sentence for each problem. */
   readonly findings: readonly string[];
-  readonly groups: readonly (Omit<ReplicaStatus, 'node' | 'lag'> & {
-    readonly group: number;
-    readonly leader: number | null;
-  })[];
-  /** Large values of the shards that it leads. Earlier releases leave it out. */
+  readonly groups: readonly ReplicaReport[];
+  /** Large values of the shards that it leads. */
   readonly shards?: readonly ShardHealthReport[];
-  /** The oldest lease of the node's callers. Earlier releases leave it out. */
+  /** The oldest lease of the node's callers. */
   readonly oldestSnapshot?: OldestSnapshot | null;
   /** Its versions count from the floor that a restore sets. Earlier releases leave it out. */
   readonly hasVersionFloors?: boolean;
+  readonly version?: string;
+  readonly phase?: 'starting' | 'ready' | 'draining' | 'stopped';
+  /** Present while it starts. */
+  readonly waitsFor?: string | undefined;
+  /** Present while its log accepts no records: the reason, as a phrase. */
+  readonly notStoring?: string | undefined;
+  /** Its certificate has expired. */
+  readonly isExpired?: boolean;
+  /** Nodes whose heartbeats arrive. */
+  readonly hears?: readonly number[];
+  /** Fragments of large values on its devices. */
+  readonly fragments?: number;
+  /** Present while a shard is split. `keys`: those that this node has copied. */
+  readonly split?: SplitReport | undefined;
+}
+
+export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
+  readonly group: number;
+  readonly leader: number | null;
+  readonly voters?: readonly number[];
+  /** Whether it has all that its leader had committed some seconds ago. */
+  readonly isCaughtUp?: boolean | undefined;
+}
+
+export interface SplitReport {
+  readonly from: number;
+  readonly to: number;
+  readonly phase: 'copying' | 'clearing';
+  readonly keys: number;
+  /** Why the last attempt failed. */
+  readonly failure: string | null;
 }
 
 export type NodeAnswer =

@@ -15,8 +15,9 @@ import {
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import type { BlobSource } from './blob-source.js';
 import type { ChangeFeed } from './change-feed.js';
+import type { Health } from './health-report.js';
 import type { SnapshotLeases } from './snapshot-leases.js';
-import type { Health, StoreStatus, ValueStat } from './status.js';
+import type { StoreStatus, ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
 import type { StreamSource } from './stream-source.js';
 import type { StoreWatches } from './watches.js';

@@ -1,5 +1,5 @@
 /** A store's status, for operators, the command line and tests. */
-import type { ShardHealthReport } from '../blob/index.js';
+
 import type { OldestSnapshot } from './snapshot-leases.js';
 
 /** The reason and the source of a rebuild of the state. */
@@ -115,15 +115,4 @@ export interface ValueStat {
     readonly fragments: number;
     readonly present: number;
   } | null;
-}
-
-export interface Health {
-  readonly verdict: 'healthy' | 'degraded' | 'failed';
-  /** One sentence for each problem; empty when healthy. */
-  readonly findings: readonly string[];
-  /** One sentence for each guarantee that is weaker here; they do not affect the verdict. */
-  readonly caveats: readonly string[];
-  /** The devices and the health of large values; empty while there are none. */
-  readonly devices: readonly DeviceStatus[];
-  readonly shards: readonly ShardHealthReport[];
 }

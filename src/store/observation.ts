@@ -2,7 +2,7 @@
 import type { ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
-import type { RecoveryReport, SnapshotLeases, StoreStatus } from '../shard/index.js';
+import type { Health, RecoveryReport, SnapshotLeases, StoreStatus } from '../shard/index.js';
 import type { PendingIndex } from '../state/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { Log } from '../wal/index.js';
@@ -39,6 +39,8 @@ export interface ObservedDeps {
 }
 
 export class Observation {
+  /** Set once the store exists. */
+  health: (() => Health) | null = null;
   readonly #deps: ObservedDeps;
   readonly #redundancy: StoreRedundancy;
   readonly #metrics: Metrics;
@@ -58,6 +60,11 @@ export class Observation {
   listen(): Promise<void> {
     const { options, failure } = this.#deps;
     return this.#metrics.listen(options, () => failure()?.message ?? null);
+  }
+
+  /** The log refuses records for lack of space. */
+  get isFull(): boolean {
+    return this.#deps.log.isFull;
   }
 
   metricsText(): Promise<string> {
@@ -101,5 +108,6 @@ export class Observation {
     metrics.computeQueued.set(backend.computeQueued);
     metrics.applyLagOperations.set(replicated.committedIndex - state.appliedIndex);
     this.#deps.sampleBlobs();
+    metrics.showHealth(this.health?.() ?? null);
   }
 }

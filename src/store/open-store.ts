@@ -304,6 +304,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     endLog,
     shutDown,
   });
+  observation.health = () => store.health();
   if (options.readOnly) return store;
   if (recovered.verdict.snapshotWanted) {
     // Until the snapshot is written, only the state has the records that the log lacks.

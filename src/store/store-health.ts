@@ -1,6 +1,6 @@
-/** Collects the findings of the parts of a store into one verdict. */
+/** Collects the findings of the parts of a store for its verdict. */
 import type { ThemisError } from '../base/index.js';
-import { blobFindings, caveatsOf, type Health } from '../shard/index.js';
+import { caveatsOf, type Health, judge } from '../shard/index.js';
 
 import type { StoreDeps } from './store-deps.js';
 
@@ -12,13 +12,14 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (interruption !== null) findings.push(interruption.message);
   const checkpoint = deps.checkpoint.failure;
   if (checkpoint !== null) findings.push(`The last snapshot failed: ${checkpoint.message}`);
+  if (deps.observation.isFull) findings.push('The drive has no space for the log. Free some.');
   const { lastRebuild, recovery, kernel } = deps.observation.status();
   if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why}`);
   findings.push(...recovery.damages);
-  const { devices, reports: shards } = deps.blobs;
-  findings.push(...blobFindings(deps.blobs));
-  const isFailed = failure !== null || shards.some(({ status }) => status === 'FAILED');
-  const running = findings.length === 0 ? 'healthy' : 'degraded';
+  const { devices, reports: values, garbageFailure } = deps.blobs;
+  if (garbageFailure !== null) {
+    findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
+  }
   const caveats = caveatsOf(kernel.name, 'This store');
-  return { verdict: isFailed ? 'failed' : running, findings, caveats, devices, shards };
+  return judge({ kind: 'single', isFailed: failure !== null, findings, caveats, devices, values });
 }

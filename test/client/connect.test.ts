@@ -115,7 +115,7 @@ test('commands take --endpoints in place of --dir', async () => {
     assert.is((await themis('get', 'tea', ...endpoints)).out.trim(), 'green');
     assert.match((await themis('scan', ...endpoints)).out, /tea/);
     const status = await themis('status', '--json', ...endpoints);
-    assert.is(JSON.parse(status.out).health.headline, 'Healthy; every check passed.');
+    assert.match(JSON.parse(status.out).health.headline, /^Healthy: \d nodes?, /);
     const both = await themis('get', 'tea', '--dir', '.', ...endpoints);
     assert.match(both.err, /exclude each other/);
     assert.match((await themis('get', 'tea', '--endpoints', addresses.join())).err, /--certs/);

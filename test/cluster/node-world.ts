@@ -28,6 +28,7 @@ export class NodeWorld {
   nodeLostMs = 60_000;
   /** Of the nodes that are started next. */
   owner: NodeOwner | null = null;
+  isObserved = false;
   machine = nodeMachine(undefined);
 
   constructor(nodes: number) {
@@ -61,6 +62,7 @@ export class NodeWorld {
         random: systemRandom(),
         nodeLostMs: this.nodeLostMs,
         events: new EventLog(clock),
+        isObserved: this.isObserved,
         ...(this.owner && { owner: this.owner }),
       },
     );

@@ -189,6 +189,7 @@ test('a node takes part in a new shard only after it has started the others', as
     await world.stop(3);
     world.owner = {
       rejoins: () => undefined,
+      committed: () => null,
       started: () => undefined,
       openEngine: async (deps) => {
         const engine = await NodeEngine.open(deps);

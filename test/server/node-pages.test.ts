@@ -15,6 +15,9 @@ const metrics = async () =>
     .map(counted)
     .join('');
 
+const unasked = (): never => assert.unreachable() as never;
+const others = { metrics, health: unasked, status: unasked };
+
 async function get(node: Parameters<typeof nodePages>[0], path: string, query = '') {
   const page = must(nodePages(node)[path], path);
   const { status, body } = await page(new URLSearchParams(query));
@@ -31,17 +34,17 @@ const cases: [checks: NodeCheck[] | null, status: number, body: string][] = [
 
 test('a node is always alive, and ready only while clients should use it', async () => {
   for (const [checks, status, body] of cases) {
-    const node = () => (checks === null ? null : { checks: () => checks, metrics });
+    const node = () => (checks === null ? null : { checks: () => checks, ...others });
     assert.equal(await get(node, '/livez'), [200, 'ok\n']);
     assert.equal(await get(node, '/readyz'), [status, body]);
   }
-  const node = () => ({ checks: () => [serving, leaderless, lonely], metrics });
+  const node = () => ({ checks: () => [serving, leaderless, lonely], ...others });
   const all = '[+] serving\n[-] leaders: no leader of shard 2\n[-] peers: node 2 is away\n';
   assert.equal(await get(node, '/readyz', 'verbose'), [503, all]);
 });
 
 test('metrics of sharding are those of consensus and redundancy', async () => {
-  const node = () => ({ checks: () => [], metrics });
+  const node = () => ({ checks: () => [], ...others });
   assert.equal(await get(node, '/metrics'), [200, await metrics()]);
   const sharding = counted('themis_paxos_learn_total') + counted('themis_shard_health');
   assert.equal(await get(node, '/metrics/sharding'), [200, sharding]);

@@ -8,11 +8,11 @@ import type {
   StoreContents,
   StoreStatus,
 } from '../../shard/index.js';
+import { activityPairs, headline } from './cluster/text.js';
 import type { Answer, CommandContext } from './common/command.js';
 import { exitCodes } from './common/exit-codes.js';
 import { readStore } from './common/with-store.js';
 import { deviceCounts, deviceTable, sharedDriveText, surveyed } from './text/device-text.js';
-import { escapedLine } from './text/escapes.js';
 import { type Pair, renderPairs, renderTable } from './text/table.js';
 import { bytesText, countText, durationText, plural } from './text/units-text.js';
 
@@ -33,26 +33,11 @@ export async function run(context: CommandContext): Promise<Answer> {
   const { status, health, contents } = found;
   const { terminal } = context;
   const isHealthy = health.verdict !== 'failed';
-  const headline = headlineOf(health);
-  const { devices, shards, caveats } = health;
-  const paint = isHealthy ? terminal.style.good : terminal.style.bad;
   return {
-    value: { health: { isHealthy, headline, devices, shards, caveats }, status, contents },
-    text: `${paint(escapedLine(headline))}\n\n${statusText(context, found)}`,
+    value: { health: { isHealthy, headline: health.sentence, ...health }, status, contents },
+    text: `${headline(health, terminal)}\n\n${statusText(context, found)}`,
     exitCode: isHealthy ? exitCodes.ok : exitCodes.unhealthy,
   };
-}
-
-function headlineOf({ verdict, findings }: Health): string {
-  const notes = findings.map((finding) => ` ${finding}`).join('');
-  switch (verdict) {
-    case 'healthy':
-      return 'Healthy; every check passed.';
-    case 'degraded':
-      return `Healthy, with notes:${notes}`;
-    case 'failed':
-      return `Failed:${notes}`;
-  }
 }
 
 function statusText(context: CommandContext, { status, health, contents }: StatusReport): string {
@@ -73,6 +58,9 @@ function statusText(context: CommandContext, { status, health, contents }: Statu
     pairs.push(['last open', recoveryText(status.recovery).replaceAll(`${location}/`, '')]);
   }
   const { devices, shards, caveats } = health;
+  pairs.push(...activityPairs(health));
+  const further = health.findings.filter((finding) => !health.sentence.includes(finding));
+  pairs.push(...further.map((finding): Pair => ['finding', finding]));
   pairs.push(...caveats.map((caveat): Pair => ['caveat', caveat]));
   if (groups !== undefined) {
     if (shards.length > 0) pairs.push(['large values', shardText(sumOfReports(shards))]);

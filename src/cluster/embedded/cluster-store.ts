@@ -9,12 +9,13 @@ import type { SagaMeter } from '../../saga/index.js';
 import {
   caveatsOf,
   type Health,
+  judge,
   type RecoveryReport,
   type SnapshotLeases,
   type StoreStatus,
 } from '../../shard/index.js';
 import type { Backend, Metrics } from '../../store/index.js';
-import { clusterHealth } from '../cluster-health.js';
+import { placedShards } from '../health-watch.js';
 import type { Cluster } from './cluster.js';
 
 export interface ClusterStoreDeps {
@@ -102,12 +103,15 @@ export class ClusterStore extends RoutedStore {
 
   health(): Health {
     const { cluster } = this;
-    const reports = cluster.nodes
-      .flatMap((node) => node?.redundancies ?? [])
-      .map(({ report }) => report);
-    const { notes, backend } = this.#deps;
+    const { notes, backend, slots } = this.#deps;
     const caveats = caveatsOf(backend.kernel.kernel.name, 'This store');
-    return clusterHealth([...notes, ...cluster.findings()], cluster.groups(), reports, caveats);
+    const nodes = cluster.reports();
+    const members = nodes.map(({ node }) => node);
+    const shards = placedShards({
+      slots,
+      shards: cluster.numbers.map((shard) => ({ shard, members, epoch: 0 })),
+    });
+    return judge({ kind: 'cluster', nodes, shards, embedded: { notes, caveats } });
   }
 
   override async close(): Promise<void> {

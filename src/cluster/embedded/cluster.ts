@@ -3,22 +3,25 @@ import { messageOf, must } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { ClusterNode, ReplicaHost, ShardReplica } from '../../node/index.js';
 import { ShardLeader } from '../../router/index.js';
-import type { FragmentNode, GroupStatus, ReplicaStatus, ShardService } from '../../shard/index.js';
+import type {
+  FragmentNode,
+  GroupStatus,
+  ReplicaStatus,
+  ReportedNode,
+  ShardService,
+} from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
-import type { ClusterShape } from './cluster-folder.js';
+import { type ClusterShape, nodeName } from './cluster-folder.js';
 import type { LocalNode } from './local-node.js';
 
 export class Cluster {
   /** The route to each group's leader, by number; 0 is the metadata shard. */
   readonly leaders: readonly ShardLeader[];
-  readonly #backend: Pick<Backend, 'clock' | 'hold'>;
+  readonly #backend: Pick<Backend, 'hold'>;
   /** By node, from node 1; null for one that was not started. */
   readonly #members: (LocalNode | null)[];
 
-  constructor(
-    { nodes, groups }: ClusterShape,
-    backend: Pick<Backend, 'clock' | 'timers' | 'hold'>,
-  ) {
+  constructor({ nodes, groups }: ClusterShape, backend: Pick<Backend, 'timers' | 'hold'>) {
     const { timers, hold } = backend;
     this.#backend = backend;
     this.#members = new Array(nodes).fill(null);
@@ -121,27 +124,23 @@ export class Cluster {
     });
   }
 
-  /** Problems of nodes and groups, in sentences. */
-  findings(): string[] {
-    const findings: string[] = [];
-    const nowMs = this.#backend.clock.monotonicMs();
-    for (const [at, node] of this.nodes.entries()) {
-      const why = node?.isRunning === true ? node.replicaNode?.fitness.finding(nowMs) : undefined;
-      if (typeof why === 'string') findings.push(`Node ${at + 1}: ${why}.`);
-      if (node?.isRunning === true) continue;
-      const stage = this.#members[at]?.stage;
-      const error = (stage?.kind === 'stopped' ? stage.error : null) ?? node?.failure ?? null;
-      const reason = error === null ? 'it has not started' : messageOf(error);
-      findings.push(`Node ${at + 1} does not run: ${reason}`);
-    }
-    for (const node of this.nodes) if (node?.isRunning === true) findings.push(...node.findings);
-    for (const { group, leader, replicas } of this.groups()) {
-      if (leader === null) findings.push(`Group ${group} has no leader.`);
-      for (const { node, role } of replicas) {
-        if (role === 'learner') findings.push(`Node ${node} is a learner of group ${group}.`);
-      }
-    }
-    return findings;
+  /** The report of each node; one that does not run has the reason in its place. */
+  reports(): ReportedNode[] {
+    return this.#members.map((member, at): ReportedNode => {
+      const record = {
+        node: at + 1,
+        address: nodeName(at + 1),
+        zone: 'default',
+        incarnation: member?.storage?.self.incarnation ?? 0,
+        state: 'ACTIVE',
+      } as const;
+      const report = member?.storage?.isRunning === true ? member.report() : null;
+      if (report !== null) return { ...record, report };
+      const stage = member?.stage;
+      const error =
+        (stage?.kind === 'stopped' ? stage.error : null) ?? member?.storage?.failure ?? null;
+      return { ...record, report, why: error === null ? 'it has not started' : messageOf(error) };
+    });
   }
 
   /** Stops all nodes in one tick, so that none starts an election. */

@@ -1,9 +1,10 @@
 /** One node of an embedded cluster: the node of `themis node`, and the stage of its start. */
 import { type ConsensusTiming, consensusTiming } from '../../consensus/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../node/index.js';
+import type { NodeReport } from '../../shard/index.js';
 import { Deferred } from '../deferred.js';
-import type { RunningNode } from '../node.js';
 import type { NodeEnvironment, NodeOwner } from '../node-links.js';
+import type { NodeProcess } from '../node-process.js';
 import { startNodeOn } from '../start-node-on.js';
 import { nodeFolder, nodeName } from './cluster-folder.js';
 
@@ -25,6 +26,7 @@ export interface LocalNodeDeps {
   /** The node stores and announces its start only after this resolves. */
   readonly admitted: Promise<void>;
   readonly changed: () => void;
+  readonly committed: NodeOwner['committed'];
 }
 
 /** Nodes of one process answer within a tick or two, so candidates seldom collide. */
@@ -39,7 +41,7 @@ export class LocalNode implements NodeOwner {
   lostBecause: string | null = null;
   readonly #deps: LocalNodeDeps;
   readonly #stopping = new Deferred<void>();
-  #running: RunningNode | null = null;
+  #running: NodeProcess | null = null;
 
   constructor(number: number, deps: LocalNodeDeps) {
     this.number = number;
@@ -70,6 +72,14 @@ export class LocalNode implements NodeOwner {
     // The ends that a damaged log hides are stored for the previous start only.
     if (!engine.node.areEndsKnown) engine.node.writeLogEnds();
     return engine;
+  }
+
+  committed(group: number): number | null {
+    return this.#deps.committed(group);
+  }
+
+  report(): NodeReport | null {
+    return this.#running?.observer.report() ?? null;
   }
 
   rejoins(why: string): void {

@@ -57,18 +57,20 @@ async function openAll(
   const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
   await new ClusterStart(deps).run();
   const leases = createLeases(backend, options, telemetry.metrics);
+  let store: ClusterStore | null = null;
   const sample = () => {
+    telemetry.metrics.showHealth(store?.health() ?? null);
     const nodes = cluster.nodes.filter((node) => node !== null);
     sampleNodes(telemetry.metrics, nodes, leases);
   };
   const metrics = new Metrics({ arena: telemetry.arena, backend, sample });
   undo.add(() => metrics.close());
   await metrics.listen(options, () => {
-    const group = cluster.groups().find(({ leader }) => leader === null);
+    const group = store?.health().groups.find(({ isReadable }) => !isReadable);
     return group === undefined ? null : `Group ${group.group} has no leader.`;
   });
   const { sagas: sagaMeter, transactions } = telemetry.metrics;
-  const store = new ClusterStore({
+  store = new ClusterStore({
     options,
     backend,
     cluster,

@@ -173,6 +173,7 @@ export class ClusterStart {
       shared: { telemetry, others: () => cluster.fragmentsBeside(number) },
       admitted: admitted.promise,
       changed: () => this.#changes.wake(),
+      committed: (group) => cluster.leaderOf(group)?.log.committedIndex ?? null,
     });
     cluster.add(node);
     return node;

@@ -1,15 +1,11 @@
 /** The findings of `health` about large values and their devices. */
-import type { ThemisError } from '../../base/index.js';
 import type { ShardHealthReport } from '../../blob/index.js';
 import type { DeviceStatus } from '../status.js';
 
-interface BlobHealth {
-  readonly devices: readonly DeviceStatus[];
-  readonly reports: readonly ShardHealthReport[];
-  readonly garbageFailure: ThemisError | null;
-}
-
-export function blobFindings({ devices, reports, garbageFailure }: BlobHealth): string[] {
+export function blobFindings(
+  devices: readonly DeviceStatus[],
+  reports: readonly ShardHealthReport[],
+): string[] {
   const findings: string[] = [];
   for (const { number, path, role, state, why } of devices) {
     if (state === 'healthy') continue;
@@ -29,8 +25,6 @@ export function blobFindings({ devices, reports, garbageFailure }: BlobHealth): 
     }
     if (lastError !== null && report.status !== 'HEALTHY') findings.push(lastError);
   }
-  if (garbageFailure !== null)
-    findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
   return findings;
 }
 

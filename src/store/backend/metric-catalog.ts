@@ -5,6 +5,7 @@
  * threads find their instruments by name in their lane (telemetry's attachLane): themis_log_* in
  * lane `log`, themis_state_* in lane `state`.
  */
+
 import { codeOf, errorCodes } from '../../base/index.js';
 import { defineRepairMetrics, type RepairMetrics, shardId } from '../../blob/index.js';
 import { defineSagaMetrics, type SagaMeter } from '../../saga/index.js';
@@ -18,6 +19,7 @@ import {
   type MetricsArena,
 } from '../../telemetry/index.js';
 import { defineTransactionMetrics, type TransactionMeter } from '../../transaction/index.js';
+import { defineHealthGauges, type ShowHealth } from './health-gauges.js';
 
 /** The values of the label `operation`. */
 export const operationKinds = [
@@ -49,6 +51,7 @@ export interface EngineMetrics {
   readonly recoveryCutBytes: Gauge;
   /** Updates the age gauges of open snapshots, iterators and streams. */
   showLeases(leases: Pick<SnapshotLeases, 'agesMs'>): void;
+  readonly showHealth: ShowHealth;
   readonly snapshotsTaken: Counter;
   readonly stateRebuilds: Counter;
   readonly stateDivergences: Counter;
@@ -115,6 +118,7 @@ export function defineMetrics(arena: MetricsArena): EngineMetrics {
       'Bytes of a torn tail that the last recovery cut and kept aside.',
     ),
     showLeases: defineLeases(arena),
+    showHealth: defineHealthGauges(arena),
     snapshotsTaken: counter('themis_snapshot_taken_total', 'Snapshots of the state written.'),
     stateRebuilds: counter(
       'themis_state_rebuilds_total',

@@ -14,7 +14,9 @@ export async function run(context: CommandContext): Promise<Answer> {
     level: settings.text('level') as EventLevel,
     limit: settings.number('limit') ?? undefined,
   };
-  const { events, missing } = await withObserver(context, (observer) => observer.events(query));
+  const { events, missing } = await withObserver(context, (observer, { cluster }) =>
+    observer.events(cluster, query),
+  );
   for (const { node, why } of missing) {
     terminal.note(`note: the events of node ${node} are missing: ${why}\n`);
   }

@@ -23,10 +23,10 @@ import {
   statusOf,
 } from '../../../rpc/index.js';
 import { CertificateFolder } from '../../../security/index.js';
+import type { ClusterReport, ReportedNode } from '../../../shard/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { untilAborted } from '../common/with-store.js';
-import type { ClusterOverview, NodeView } from './verdict.js';
 
 interface ReachedCluster {
   readonly cluster: KnownCluster;
@@ -54,31 +54,34 @@ async function withCluster<T>(
 /** Needs one node that answers, and no majority. */
 export function withObserver<T>(
   context: CommandContext,
-  use: (observer: ClusterObserver) => Promise<T>,
+  use: (observer: ClusterObserver, reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
   const observed = withCluster(context, async ({ cluster, channelTo }) => {
-    const observer = new ClusterObserver({
-      timers: context.environment.timers,
-      describe: async () => cluster,
-      openSession: (address) => channelTo(address).openSession(),
-    });
-    return use(observer).finally(() => observer.close());
+    const openSession = (address: string) => channelTo(address).openSession();
+    const observer = new ClusterObserver(context.environment.timers, openSession);
+    return use(observer, { cluster, channelTo }).finally(() => observer.close());
   });
   return untilAborted(context.signal, observed);
 }
 
-export function readCluster(context: CommandContext): Promise<ClusterOverview> {
-  return withCluster(context, async ({ cluster, channelTo }) => ({
-    clusterId: cluster.clusterId,
-    nodes: await Promise.all(
-      cluster.nodes.map(async (node) => ({ ...node, ...(await ask(channelTo(node.address))) })),
-    ),
-    shards: cluster.shards.map(({ shard, nodes, slots }) => ({
-      shard,
-      nodes,
-      slots: slots.reduce((sum, { first, last }) => sum + last - first + 1, 0),
-    })),
-  }));
+export function readReport(
+  context: CommandContext,
+): Promise<{ clusterId: string; report: ClusterReport }> {
+  return withObserver(context, async (observer, { cluster, channelTo }) => {
+    const report = await observer.report(cluster);
+    const nodes = report.nodes.map((node) => withVersion(node, channelTo(node.address)));
+    return { clusterId: cluster.clusterId, report: { ...report, nodes: await Promise.all(nodes) } };
+  });
+}
+
+/** The reports of version 0.1 do not name it. */
+async function withVersion(node: ReportedNode, channel: RpcChannel): Promise<ReportedNode> {
+  if (node.report === null || node.report.version !== undefined) return node;
+  try {
+    return { ...node, report: { ...node.report, version: (await statusOf(channel)).version } };
+  } catch (error) {
+    return { ...node, report: null, why: messageOf(error) };
+  }
 }
 
 /**
@@ -154,20 +157,6 @@ export function drainNode(context: CommandContext, node: number): Promise<void> 
     }
     await new MetadataClient(channelTo(record.address)).drain();
   });
-}
-
-async function ask(channel: RpcChannel): Promise<Pick<NodeView, 'answer' | 'why'>> {
-  try {
-    const { version, replicas } = await statusOf(channel);
-    const views = replicas.map(({ appliedIndex, largeValues, ...replica }) => ({
-      ...replica,
-      applied: appliedIndex,
-      ...(largeValues !== undefined && { largeValues }),
-    }));
-    return { answer: { version, replicas: views }, why: '' };
-  } catch (error) {
-    return { answer: null, why: messageOf(error) };
-  }
 }
 
 /** Errors that are not retried: every node would return them, or a retry is unsafe. */

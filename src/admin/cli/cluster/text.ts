@@ -1,47 +1,45 @@
 /** A cluster for people: a sentence, then its nodes and shards. */
 import { nodeStateText } from '../../../metadata/index.js';
+
+import type { Health, NodeHealth } from '../../../shard/index.js';
 import { escapedLine } from '../text/escapes.js';
 import { type Pair, renderPairs, renderTable } from '../text/table.js';
 import type { Terminal } from '../text/terminal.js';
 import { countText } from '../text/units-text.js';
-import { type ClusterOverview, type ClusterVerdict, stateOf } from './verdict.js';
 
-export function clusterText(
-  view: ClusterOverview,
-  { verdict, sentence }: ClusterVerdict,
-  { style, columns }: Terminal,
-): string {
-  const paint = { healthy: style.good, degraded: style.warn, failed: style.bad }[verdict];
-  const silent = view.nodes.filter(({ answer }) => answer === null);
-  const reasons = silent.map(({ node, why }): Pair => [`node ${node}`, why]);
-  return [
-    paint(escapedLine(sentence)),
-    '',
-    nodeTable(view),
-    shardTable(view),
-    renderPairs(reasons, columns),
-  ]
+export function clusterText(health: Health, terminal: Terminal): string {
+  const { sentence, findings, nodes } = health;
+  const silent = nodes.filter(({ condition }) => condition === 'silent');
+  const reasons = silent.map(({ node, why }): Pair => [`node ${node}`, why.replace(/^.*?: /, '')]);
+  const further = findings
+    .filter((finding) => !sentence.includes(finding) && silent.every(({ why }) => why !== finding))
+    .map((finding): Pair => ['finding', finding]);
+  const pairs = renderPairs([...activityPairs(health), ...reasons, ...further], terminal.columns);
+  return [headline(health, terminal), '', nodeTable(health), shardTable(health), pairs]
     .join('\n')
     .trimEnd();
 }
 
+export function headline({ verdict, sentence }: Health, { style }: Terminal): string {
+  const paint = { healthy: style.good, degraded: style.warn, failed: style.bad }[verdict];
+  return paint(escapedLine(sentence));
+}
+
+export function activityPairs({ activities }: Health): Pair[] {
+  return activities.map(({ kind, sentence }) => [kind, sentence]);
+}
+
 const right = { align: 'right' } as const;
 
-function nodeTable({ nodes, shards }: ClusterOverview): string {
-  const leaders = new Map<number, number>();
-  for (const node of nodes) {
-    for (const { shard, leader } of node.answer?.replicas ?? []) {
-      if (leader === node.node && shard !== 0) leaders.set(leader, (leaders.get(leader) ?? 0) + 1);
-    }
-  }
-  const rows = nodes.map(({ node, address, zone, answer, ...record }) => [
-    String(node),
-    address,
-    zone,
-    answer === null && !record.isFenced ? 'silent' : nodeStateText(record),
-    answer?.version ?? '-',
-    String(leaders.get(node) ?? 0),
-    String(shards.filter((shard) => shard.nodes.includes(node)).length),
+function nodeTable({ nodes }: Health): string {
+  const rows = nodes.map((node) => [
+    String(node.node),
+    node.address,
+    node.zone,
+    stateText(node),
+    node.version ?? '-',
+    String(node.leads.length),
+    String(node.holds.length),
   ]);
   const titles = [
     { title: 'Node', ...right },
@@ -55,13 +53,18 @@ function nodeTable({ nodes, shards }: ClusterOverview): string {
   return renderTable(titles, rows);
 }
 
+function stateText(node: NodeHealth): string {
+  // The state `draining` is that of a node that leaves.
+  if (node.condition === 'draining') return 'drained';
+  return node.condition === 'ok' || node.isFenced ? nodeStateText(node) : node.condition;
+}
+
 /** Each shard's nodes, its leader, and the lag of its slowest replica. */
-export function shardTable(view: ClusterOverview): string {
-  const rows = view.shards.map((shard) => {
-    const { leader, behind } = stateOf(shard, view);
-    const nodes = shard.nodes.join(', ');
+export function shardTable({ groups }: Health): string {
+  const shards = groups.filter(({ group }) => group !== 0);
+  const rows = shards.map(({ group, leader, nodes, slots, behind }) => {
     const place = leader === null ? 'none' : `node ${leader}`;
-    return [String(shard.shard), place, nodes, countText(shard.slots), countText(behind)];
+    return [String(group), place, nodes.join(', '), countText(slots), countText(behind)];
   });
   const titles = [
     { title: 'Shard', ...right },

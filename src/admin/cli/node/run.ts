@@ -8,12 +8,12 @@
  */
 
 import { hostPortOf, must } from '../../../base/index.js';
-import type { NodeOptions, RunningNode } from '../../../cluster/index.js';
+import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/index.js';
 import { limits } from '../../../config/index.js';
 import type { ThemisEvent } from '../../../events/index.js';
 import type { CallFailure } from '../../../frames/index.js';
 import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
-import { nodePages, readinessOf } from '../../../server/index.js';
+import { nodePages } from '../../../server/index.js';
 import type { CommandContext } from '../common/command.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';

@@ -6,6 +6,7 @@ import { ThemisError } from '../../../../src/base/index.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../../../src/io/index.js';
 import { type ClusterChange, type NodeRecord, SlotMap } from '../../../../src/metadata/index.js';
 import { metadataService, RpcServer, shardingService } from '../../../../src/rpc/index.js';
+import { noGuard, ServedNode } from '../../../../src/session/index.js';
 import { mapHandlers } from '../../../rpc/rpc-fixture.js';
 import { Machine } from '../in-process.js';
 
@@ -23,12 +24,24 @@ async function refuse(): Promise<never> {
   throw new ThemisError('THEMIS_NOT_LEADER', 'Nobody asks for that here.');
 }
 
+function unused(): never {
+  throw new Error('only reports are asked for');
+}
+
 /** Servers that answer as nodes 1, 2, ... of one cluster with one shard that node 1 leads. */
 async function startServers(count: number): Promise<{ nodes: NodeRecord[]; servers: RpcServer[] }> {
   const nodes: NodeRecord[] = [];
   const servers: RpcServer[] = [];
   for (let node = 1; node <= count; node++) {
     const replicas = [{ shard: 1, leader: 1, appliedIndex: 7 }];
+    // As a node of version 0.1, whose report names neither its version nor the voters.
+    const role = node === 1 ? 'leader' : 'follower';
+    const groups = [{ group: 1, role, leader: 1, incarnation: 1, commit: 7, applied: 7 } as const];
+    const served = new ServedNode({
+      ...{ timers: nodeTimers(), hold: holdProcess, engine: unused, coordinator: unused },
+      ...{ identity: () => ({ clusterId, node }), serviceOf: unused, openPeer: unused },
+      report: () => ({ kernel: '', findings: [], groups }),
+    });
     const server = await RpcServer.listen({
       host: '127.0.0.1',
       port: 0,
@@ -39,6 +52,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
       methods: [
         ...shardingService({
           ...mapHandlers(),
+          session: (port) => served.serve(port, noGuard),
           status: () => ({ version: '1.2', node, replicas }),
         }),
         ...metadataService({
@@ -89,6 +103,8 @@ test('the state of a cluster follows its nodes, whichever of them is asked', asy
   const degraded = await new Machine().run([...words, '-o', 'json']);
   const answer = JSON.parse(degraded.out);
   assert.equal([degraded.exit, answer.verdict, answer.clusterId], [0, 'degraded', clusterId]);
+  const replicas = [{ shard: 1, leader: 1, applied: 7 }];
+  assert.equal(answer.nodes[0].answer, { version: '1.2', replicas });
   await servers[1]?.stop();
   const failed = await new Machine().run(words);
   assert.is(failed.exit, 3);

@@ -55,6 +55,10 @@ export class PlayedNode implements RunningNode {
     return [{ name: 'serving', isWell, why: isWell ? '' : `it is ${this.phase}` }];
   }
 
+  health(): never {
+    throw new TypeError('not played');
+  }
+
   status(): never {
     throw new TypeError('not played');
   }

@@ -1,0 +1,63 @@
+/** Follows the health and the events of a cluster without a store, so without any leader. */
+import { messageOf, ThemisError } from '../base/index.js';
+import type { EventQuery, ThemisEvent } from '../events/index.js';
+import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../io/index.js';
+import type { KnownCluster } from '../rpc/index.js';
+import { checkCluster } from '../session/index.js';
+import { type Health, judge } from '../shard/index.js';
+import { ClusterObserver } from './cluster-observer.js';
+import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
+
+export interface ObservedCluster {
+  /** Judges by the last known directory if no node answers. */
+  health(): Promise<Health>;
+  events(query: EventQuery): Promise<ThemisEvent[]>;
+  close(): Promise<void>;
+}
+
+/** `endpoints`: addresses of nodes. Throws THEMIS_UNAVAILABLE when none answers. */
+export async function observeCluster(
+  endpoints: string | readonly string[],
+  options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
+): Promise<ObservedCluster> {
+  const given = validateConnectOptions(endpoints, options);
+  // Loaded only now: embedded stores need none of it.
+  const { clusterOf, RpcClient } = await import('../rpc/index.js');
+  const { CertificateFolder } = await import('../security/index.js');
+  const { certificates: path } = options;
+  const [files, clock, timers] = [nodeBackgroundFiles(), nodeClock(), nodeTimers()];
+  const certificates =
+    path === undefined
+      ? null
+      : await CertificateFolder.open({ path, kind: 'any', files, clock, timers });
+  const client = new RpcClient({ certificates, timers });
+  const observer = new ClusterObserver(timers, (address) => client.shared(address).openSession());
+  const close = async (): Promise<void> => {
+    for (const one of [observer, client, certificates]) one?.close();
+  };
+  const describe = (known: KnownCluster | null): Promise<KnownCluster> => {
+    const addresses = new Set([...given, ...(known?.nodes.map(({ address }) => address) ?? [])]);
+    const asked = [...addresses].map(async (address) => {
+      const found = await clusterOf(client.shared(address));
+      checkCluster(address, found.clusterId, (known ?? found).clusterId);
+      return known !== null && known.revision > found.revision ? known : found;
+    });
+    return Promise.any(asked).catch(({ errors }: AggregateError) => {
+      if (known !== null) return known;
+      const message = `No node could answer. ${errors.map(messageOf).join(' ')}`;
+      throw new ThemisError('THEMIS_UNAVAILABLE', message, errors[0]);
+    });
+  };
+  let cluster = await describe(null).catch(async (error: unknown) => {
+    await close();
+    throw error;
+  });
+  return {
+    async health() {
+      cluster = await describe(cluster);
+      return judge(await observer.report(cluster));
+    },
+    events: async (query) => (await observer.events(cluster, query)).events,
+    close,
+  };
+}

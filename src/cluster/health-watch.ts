@@ -1,0 +1,121 @@
+/** The verdict as one node sees it: it collects the reports of the others, and judges them. */
+import { limits } from '../config/index.js';
+import type { EventRecorder } from '../events/index.js';
+import type { FramePort, TimerHandle, Timers } from '../io/index.js';
+import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
+import { askReportInTime, NodeSessions } from '../session/index.js';
+import { type Health, judge, type NodeReport, type PlacedShard } from '../shard/index.js';
+import { heldByServer } from './node-links.js';
+
+export interface HealthWatchDeps {
+  readonly timers: Timers;
+  readonly events: EventRecorder;
+  readonly openSession: (peer: Pick<NodeRecord, 'node' | 'address'>) => FramePort;
+  /** Null until the node has read the directory. */
+  readonly directory: () => NodeMembership | null;
+  readonly report: () => NodeReport;
+  /** Called with each report as it arrives, this node's included. */
+  readonly received: (report: NodeReport) => void;
+}
+
+const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
+
+export class HealthWatch {
+  readonly #deps: HealthWatchDeps;
+  readonly sessions: NodeSessions;
+  /** Null before the first collection. */
+  latest: Health | null = null;
+  #running: Promise<Health | null> | null = null;
+  #next: Promise<Health | null> | null = null;
+  #timer: TimerHandle | null = null;
+  #recorded = '';
+  #isClosed = false;
+
+  constructor(deps: HealthWatchDeps) {
+    this.#deps = deps;
+    this.sessions = new NodeSessions({ ...deps, hold: heldByServer });
+  }
+
+  /** Collects now, and again after each pause. */
+  start(pauseMs: () => number): void {
+    void this.collect().then(() => {
+      if (!this.#isClosed)
+        this.#timer = this.#deps.timers.after(pauseMs(), () => this.start(pauseMs));
+    });
+  }
+
+  /**
+   * Judges reports that were requested after this call; concurrent calls share them. Null while
+   * the node has no directory.
+   */
+  collect(): Promise<Health | null> {
+    if (this.#running === null) {
+      this.#running = this.#collect().finally(() => {
+        this.#running = null;
+      });
+      return this.#running;
+    }
+    this.#next ??= this.#running.then(() => {
+      this.#next = null;
+      return this.#running ?? this.collect();
+    });
+    return this.#next;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.sessions.close();
+  }
+
+  async #collect(): Promise<Health | null> {
+    const { directory, report, received, timers } = this.#deps;
+    const known = directory();
+    if (known === null || this.#isClosed) return null;
+    const self = known.self.node;
+    const records = known.nodes.filter(({ state }) => state !== 'LEFT');
+    const others = this.sessions.to(records.filter(({ node }) => node !== self));
+    received(report());
+    const answers = await Promise.all(
+      others.map(async (node) => {
+        const answer = await askReportInTime(node, timers);
+        if (answer.report !== null) received(answer.report);
+        return answer;
+      }),
+    );
+    if (this.#isClosed) return null;
+    const nodes = records.map((record) => {
+      return {
+        ...record,
+        ...(answers.find(({ node }) => node === record.node) ?? { report: report() }),
+      };
+    });
+    this.latest = judge({ kind: 'cluster', nodes, shards: placedShards(known) });
+    this.#record(this.latest, self);
+    return this.latest;
+  }
+
+  #record({ verdict, mayFail, sentence, nodes }: Health, self: number): void {
+    const phase = nodes.find(({ node }) => node === self)?.condition;
+    // A node that starts has not reached the others yet.
+    if (phase === 'starting' || this.#recorded === `${verdict} ${mayFail}`) return;
+    this.#recorded = `${verdict} ${mayFail}`;
+    this.#deps.events.record(levels[verdict], 'health changed', sentence, { verdict, mayFail });
+  }
+}
+
+export function placedShards({
+  shards,
+  slots,
+}: Pick<NodeMembership, 'shards' | 'slots'>): PlacedShard[] {
+  const counts = new Map<number, number>();
+  for (let slot = 0; slots !== null && slot < limits.slots; slot++) {
+    const group = groupOf(slots.ownerOf(slot));
+    counts.set(group, (counts.get(group) ?? 0) + 1);
+  }
+  return shards.map(({ shard, members }) => ({
+    shard,
+    nodes: members,
+    slots: counts.get(shard) ?? 0,
+  }));
+}

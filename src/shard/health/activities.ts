@@ -1,0 +1,164 @@
+/** The progress of catch-ups, moves, drains, splits and repairs, and the things that they wait for. */
+import type { ShardHealthReport } from '../../blob/index.js';
+import type {
+  Activity,
+  ClusterReport,
+  GroupHealth,
+  NodeHealth,
+  ReportedNode,
+} from '../health-report.js';
+import { counted, groupName, groupsName, named } from './words.js';
+
+interface JudgedCluster {
+  readonly cluster: ClusterReport;
+  readonly groups: readonly GroupHealth[];
+  readonly nodes: readonly NodeHealth[];
+}
+
+export function clusterActivities(judged: JudgedCluster): Activity[] {
+  const { cluster, groups } = judged;
+  return [
+    ...cluster.nodes.flatMap((node) => [...leave(node, judged), ...drain(node, groups)]),
+    ...groups.flatMap((group) => copies(group, judged)),
+    ...split(judged),
+  ];
+}
+
+/** `silent`: nodes whose fragments are out of reach. */
+export function repairActivities(
+  values: readonly ShardHealthReport[],
+  silent: readonly number[],
+): Activity[] {
+  return values
+    .filter(({ documentsDegraded }) => documentsDegraded > 0)
+    .map(({ shardId, status, documentsScanned, documentsHealthy, lastError }) => {
+      const absent =
+        silent.length === 0 ? 'its next attempt' : `${named('node', silent)} to answer`;
+      const failure = lastError === null ? '' : ` (${lastError.replace(/\.$/, '')})`;
+      return activity(`Large values of shard ${shardId} are being repaired`, {
+        kind: 'repair',
+        node: null,
+        shard: Number(shardId),
+        done: documentsHealthy,
+        total: documentsScanned,
+        unit: 'values',
+        waitsFor: status === 'REBUILDING' ? null : absent + failure,
+      });
+    });
+}
+
+function activity(subject: string, facts: Omit<Activity, 'sentence'>): Activity {
+  const { done, total, unit, waitsFor } = facts;
+  const of = total === null ? '' : ` of ${total.toLocaleString('en-US')}`;
+  const waiting = waitsFor === null ? '' : `; waits for ${waitsFor}`;
+  return {
+    ...facts,
+    sentence: `${subject}: ${done.toLocaleString('en-US')}${of} ${unit}${waiting}.`,
+  };
+}
+
+/** Replicas that fetch a group's log: new ones, and those that have fallen behind. */
+function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
+  const { group: shard, replicas, committed, isReadable } = health;
+  return replicas.flatMap(({ node, problem, isVoter, applied }) => {
+    const isNew = health.nodes.includes(node) && (!isVoter || problem === 'copying');
+    if (!isNew && problem !== 'behind') return [];
+    const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
+    const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
+    return activity(subject, {
+      kind: isNew ? 'move' : 'catch-up',
+      node,
+      shard,
+      done: Math.min(applied, committed),
+      total: committed,
+      unit: 'entries',
+      waitsFor: obstacleAt(nodes.find((one) => one.node === node)) ?? leaderless,
+    });
+  });
+}
+
+function obstacleAt(node: NodeHealth | undefined): string | null {
+  if (node?.condition === 'silent') return `node ${node.node} to answer`;
+  if (node?.condition === 'expired') return `a new certificate at node ${node.node}`;
+  return node?.condition === 'not storing' ? `the disk of node ${node.node}` : null;
+}
+
+/** A node that leaves or is lost gives its replicas to others. */
+function leave(
+  { node, state, report }: ReportedNode,
+  { groups, nodes }: JudgedCluster,
+): Activity[] {
+  if (state !== 'DRAINING' && state !== 'LOST') return [];
+  const held = groups.filter(({ replicas }) => replicas.some((one) => one.node === node));
+  const fragments = report?.fragments ?? 0;
+  if (state === 'LOST' && held.length === 0) return [];
+  const hasPlace = ({ nodes: members }: GroupHealth): boolean => {
+    const isFree = (one: NodeHealth) => one.state === 'ACTIVE' && !members.includes(one.node);
+    return !members.includes(node) || nodes.some(isFree);
+  };
+  const leaderless = groups.filter(({ isWritable }) => !isWritable).map(({ group }) => group);
+  const receivers = held.flatMap(({ replicas }) => replicas.filter(({ isVoter }) => !isVoter));
+  const obstacles = [
+    leaderless.length > 0 ? `a majority of ${groupsName(leaderless)}` : null,
+    held.every(hasPlace) ? null : 'a further node to take its replicas',
+    ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
+    held.length === 0 && fragments > 0 ? `${counted(fragments, 'fragment')} to move` : null,
+  ];
+  const subject =
+    state === 'LOST' ? `The replicas of lost node ${node} move` : `Node ${node} leaves`;
+  return [
+    activity(subject, {
+      kind: 'leave',
+      node,
+      shard: null,
+      done: groups.length - held.length,
+      total: groups.length,
+      unit: 'shards',
+      waitsFor: obstacles.find((obstacle) => obstacle !== null) ?? null,
+    }),
+  ];
+}
+
+function drain({ node, report }: ReportedNode, groups: readonly GroupHealth[]): Activity[] {
+  if (report?.phase !== 'draining') return [];
+  const led = groups.filter(({ leader }) => leader === node);
+  const stuck = led
+    .filter(({ replicas }) => !replicas.some((one) => one.node !== node && one.counts))
+    .map(({ group }) => group);
+  const rest = led.length === 0 ? 'its restart' : null;
+  return [
+    activity(`Node ${node} hands over its leadership`, {
+      kind: 'drain',
+      node,
+      shard: null,
+      done: report.groups.length - led.length,
+      total: report.groups.length,
+      unit: 'shards',
+      waitsFor: stuck.length > 0 ? `a replica of ${groupsName(stuck)} that has caught up` : rest,
+    }),
+  ];
+}
+
+/** The leader of the metadata shard moves the keys, so its numbers are the newest. */
+function split({ cluster, groups }: JudgedCluster): Activity[] {
+  const mover = cluster.nodes.find(({ node }) => node === groups[0]?.leader)?.report;
+  const moving = (mover ?? cluster.nodes.find(({ report }) => report?.split)?.report)?.split;
+  if (moving === undefined) return [];
+  const { from, to, phase, keys, failure } = moving;
+  const stopped = groups
+    .filter(({ group, isWritable }) => [0, from, to].includes(group) && !isWritable)
+    .map(({ group }) => group);
+  const step = phase === 'copying' ? 'copies keys to' : 'deletes the keys that moved to';
+  const retry = failure === null ? null : `its next attempt (${failure.replace(/\.$/, '')})`;
+  return [
+    activity(`Shard ${from} splits, and ${step} shard ${to}`, {
+      kind: 'split',
+      node: null,
+      shard: from,
+      done: keys,
+      total: null,
+      unit: 'keys',
+      waitsFor: stopped.length > 0 ? `a majority of ${groupsName(stopped)}` : retry,
+    }),
+  ];
+}

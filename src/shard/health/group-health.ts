@@ -1,0 +1,112 @@
+/** Judges each group of replicas: its leader, and the replicas that count for its quorum. */
+import { limits } from '../../config/index.js';
+import type { ClusterReport, GroupHealth, ReplicaHealth } from '../health-report.js';
+import type { NodeReport, ReplicaReport } from '../node-report.js';
+
+interface AnsweredReplica extends ReplicaReport {
+  readonly node: number;
+  readonly report: NodeReport;
+}
+
+export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
+  const answered = cluster.nodes.flatMap(({ node, report }) => {
+    return report?.groups.map((replica) => ({ ...replica, node, report })) ?? [];
+  });
+  const numbers = [
+    ...cluster.shards.map(({ shard }) => shard),
+    ...answered.map((one) => one.group),
+  ];
+  return [...new Set(numbers)]
+    .sort((a, b) => a - b)
+    .map((group) => {
+      const own = answered.filter((replica) => replica.group === group);
+      return judgeGroup(cluster, group, own);
+    });
+}
+
+export function majorityOf({ replicas }: Pick<GroupHealth, 'replicas'>): number {
+  return Math.floor(replicas.filter(({ isVoter }) => isVoter).length / 2) + 1;
+}
+
+function judgeGroup(
+  cluster: ClusterReport,
+  group: number,
+  answered: readonly AnsweredReplica[],
+): GroupHealth {
+  const placed = cluster.shards.find(({ shard }) => shard === group);
+  const leader = leaderOf(answered);
+  const committed = Math.max(0, ...answered.map(({ commit }) => commit));
+  const leading = answered.find(({ node }) => node === leader);
+  const newest = leading ?? answered.find(({ commit }) => commit === committed);
+  const voters = newest?.voters ?? placed?.nodes ?? presumedVoters(cluster, answered);
+  const nodes = placed?.nodes ?? voters;
+  const members = new Set([...nodes, ...voters, ...answered.map(({ node }) => node)]);
+  const replicas = [...members]
+    .sort((a, b) => a - b)
+    .map((node): ReplicaHealth => {
+      const isVoter = voters.includes(node);
+      const own = answered.find((one) => one.node === node);
+      const isSilent = (cluster.nodes.find((one) => one.node === node)?.report ?? null) === null;
+      const absence = isSilent ? 'silent' : 'copying';
+      const problem = own === undefined ? absence : problemOf(own, { isVoter, leading, committed });
+      const { role = 'stopped', applied = 0 } = own ?? {};
+      const lag = Math.max(0, committed - applied);
+      return { node, role, applied, lag, isVoter, counts: problem === null, problem };
+    });
+  const majority = majorityOf({ replicas });
+  const having = (...problems: ReplicaHealth['problem'][]): number => {
+    return replicas.filter(({ problem }) => problem === null || problems.includes(problem)).length;
+  };
+  const lags = replicas.filter(({ role }) => role !== 'stopped').map(({ applied }) => applied);
+  return {
+    group,
+    leader,
+    nodes,
+    slots: placed?.slots ?? 0,
+    committed,
+    isReadable: leader !== null && having('behind', 'not storing') >= majority,
+    isWritable: leader !== null && having('behind') >= majority,
+    mayFail: having() - majority,
+    behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
+    replicas,
+  };
+}
+
+/** The node that most replicas name: a deposed leader may still name itself. */
+function leaderOf(answered: readonly AnsweredReplica[]): number | null {
+  const named = answered.flatMap(({ leader }) => {
+    const own = answered.find(({ node }) => node === leader);
+    return leader === null || (own !== undefined && own.role !== 'leader') ? [] : [leader];
+  });
+  const votes = (leader: number): number => named.filter((one) => one === leader).length;
+  return named.toSorted((a, b) => votes(b) - votes(a))[0] ?? null;
+}
+
+/** Nodes of version 0.1 do not name the voters of the metadata shard; silent ones may be some. */
+function presumedVoters({ nodes }: ClusterReport, answered: readonly AnsweredReplica[]): number[] {
+  const voting = answered.filter(({ role }) => role !== 'learner').map(({ node }) => node);
+  const silent = nodes.filter(({ report, state }) => report === null && state === 'ACTIVE');
+  const size = Math.max(voting.length, nodes.length < 5 ? 3 : 5);
+  return [...voting, ...silent.map(({ node }) => node)].slice(0, size);
+}
+
+function problemOf(
+  own: AnsweredReplica,
+  group: { isVoter: boolean; leading: AnsweredReplica | undefined; committed: number },
+): ReplicaHealth['problem'] {
+  const { isVoter, leading, committed } = group;
+  if (!isVoter || own.role === 'learner') return 'copying';
+  if (own.report.isExpired === true) return 'expired';
+  if (leading !== undefined && leading !== own) {
+    const isUnheard = leading.report.hears?.includes(own.node) === false;
+    const isDeaf =
+      own.leader !== leading.node && own.report.hears?.includes(leading.node) === false;
+    if (isUnheard || isDeaf) return 'cut off';
+  }
+  // Reports are not simultaneous, so under load a lag in entries says little.
+  const isMeasured = own.isCaughtUp !== undefined;
+  const ignored = isMeasured ? limits.lagEntriesIgnored : limits.lagEntriesOfUnmeasured;
+  const isNear = leading === own || committed - own.commit <= ignored;
+  if (own.isCaughtUp !== true && !isNear) return 'behind';
+  return own.report.notStoring === undefined ? null : 'not storing';
+}

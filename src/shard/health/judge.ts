@@ -1,0 +1,132 @@
+/**
+ * The one verdict: `health()`, the status commands, readiness, gauges and the admin API show it.
+ *
+ *   failed     a part of the data cannot be read or written
+ *   degraded   all data is available, and there is a finding
+ *   healthy    otherwise
+ */
+import { sumOfReports } from '../../blob/index.js';
+import { limits } from '../../config/index.js';
+import { caveatsOf } from '../caveats.js';
+import type {
+  ClusterReport,
+  GroupHealth,
+  Health,
+  HealthReport,
+  SingleReport,
+} from '../health-report.js';
+import { clusterActivities, repairActivities } from './activities.js';
+import { blobFindings } from './blob-findings.js';
+import { judgeGroups } from './group-health.js';
+import { judgeNodes } from './node-health.js';
+import { capitalized, counted, groupsName, named } from './words.js';
+
+/** The values of the gauge themis_health_verdict. */
+export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
+
+/** Replicas that a shard gets once there are as many nodes. */
+const replicasWanted = 3;
+
+export function judge(report: HealthReport): Health {
+  return report.kind === 'single' ? judgeSingle(report) : judgeCluster(report);
+}
+
+function verdictOf(isFailed: boolean, findings: readonly string[]): Health['verdict'] {
+  if (isFailed) return 'failed';
+  return findings.length === 0 ? 'healthy' : 'degraded';
+}
+
+function judgeSingle({ isFailed, caveats, devices, values, ...report }: SingleReport): Health {
+  const findings = [...report.findings, ...blobFindings(devices, values)];
+  const verdict = verdictOf(isFailed || sumOfReports(values).status === 'FAILED', findings);
+  const sentence =
+    verdict === 'healthy'
+      ? 'Healthy; every check passed.'
+      : `${capitalized(verdict)}: ${findings.join(' ')}`;
+  const activities = repairActivities(values, []);
+  const facts = { findings, caveats, devices, shards: values };
+  return { verdict, sentence, mayFail: 0, ...facts, nodes: [], groups: [], activities };
+}
+
+function judgeCluster(cluster: ClusterReport): Health {
+  const { embedded } = cluster;
+  const values = cluster.nodes.flatMap(({ report }) => report?.shards ?? []);
+  const sum = sumOfReports(values);
+  const groups = judgeGroups(cluster);
+  const nodes = judgeNodes(cluster, groups, values);
+  // A new shard holds no keys until its split is done.
+  const used = groups.filter(({ group, slots }) => group === 0 || slots > 0);
+  const silent = nodes.filter(({ condition }) => condition === 'silent');
+  const numbers = silent.map(({ node }) => node);
+  const outages = outagesOf(used);
+  const problems = [
+    ...nodes.flatMap(({ condition, why }) => (condition === 'silent' || why === '' ? [] : [why])),
+    ...cluster.nodes.flatMap(({ report }) => report?.findings ?? []),
+    ...missingReplicas(used, cluster),
+  ];
+  const notes = embedded?.notes ?? [];
+  const ofValues = blobFindings([], [sum]);
+  const whys = silent.map(({ why }) => why);
+  const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
+  const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
+  const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity];
+  const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
+  const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
+  const silence = numbers.length === 0 ? [] : [`${named('Node', numbers)} ${verb}.`];
+  const causes = [...new Set([...silence, ...problems, ...ofValues, ...notes])];
+  const lost = sum.status === 'FAILED' ? ofValues.slice(0, 1) : [];
+  const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
+  const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
+  const sentences = {
+    healthy: `Healthy: ${size}; ${spare}.`,
+    degraded: `${firstOf(causes)} All data is available; ${spare}.`,
+    failed: firstOf([...new Set([...outages, ...lost, ...causes])]),
+  };
+  const caveats = cluster.nodes.flatMap(({ node, report }) => {
+    return caveatsOf(report?.kernel ?? '', `Node ${node}`);
+  });
+  return {
+    verdict,
+    sentence: sentences[verdict],
+    mayFail,
+    findings,
+    caveats: embedded?.caveats ?? caveats,
+    devices: [],
+    shards: values,
+    nodes,
+    groups,
+    activities: [
+      ...clusterActivities({ cluster, groups, nodes }),
+      ...repairActivities(values, numbers),
+    ],
+  };
+}
+
+function outagesOf(groups: readonly GroupHealth[]): string[] {
+  const sentence = (stopped: readonly GroupHealth[], what: string): string[] => {
+    if (stopped.length === 0) return [];
+    return [`${capitalized(groupsName(stopped.map(({ group }) => group)))} cannot be ${what}.`];
+  };
+  const unreadable = groups.filter(({ isReadable }) => !isReadable);
+  const readOnly = groups.filter(({ isReadable, isWritable }) => isReadable && !isWritable);
+  return [...sentence(unreadable, 'read or written'), ...sentence(readOnly, 'written')];
+}
+
+/** Groups whose replicas are still being created, as while nodes join. */
+function missingReplicas(groups: readonly GroupHealth[], { nodes }: ClusterReport): string[] {
+  const possible = Math.min(replicasWanted, nodes.filter(({ isSpare }) => !isSpare).length);
+  const short = groups
+    .filter(({ replicas, nodes: placed }) => {
+      const present = replicas.filter(({ isVoter, problem }) => isVoter && problem !== 'copying');
+      return present.length < Math.max(placed.length, possible);
+    })
+    .map(({ group }) => group);
+  if (short.length === 0) return [];
+  return [`Not all replicas of ${groupsName(short)} are in place yet.`];
+}
+
+function firstOf(problems: readonly string[]): string {
+  const shown = problems.slice(0, limits.problemsInSentenceMax);
+  const rest = problems.length - shown.length;
+  return [...shown, ...(rest > 0 ? [`(${counted(rest, 'further finding')}.)`] : [])].join(' ');
+}

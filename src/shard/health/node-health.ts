@@ -1,0 +1,103 @@
+/** Judges each node: its condition, and whether it may stop now. */
+import type { ShardHealthReport } from '../../blob/index.js';
+import type {
+  ClusterReport,
+  GroupHealth,
+  NodeHealth,
+  ReplicaHealth,
+  ReportedNode,
+} from '../health-report.js';
+import { majorityOf } from './group-health.js';
+import { capitalized, counted, groupsName, named } from './words.js';
+
+export function judgeNodes(
+  cluster: ClusterReport,
+  groups: readonly GroupHealth[],
+  values: readonly ShardHealthReport[],
+): NodeHealth[] {
+  const shards = groups.filter(({ group }) => group !== 0);
+  const draining = cluster.nodes.filter(({ report }) => report?.phase === 'draining');
+  return cluster.nodes.map((reported) => {
+    const { report, why: _, ...record } = { why: '', ...reported };
+    const { node } = record;
+    // Of several draining nodes the lowest goes first; otherwise each would wait for the others.
+    const isDraining = report?.phase === 'draining';
+    const going = draining.map((one) => one.node).filter((other) => !isDraining || other < node);
+    return {
+      ...record,
+      version: report?.version ?? null,
+      ...conditionOf(reported, groups, cluster.embedded === undefined ? 'answer' : 'run'),
+      leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
+      holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
+      whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(values),
+    };
+  });
+}
+
+function conditionOf(
+  reported: ReportedNode,
+  groups: readonly GroupHealth[],
+  verb: string,
+): Pick<NodeHealth, 'condition' | 'why'> {
+  const { node, report } = reported;
+  const subject = `Node ${node}`;
+  if (report === null) {
+    return { condition: 'silent', why: `${subject} does not ${verb}: ${reported.why}` };
+  }
+  if (report.waitsFor !== undefined) {
+    return { condition: 'starting', why: `${subject} does not serve yet: ${report.waitsFor}.` };
+  }
+  if (report.isExpired === true) {
+    return { condition: 'expired', why: `The certificate of node ${node} has expired.` };
+  }
+  if (report.notStoring !== undefined) {
+    return { condition: 'not storing', why: `${subject}: ${report.notStoring}.` };
+  }
+  const having = (problem: ReplicaHealth['problem']): number[] => {
+    return groups
+      .filter(({ replicas }) =>
+        replicas.some((one) => one.node === node && one.problem === problem),
+      )
+      .map(({ group }) => group);
+  };
+  const [cutOff, behind] = [having('cut off'), having('behind')];
+  if (cutOff.length > 0) {
+    const why = `${subject} is cut off from the leader of ${groupsName(cutOff)}.`;
+    return { condition: 'cut off', why };
+  }
+  if (behind.length > 0) {
+    return { condition: 'behind', why: `${subject} has not caught up in ${groupsName(behind)}.` };
+  }
+  return { condition: report.phase === 'draining' ? 'draining' : 'ok', why: '' };
+}
+
+/** `going`: other nodes that are about to stop. */
+function quorumAtRisk(
+  node: number,
+  going: readonly number[],
+  groups: readonly GroupHealth[],
+): string | null {
+  const stays = (replica: ReplicaHealth): boolean => {
+    return replica.counts && replica.node !== node && !going.includes(replica.node);
+  };
+  const atRisk = groups.filter((group) => {
+    const isVoter = group.replicas.some((replica) => replica.node === node && replica.isVoter);
+    return isVoter && group.replicas.filter(stays).length < majorityOf(group);
+  });
+  if (atRisk.length === 0) return null;
+  const others = atRisk.flatMap(({ replicas }) => replicas).filter((one) => one.node !== node);
+  const reasons = new Map(
+    others.filter((one) => !stays(one)).map((one) => [one.node, one.problem ?? 'draining']),
+  );
+  const texts = [...reasons].map(([other, problem]) => `${named('node', [other])}: ${problem}`);
+  const subject = capitalized(groupsName(atRisk.map(({ group }) => group)));
+  return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
+}
+
+function valuesAtRisk(values: readonly ShardHealthReport[]): string | null {
+  const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
+  const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
+  if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;
+  const isUnsurveyed = values.some(({ lastScan, lastError }) => (lastScan ?? lastError) === null);
+  return isUnsurveyed ? 'Large values are being surveyed.' : null;
+}

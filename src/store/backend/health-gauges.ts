@@ -1,0 +1,21 @@
+/** The verdict as gauges, for alerts. */
+import { type Health, verdictCodes } from '../../shard/index.js';
+import type { MetricsArena } from '../../telemetry/index.js';
+
+/** Null: there is no verdict yet, because the store is being opened. */
+export type ShowHealth = (health: Health | null) => void;
+
+export function defineHealthGauges(arena: MetricsArena): ShowHealth {
+  const verdict = arena.gauge(
+    'themis_health_verdict',
+    'The verdict: 0 healthy, 1 degraded, 2 failed.',
+  );
+  const mayFail = arena.gauge(
+    'themis_health_nodes_may_fail',
+    'Nodes that may fail while all data stays available.',
+  );
+  return (health) => {
+    verdict.set(verdictCodes[health?.verdict ?? 'degraded']);
+    mayFail.set(health?.mayFail ?? 0);
+  };
+}

@@ -1,0 +1,209 @@
+/** The verdict on a cluster, by the reports of its nodes. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { clusterText } from '../../src/admin/cli/cluster/text.js';
+import { createTerminal } from '../../src/admin/cli/text/terminal.js';
+import { sumOfReports } from '../../src/blob/index.js';
+import { CatchUp } from '../../src/cluster/catch-up.js';
+import { whyCatchingUp, whyNotStoring } from '../../src/cluster/node-checks.js';
+import { judge, type NodeReport, type ReportedNode } from '../../src/shard/index.js';
+import { Capture } from '../admin/cli/in-process.js';
+
+type Replica = Partial<NodeReport['groups'][number]>;
+type Change = Partial<NodeReport> & { replica?: Replica; state?: ReportedNode['state'] };
+/** By node; null: it is silent. */
+type Changes = Readonly<Record<number, Change | null>>;
+
+/** Node 1 leads the metadata shard and shard 1. `placed`: the nodes that should hold them. */
+function healthOf(count: number, changes: Changes = {}, placed?: number[], voting = placed) {
+  const all = Array.from({ length: count }, (_, at) => at + 1);
+  const nodes = all.map((node): ReportedNode => {
+    const { replica, state = 'ACTIVE', ...change } = changes[node] ?? {};
+    const record = { node, address: `10.0.0.${node}:7101`, zone: 'a', state, incarnation: 1 };
+    if (changes[node] === null) return { ...record, report: null, why: 'refused' };
+    const voters = voting ?? all;
+    const groups = (voters.includes(node) || replica ? [0, 1] : []).map((group) => ({
+      ...{ group, voters, leader: 1, incarnation: 1, commit: 500, applied: 500, isCaughtUp: true },
+      role: node === 1 ? ('leader' as const) : ('follower' as const),
+      ...replica,
+    }));
+    return { ...record, report: { kernel: '', findings: [], hears: all, groups, ...change } };
+  });
+  const shards = [0, 1].map((shard) => ({ shard, nodes: placed ?? all, slots: shard * 4096 }));
+  return judge({ kind: 'cluster', nodes, shards });
+}
+
+const full = { notStoring: 'its drive is full' };
+const behind = { replica: { commit: 100, applied: 100, isCaughtUp: false } };
+const learner = { replica: { role: 'learner', commit: 50, applied: 50 } } as const;
+const draining = { phase: 'draining' } as const;
+const values = (documentsDegraded: number, redundancyLeft: number, lost = 0): Change => {
+  const status = lost > 0 ? 'FAILED' : 'DEGRADED';
+  const counts = { documentsDegraded, redundancyLeft, documentsUnrecoverable: lost, lastScan: 1 };
+  const sizes = { documentsScanned: 10, documentsHealthy: 10 - documentsDegraded - lost };
+  return { shards: [{ ...sumOfReports([]), ...counts, ...sizes, shardId: '1', status }] };
+};
+
+type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
+
+const rows: Row[] = [
+  [healthOf(3), 'healthy', 1, [1, 2, 3], /^Healthy: 3 nodes, 1 shard; 1 node may fail\.$/],
+  [healthOf(5), 'healthy', 2, [1, 2, 3, 4, 5], /; 2 nodes may fail\.$/],
+  [healthOf(1), 'healthy', 0, [], /^Healthy: 1 node, 1 shard; no node may fail\.$/],
+  [
+    healthOf(3, { 2: null }),
+    'degraded',
+    0,
+    [2],
+    /^Node 2 does not answer\. All .* no further node/,
+  ],
+  [healthOf(5, { 2: null }), 'degraded', 1, [1, 2, 3, 4, 5], /; 1 further node may fail\.$/],
+  [
+    healthOf(3, { 2: null, 3: null }),
+    'failed',
+    0,
+    [],
+    /^Shard 1 cannot be read or written\. Nodes 2 and 3 do not answer\.$/,
+  ],
+  [
+    healthOf(3, { 1: { replica: { role: 'candidate', leader: null } } }),
+    'failed',
+    0,
+    [1, 2, 3],
+    /^Shard 1 cannot be read/,
+  ],
+  [healthOf(3, { 3: full }), 'degraded', 0, [3], /^Node 3: its drive is full\. All .* no node may/],
+  [healthOf(3, { 2: full, 3: full }), 'failed', 0, [], /^Shard 1 cannot be written\. Node 2: its/],
+  [healthOf(3, { 3: behind }), 'degraded', 0, [3], /^Node 3 has not caught up in shard 1\./],
+  [healthOf(3, { 3: { replica: { commit: 100 } } }), 'healthy', 1, [1, 2, 3], /^Healthy/],
+  [
+    healthOf(3, { 3: { replica: { commit: 498, isCaughtUp: false } } }),
+    'healthy',
+    1,
+    [1, 2, 3],
+    /^Healthy/,
+  ],
+  [
+    healthOf(3, { 3: { isExpired: true } }),
+    'degraded',
+    0,
+    [3],
+    /^The certificate of node 3 has exp/,
+  ],
+  [healthOf(3, { 1: { hears: [1, 2] } }), 'degraded', 0, [3], /^Node 3 is cut off from the leader/],
+  // Nodes join a cluster that one node founded: before and after the directory places replicas.
+  [healthOf(3, {}, [1]), 'degraded', 0, [2, 3], /^Not all replicas of shard 1 are in place yet\./],
+  [healthOf(3, { 3: learner }, [1, 2, 3], [1, 2]), 'degraded', 0, [3], /^Not all replicas/],
+  [healthOf(4, { 4: learner }, [1, 2, 4], [1, 2, 3]), 'healthy', 1, [1, 2, 3, 4], /^Healthy/],
+  [healthOf(3, { 2: draining, 3: draining }), 'healthy', 1, [2], /^Healthy/],
+  [healthOf(5, { 1: values(1, 0) }), 'degraded', 0, [], /^1 large value lacks fragments/],
+  [healthOf(5, { 1: values(7, 1) }), 'degraded', 1, [1, 2, 3, 4, 5], /^7 large values lack/],
+  [healthOf(5, { 1: values(7, 1, 2) }), 'failed', 0, [1, 2, 3, 4, 5], /^2 large values have lost/],
+];
+
+test('only replicas that vote, store and have caught up count', () => {
+  for (const [at, [health, verdict, mayFail, mayStop, sentence]] of rows.entries()) {
+    const free = health.nodes.filter(({ whyNotStop }) => whyNotStop === null);
+    const found = [health.verdict, health.mayFail, free.map(({ node }) => node)];
+    assert.equal(found, [verdict, mayFail, mayStop], `row ${at}: ${health.sentence}`);
+    assert.match(health.sentence, sentence);
+    assert.is(health.findings.length === 0, verdict === 'healthy');
+  }
+});
+
+test('a deposed leader that still names itself is outvoted', () => {
+  const stale = { replica: { role: 'leader', leader: 3, commit: 494, applied: 494 } } as const;
+  const { leader, behind: lag } = healthOf(3, { 3: stale }).groups[1] ?? {};
+  assert.equal([leader, lag], [1, 6]);
+});
+
+test('work in progress says how far it is, and what it waits for', () => {
+  const split = { from: 1, to: 2, phase: 'copying', keys: 1200, failure: 'No room.' } as const;
+  const cases: [ReturnType<typeof judge>, string][] = [
+    [
+      healthOf(3, { 3: { ...behind, ...full } }),
+      'Node 3 catches up in shard 1: 100 of 500 entries; waits for the disk of node 3.',
+    ],
+    [
+      healthOf(4, { 4: learner }, [1, 2, 4], [1, 2, 3]),
+      'Node 4 copies shard 1: 50 of 500 entries.',
+    ],
+    [
+      healthOf(4, { 4: null }, [1, 2, 4], [1, 2, 3]),
+      'Node 4 copies shard 1: 0 of 500 entries; waits for node 4 to answer.',
+    ],
+    [
+      healthOf(3, { 3: { state: 'DRAINING' } }),
+      'Node 3 leaves: 0 of 2 shards; waits for a further node to take its replicas.',
+    ],
+    [
+      healthOf(3, { 1: draining, 2: full, 3: null }),
+      'Node 1 hands over its leadership: 0 of 2 shards; waits for a replica of shard 1 that has caught up.',
+    ],
+    [
+      healthOf(3, { 1: { split } }),
+      'Shard 1 splits, and copies keys to shard 2: 1,200 keys; waits for its next attempt (No room).',
+    ],
+    [
+      healthOf(3, { 1: values(4, 0), 2: null }),
+      'Large values of shard 1 are being repaired: 6 of 10 values; waits for node 2 to answer.',
+    ],
+  ];
+  for (const [{ activities }, sentence] of cases) assert.is(activities.at(-1)?.sentence, sentence);
+});
+
+test('a node is ready once it has caught up, and with a full disk only if all have one', () => {
+  const cases: [ReturnType<typeof judge>, isCaughtUp: boolean, isStoring: boolean][] = [
+    [healthOf(3), true, true],
+    [healthOf(3, { 2: null }), true, true],
+    [healthOf(3, { 1: null }), false, true],
+    [healthOf(3, { 3: behind }), false, true],
+    [healthOf(3, { 3: learner }, [1, 2, 3], [1, 2]), false, true],
+    [healthOf(3, { 3: { ...behind, ...full } }), false, false],
+    [healthOf(3, { 1: full, 2: full, 3: full }), true, true],
+  ];
+  for (const [at, [health, ...wanted]] of cases.entries()) {
+    assert.equal(
+      [whyCatchingUp(3, health) === '', whyNotStoring(3, health) === ''],
+      wanted,
+      `${at}`,
+    );
+  }
+});
+
+test('lag is measured in time: a replica that follows a busy leader has caught up', () => {
+  // The leader commits 1,000 entries a second.
+  const verdicts = (own: (second: number) => number): string => {
+    const catchUp = new CatchUp();
+    const seconds = Array.from({ length: 12 }, (_, second) => {
+      catchUp.sample(1_000 * (second + 10), own(second), 1_000 * second);
+      return catchUp.isCaughtUp(own(second), 1_000 * second) ? '+' : '-';
+    });
+    return seconds.join('');
+  };
+  assert.is(
+    verdicts((second) => 1_000 * (second + 10) - 300),
+    '-+++++++++++',
+  );
+  assert.is(
+    verdicts((second) => 2_000 * second),
+    '--------++++',
+  );
+  assert.is(
+    verdicts(() => 10_000),
+    '++++++------',
+  );
+});
+
+test('the tables fit 80 columns, and a finding stays text', () => {
+  const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
+  const health = healthOf(5, { 2: null, 3: { findings: ['\x1b[2J'] } });
+  const [first = '', ...lines] = clusterText(health, createTerminal(streams, false)).split('\n');
+  assert.match(first, '\\x1b[2J');
+  for (const line of lines) assert.ok(line.length <= 80, line);
+  assert.match(lines.join('\n'), /^ +2 {2}10\.0\.0\.2:7101 +a +silent +- +0 +1$/m);
+  assert.match(lines.join('\n'), /^ +1 {2}node 1 +1, 2, 3, 4, 5 +4,096 +0$/m);
+  assert.match(lines.join('\n'), /^node 2 {2}refused$/m);
+});
+
+test.run();
