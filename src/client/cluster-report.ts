@@ -57,7 +57,15 @@ export function statusOf(answers: readonly NodeAnswer[]): StoreStatus {
       setAside: [],
     },
     groups,
+    ...archiveOf(answers),
   };
+}
+
+/** That of the node which writes the archive, or else of any node that has one. */
+function archiveOf(answers: readonly NodeAnswer[]): Pick<StoreStatus, 'archive'> {
+  const known = answers.flatMap(({ report }) => report?.archive ?? []);
+  const archive = known.find(({ state }) => state !== 'standby') ?? known[0];
+  return archive === undefined ? {} : { archive };
 }
 
 function oldestOf(answers: readonly NodeAnswer[]): OldestSnapshot | null {

@@ -4,6 +4,7 @@ import type { EventLog } from '../events/index.js';
 import type { Clock, FramePort, Network, Random, Timers } from '../io/index.js';
 import type { MetadataCalls, MetadataHandlers, NodePlaces, NodeStart } from '../metadata/index.js';
 import type { NodeEngine, NodeEngineDeps, NodeMachine } from '../node/index.js';
+import type { Archiver } from '../recovery/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { AuditEntry } from '../security/index.js';
 import type { SessionGuard } from '../session/index.js';
@@ -70,6 +71,8 @@ export interface NodeEnvironment {
   readonly nodeLostMs: number;
   /** Absent without a fence agent. */
   readonly power?: PowerPolicy | null;
+  /** Absent or null without an archive. */
+  readonly archiver?: Archiver | null;
   /** Absent for a node that is a process of its own. */
   readonly owner?: NodeOwner;
 }

@@ -14,7 +14,7 @@ import type { MembershipRecord } from './membership-record.js';
 import type { NodeCheck, NodeFailure, NodePhase, NodeStatus } from './node.js';
 import { awayNodes, nodeChecks, readinessOf, whyCatchingUp, whyNotStoring } from './node-checks.js';
 import { NodeEvents } from './node-events.js';
-import type { NodeEnvironment } from './node-links.js';
+import type { NodeData, NodeEnvironment } from './node-links.js';
 import type { NodeSlots } from './node-slots.js';
 
 export interface NodeObserverDeps {
@@ -91,7 +91,8 @@ export class NodeObserver {
     engine?.showHealth(this.latest);
     this.#ready.set(readinessOf(this.checks()).reasons.length === 0 ? 1 : 0);
     this.#mayStop.set(own?.whyNotStop === null ? 1 : 0);
-    return ((await engine?.metricsText()) ?? '') + (await arenaText(this.#arena));
+    const archive = (await this.#deps.environment.archiver?.metricsText()) ?? '';
+    return ((await engine?.metricsText()) ?? '') + (await arenaText(this.#arena)) + archive;
   }
 
   status(): NodeStatus {
@@ -127,7 +128,8 @@ export class NodeObserver {
 
   report(): NodeReport {
     const { slots, environment, record } = this.#deps;
-    const { links, clock, owner } = environment;
+    const { links, clock, owner, archiver } = environment;
+    const archive = archiver?.status();
     const { phase, waitsFor, engine } = this.#state;
     const subject = `Node ${this.#self}`;
     // The nodes of an embedded store serve it before they have read the directory.
@@ -145,6 +147,7 @@ export class NodeObserver {
             ...(engine?.findings() ?? []),
             ...slots.findings(),
             ...links.findings().map((one) => `${subject}: ${one}`),
+            ...(archive?.problem ? [`${subject}: ${archive.problem}`] : []),
           ],
       groups: this.#replicaReports(),
       shards: engine?.valueReports ?? [],
@@ -155,7 +158,14 @@ export class NodeObserver {
       fragments: engine?.largeValues.fragments.count ?? 0,
       split: slots.report(),
       hasVersionFloors: true,
+      ...(archive && { archive }),
     };
+  }
+
+  /** Call it when the node serves. It writes the archive while it leads the metadata shard. */
+  startArchive(store: () => NodeData): void {
+    const { archiver, events } = this.#deps.environment;
+    archiver?.start({ events, store, term: () => this.#state.engine?.metadataBallot ?? null });
   }
 
   directoryChanged(): void {
@@ -183,6 +193,7 @@ export class NodeObserver {
   /** `why`: null when the node was asked to stop. */
   close(why: NodeFailure | null): void {
     this.#watch.close();
+    void this.#deps.environment.archiver?.abort();
     if (why === null) return;
     const { code, message } = why;
     this.#deps.environment.events.record('error', 'node failed', `The node stops: ${message}`, {

@@ -81,6 +81,9 @@ const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'ringBytes',
   'snapshotLogBytes',
   'snapshotSecondsMax',
+  'archive',
+  'archiveKeyFile',
+  'archiveRetentionSeconds',
 ];
 
 /** Checks the types at runtime, for JavaScript callers. */

@@ -206,6 +206,7 @@ export class NodeProcess implements RunningNode {
   async drain(): Promise<void> {
     if (this.#phase !== 'ready') return;
     this.#setPhase('draining');
+    await this.#deps.environment.archiver?.flush();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
     await this.#calls.answered();
   }
@@ -425,6 +426,7 @@ export class NodeProcess implements RunningNode {
     if (groups.some(({ leader }) => leader === null)) return;
     this.#setPhase('ready');
     this.#engine.keepFragments((values) => this.#routed().unnamed(values));
+    this.observer.startArchive(() => this.#routed());
     this.#ready.resolve();
   }
 

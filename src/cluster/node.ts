@@ -19,6 +19,9 @@ export type NodeStoreOptions = Pick<
   | 'ringBytes'
   | 'snapshotLogBytes'
   | 'snapshotSecondsMax'
+  | 'archive'
+  | 'archiveKeyFile'
+  | 'archiveRetentionSeconds'
 >;
 
 export interface NodeOptions extends FailoverOptions {

@@ -3,6 +3,13 @@
  * May import: base.
  */
 
+export {
+  type ArchivePlace,
+  archiveOptionNames,
+  archivePlaceOf,
+  type BucketPlace,
+  isUrl,
+} from './archive-place.js';
 export { type BalancerName, balancerNames } from './balancer-names.js';
 export { environment, searchPath } from './environment.js';
 export * as limits from './limits.js';

@@ -208,6 +208,21 @@ const rows = {
     default: threadsFor(6),
     help: 'most threads that write to devices; they start when drives are slow or busy',
   },
+  archive: {
+    range: { kind: 'text' },
+    default: null,
+    help: 'folder or s3://bucket/prefix that gets all writes, for a restore to any second',
+  },
+  archiveKeyFile: {
+    range: { kind: 'text' },
+    default: null,
+    help: 'file with the key that encrypts the archive, 32 bytes or more',
+  },
+  archiveRetentionSeconds: {
+    range: { kind: 'integer', min: 10, max: 3_660 * 24 * 3_600 },
+    default: null,
+    help: `how far back the archive restores (${limits.archiveRetentionSeconds}, a week, when absent)`,
+  },
   metricsPort: {
     range: { kind: 'integer', min: 0, max: 65_535 },
     default: null,

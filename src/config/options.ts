@@ -104,6 +104,12 @@ export interface ThemisOptions {
   readonly scrubBytesPerSecond?: number | undefined;
   /** Threads that write to devices. Default 2. */
   readonly deviceThreads?: number | undefined;
+  /** A folder or `s3://bucket/prefix` that all writes are shipped to. Default: none. */
+  readonly archive?: string | undefined;
+  /** A file with 32 bytes or more, which encrypts the archive. Default: no encryption. */
+  readonly archiveKeyFile?: string | undefined;
+  /** How far back the archive can restore, in seconds. Default: a week. */
+  readonly archiveRetentionSeconds?: number | undefined;
   /** Port that serves metrics; 0 takes a free one. Default: none is served. */
   readonly metricsPort?: number | undefined;
   /** Address that the metrics are served on. Default 127.0.0.1. */
@@ -121,6 +127,9 @@ type Optional =
   | 'segmentBytes'
   | 'devices'
   | 'spares'
+  | 'archive'
+  | 'archiveKeyFile'
+  | 'archiveRetentionSeconds'
   | 'metricsPort';
 
 /** Options whose values are normalized. */

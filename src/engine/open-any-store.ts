@@ -11,10 +11,18 @@ import {
   readCluster,
 } from '../cluster/index.js';
 import type { ValidatedOptions } from '../config/index.js';
-import { answerCalls, nodeFileSystem, socketFramePort } from '../io/index.js';
+import {
+  answerCalls,
+  nodeClock,
+  nodeFileSystem,
+  nodeTimers,
+  socketFramePort,
+  systemRandom,
+} from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
+import { Archiver } from '../recovery/index.js';
 import { serveStore } from '../session/index.js';
-import type { OpenStore, PublicStore, StoreUse } from '../shard/index.js';
+import type { ArchiveSlot, OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
   type ClusterBackends,
   createClusterBackends,
@@ -29,6 +37,33 @@ import {
 const cacheBytesMin = 1 * MiB;
 
 export const openAnyStore: OpenStore = async (options, use = {}) => {
+  const { location, readOnly, archive } = options;
+  if (readOnly && archive !== undefined) {
+    const message = 'archive is given with readOnly; only a store that is written has an archive.';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  }
+  const deps = { clock: nodeClock(), timers: nodeTimers(), random: systemRandom() };
+  const archiver = await Archiver.of(location, options, deps);
+  let store: EmbeddedStore | null = null;
+  try {
+    const opened = await openEmbedded(options, use);
+    store = opened;
+    if (archiver === null || opened.archive === undefined) return opened;
+    opened.archive.running = archiver;
+    archiver.start({ events: opened.archive.events, store: () => opened, term: () => 0 });
+    await archiver.whenBegun();
+    return opened;
+  } catch (error) {
+    await archiver?.abort();
+    await store?.close();
+    throw error;
+  }
+};
+
+/** A store that is only read has no archive. */
+type EmbeddedStore = PublicStore & { readonly archive?: ArchiveSlot };
+
+async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   refuseNode(options.location);
   if (options.replicas === undefined && !isCluster(options.location)) {
     refuseClusterOptions(options);
@@ -42,10 +77,10 @@ export const openAnyStore: OpenStore = async (options, use = {}) => {
     requireWritable(nodeFileSystem(), options.location, clusterName);
   }
   return shared(options, await openClusterOn(createBackends(), options));
-};
+}
 
 /** Lets other processes use the store through this one, until it is closed. */
-function shared({ location }: ValidatedOptions, store: PublicStore): PublicStore {
+function shared({ location }: ValidatedOptions, store: EmbeddedStore): EmbeddedStore {
   const answer = (connection: Socket): void => {
     serveStore(store, socketFramePort(connection));
   };

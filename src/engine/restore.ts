@@ -1,7 +1,7 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 import { ThemisError } from '../base/index.js';
 import { needsMigration } from '../cluster/index.js';
-import { type ThemisOptions, validateOptions } from '../config/index.js';
+import { archiveOptionNames, type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
 import {
   type BackupOptions,
@@ -93,6 +93,9 @@ function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): v
   const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
   if (typeof target === 'string') {
     validateOptions(wholePath(target), store ?? {});
+    if (archiveOptionNames.some((name) => store?.[name] !== undefined)) {
+      throw invalid('store names an archive; give that when the restored store is opened.');
+    }
     if (range !== undefined) throw invalid('A range is restored into a database, not a folder.');
   } else if (!(target instanceof Themis)) {
     throw invalid('The target of a restore is a folder, or a database of connect.');

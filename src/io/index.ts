@@ -43,6 +43,8 @@ export { makeFolder, makeWithParents, parentOf } from './make-folder.js';
 export { claimFolder } from './name-lock.js';
 export { type NameLookup, systemNames } from './name-lookup.js';
 export { isNullDevice } from './null-device.js';
+export { objectFolder, partialFolder } from './object-folder.js';
+export type { ObjectStore } from './object-store.js';
 export { packageFolder, packageVersion } from './package-folder.js';
 export type { Random, RandomStream } from './random.js';
 export { systemRandom } from './random-node.js';

@@ -305,6 +305,11 @@ export class NodeEngine {
     return this.#directory.records;
   }
 
+  /** The ballot under which this node serves the metadata shard; null while it does not. */
+  get metadataBallot(): number | null {
+    return (this.#isServing(0) && this.node.hosts[0]?.replica?.store.ballot) || null;
+  }
+
   /** Groups that have a journal here, the metadata shard included. */
   get groupCount(): number {
     return this.node.hosts.length;

@@ -3,6 +3,12 @@
  * Invariants: a backup is of one moment; a copy in a folder gets its name only when it is complete,
  * and a cluster has a restore record until then; a copy's versions are above those of its source.
  */
+
+export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
+export { openArchive, restorePointAt } from './archive/archive-reader.js';
+export { Archiver } from './archive/archiver.js';
+export { rehearse } from './archive/rehearsal.js';
+export { type ArchiveSpan, parseTime, readContents, timeText } from './archive/spans.js';
 export { type BackupReport, backUp, restoreToFolder } from './back-up.js';
 export { fillStore } from './fill-store.js';
 export { type BackupOptions, type BackupProgress, Pace } from './pace.js';

@@ -14,6 +14,7 @@
  *
  * May import: base, config, io, telemetry.
  */
+export { retryDelayMs } from './backoff.js';
 export type { CallOutcome } from './breaker.js';
 export { CallPolicy } from './call-policy.js';
 export { Deadline } from './deadline.js';

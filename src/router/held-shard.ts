@@ -1,13 +1,14 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
 import { type ReadPoint, type ShardService, WaitingCursor } from '../shard/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
+import type { LaterWrites } from './later-writes.js';
 
 export interface HeldShard {
   readonly group: number;
   /** The version, or when it is known. */
   readonly held: number | Promise<number>;
-  /** See CutPlace; known when the cut is taken. */
-  readonly laterKeys: readonly Uint8Array[];
+  /** Known when the cut is taken. */
+  readonly later: LaterWrites | null;
   getSync(key: Uint8Array): Buffer | undefined;
   getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]>;
   iterate(range: KeyRange): StoreCursor;
@@ -15,7 +16,7 @@ export interface HeldShard {
 }
 
 export class HeldVersion implements HeldShard {
-  readonly laterKeys = [];
+  readonly later = null;
   readonly #service: ShardService;
   #held: number | Promise<number>;
 

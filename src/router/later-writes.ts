@@ -37,6 +37,11 @@ export class LaterWrites {
     return Array.from(this.#entries.keys(), keyOf);
   }
 
+  /** In the order of `keys`; null for a deletion. */
+  get entries(): (StoreEntry | null)[] {
+    return [...this.#entries.values()];
+  }
+
   /** Overlays these writes on the version's `values`. Throws THEMIS_VALUE_TOO_LARGE. */
   over(
     keys: readonly Uint8Array[],

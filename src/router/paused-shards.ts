@@ -86,10 +86,6 @@ class PausedVersion implements HeldShard {
     return this.#paused.then(({ version }) => version);
   }
 
-  get laterKeys(): readonly Uint8Array[] {
-    return this.later?.keys ?? [];
-  }
-
   getSync(key: Uint8Array): Buffer | undefined {
     return this.#service.getSync(key, null);
   }

@@ -149,7 +149,9 @@ export class RoutedChanges implements WatchedLogs {
   #startAt(snapshot: number, shown: WatchStart['shown']): StartVersions {
     const { cuts, followed } = this.#deps;
     const versionsOf = (places: readonly CutPlace[]): Versions => {
-      for (const { laterKeys } of places) for (const key of laterKeys) shown(key);
+      for (const { laterKeys, laterEntries } of places) {
+        for (const [at, key] of laterKeys.entries()) shown(key, laterEntries?.[at] ?? undefined);
+      }
       return new Map(places.map(({ shard, version }) => [shard, version]));
     };
     const places = cuts.of(snapshot).places();

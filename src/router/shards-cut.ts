@@ -37,8 +37,9 @@ export class ShardsCut implements Cut {
   places(): readonly CutPlace[] | Promise<readonly CutPlace[]> {
     const shards = [...this.#shards.values()];
     const placesAt = (versions: readonly number[]): CutPlace[] => {
-      return shards.map(({ group: shard, laterKeys }, at) => {
-        return { shard, version: versions[at] as number, laterKeys };
+      return shards.map(({ group: shard, later }, at) => {
+        const version = versions[at] as number;
+        return { shard, version, laterKeys: later?.keys ?? [], laterEntries: later?.entries ?? [] };
       });
     };
     const held = shards.map((shard) => shard.held);

@@ -20,6 +20,7 @@ import {
   systemRandom,
 } from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
+import { Archiver } from '../recovery/index.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
 import { powerPolicyOf } from './power-policy.js';
@@ -40,6 +41,11 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   if (host !== undefined) {
     await waitForHost(host, { names: systemNames(), clock, timers }).finally(holdProcess());
   }
+  const archiver = await Archiver.of(directory, engine ?? {}, {
+    clock,
+    timers,
+    random: systemRandom(),
+  });
   const events = new EventLog(clock);
   if (options.onEvent !== undefined) events.subscribe(options.onEvent);
   const links = await GrpcLinks.open({
@@ -54,11 +60,18 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   const nodeLostMs = (options.lostAfterSeconds ?? limits.nodeLostMs / 1000) * 1000;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const node = await startNodeOn(options, { ...environment, events, power, isObserved: true });
+    const node = await startNodeOn(options, {
+      ...environment,
+      archiver,
+      events,
+      power,
+      isObserved: true,
+    });
     if (etcd === null) return node;
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     return new AnnouncedNode(node, options.zone, etcd, deps);
   } catch (error) {
+    await archiver?.abort();
     await links.close();
     throw error;
   }

@@ -45,7 +45,11 @@ import { noSyncReads } from './sync-reads.js';
 
 const part = fields(partFields);
 const places = listOf(
-  fields<CutPlace>({ shard: varint, version: varint, laterKeys: listOf(bytes) }),
+  fields<Omit<CutPlace, 'laterEntries'>>({
+    shard: varint,
+    version: varint,
+    laterKeys: listOf(bytes),
+  }),
 );
 
 export function remoteCoordinator(caller: () => Caller, answered: Answered): NodeCoordinator {

@@ -4,7 +4,7 @@
  */
 import type { ThemisError } from '../base/index.js';
 import type { LeaseArbitration } from '../fencing/index.js';
-import type { KeyRange, StoreCursor } from '../state/index.js';
+import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
 import type { ProtocolName, ShardPart } from '../transaction/index.js';
 
 /** The moment of one shard in a cut. */
@@ -13,6 +13,8 @@ export interface CutPlace {
   readonly version: number;
   /** Keys that the cut shows as written, although the shard logs that write after the version. */
   readonly laterKeys: readonly Uint8Array[];
+  /** The entry for each of them, null for a deletion. Only the node that took the cut has them. */
+  readonly laterEntries?: readonly (StoreEntry | null)[];
 }
 
 /** One version of each shard, all of one moment. Reads may be called at once. */

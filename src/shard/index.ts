@@ -3,6 +3,7 @@
  * Invariants: no file here opens a folder, a thread or a connection.
  */
 
+export { ArchiveSlot, type ArchiveStatus, type RunningArchive } from './archive-status.js';
 export type { BlobSource } from './blob-source.js';
 export { caveatsOf } from './caveats.js';
 export type {

@@ -1,5 +1,6 @@
 /** A node's status report for clients. Version 0.1 leaves out the optional fields. */
 import type { ShardHealthReport } from '../blob/index.js';
+import type { ArchiveStatus } from './archive-status.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
 import type { ReplicaStatus } from './status.js';
 
@@ -28,6 +29,8 @@ export interface NodeReport {
   readonly fragments?: number;
   /** Present while a shard is split. `keys`: those that this node has copied. */
   readonly split?: SplitReport | undefined;
+  /** Absent at a node without an archive. */
+  readonly archive?: ArchiveStatus;
 }
 
 export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {

@@ -1,5 +1,6 @@
 /** A store's status, for operators, the command line and tests. */
 
+import type { ArchiveStatus } from './archive-status.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
 
 /** The reason and the source of a rebuild of the state. */
@@ -58,6 +59,8 @@ export interface StoreStatus {
   readonly recovery: RecoveryReport;
   /** The groups of a cluster; absent in a store without replicas. */
   readonly groups?: readonly GroupStatus[];
+  /** Absent without an archive. */
+  readonly archive?: ArchiveStatus;
 }
 
 /** A group of replicas: 0 is the metadata shard, the others are shards of keys. */

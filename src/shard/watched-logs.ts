@@ -1,7 +1,7 @@
 /** The logs of a store as its watches see them, and the retries of calls to them. */
 import { type ErrorCode, isThemisError } from '../base/index.js';
 import { pause, type Timers } from '../io/index.js';
-import type { KeyRange } from '../state/index.js';
+import type { KeyRange, StoreEntry } from '../state/index.js';
 import type { ChangeFeed } from './change-feed.js';
 import { soleShard, type Versions } from './watch-position.js';
 
@@ -35,7 +35,7 @@ export interface WatchStart {
   /** It retries while this holds. */
   readonly isWanted: () => boolean;
   /** Called first for each key whose next change the snapshot shows already: see CutPlace. */
-  readonly shown: (key: Uint8Array) => void;
+  readonly shown: (key: Uint8Array, entry?: StoreEntry) => void;
 }
 
 export type StartVersions = Versions | Promise<Versions>;

@@ -23,12 +23,14 @@ export interface WatchSince {
 export interface StoreWatches {
   /** Of the store or cluster that positions belong to; null where it is unknown. */
   readonly storeId: string | null;
+  /** For the archive, which reads whole commands; absent in another process than the store's. */
+  readonly logs?: WatchedLogs;
   /** Throws THEMIS_CONFIG_INVALID and THEMIS_REVISION_COMPACTED. */
   open(range: KeyRange, since?: WatchSince): ChangeStream;
 }
 
 export class Watches implements StoreWatches {
-  readonly #logs: WatchedLogs;
+  readonly logs: WatchedLogs;
   /** By group, while it has subscriptions. */
   readonly #hubs = new Map<number, ChangeHub>();
   readonly #floors = new Map<number, Promise<number>>();
@@ -38,11 +40,11 @@ export class Watches implements StoreWatches {
   /** `isStoreOpen` is for an owner that cannot call `close`. */
   constructor(logs: WatchedLogs, isStoreOpen = (): boolean => true) {
     this.#isOpen = () => !this.#isClosed && isStoreOpen();
-    this.#logs = logs;
+    this.logs = logs;
   }
 
   get storeId(): string | null {
-    return this.#logs.storeId;
+    return this.logs.storeId;
   }
 
   open(range: KeyRange, { position, snapshot }: WatchSince = {}): ChangeStream {
@@ -51,7 +53,7 @@ export class Watches implements StoreWatches {
         ? { kind: 'store', snapshot }
         : { kind: 'position', given: this.#given(position, range) };
     const hubOf = (shard: number) => this.#hubOf(shard);
-    const deps = { logs: this.#logs, range, hubOf, isOpen: this.#isOpen };
+    const deps = { logs: this.logs, range, hubOf, isOpen: this.#isOpen };
     return new ChangeStream({ ...deps, floorOf: (shard) => this.#floorOf(shard) }, start);
   }
 
@@ -65,7 +67,7 @@ export class Watches implements StoreWatches {
     const group = groupOf(shard);
     let hub = this.#hubs.get(group);
     if (hub === undefined) {
-      hub = new ChangeHub(this.#logs, shard, () => this.#hubs.delete(group));
+      hub = new ChangeHub(this.logs, shard, () => this.#hubs.delete(group));
       this.#hubs.set(group, hub);
     }
     return hub;
@@ -75,7 +77,7 @@ export class Watches implements StoreWatches {
   #floorOf(shard: number): Promise<number> {
     let floor = this.#floors.get(shard);
     if (floor === undefined) {
-      floor = this.#logs
+      floor = this.logs
         .floorRecord(shard)
         .then(floorOf)
         .finally(() => this.#floors.delete(shard));
@@ -93,7 +95,7 @@ export class Watches implements StoreWatches {
   }
 
   #versionsOf({ text: position, versions }: GivenPosition, range: KeyRange): Versions {
-    const shards = this.#logs.shardsOf(range);
+    const shards = this.logs.shardsOf(range);
     const named = [...versions.keys()];
     const isSplit = (shard: number) => generationOf(shard) > 0;
     const [[given = 0, version = 0] = []] = versions;

@@ -2,7 +2,13 @@
 import type { ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
-import type { Health, RecoveryReport, SnapshotLeases, StoreStatus } from '../shard/index.js';
+import {
+  ArchiveSlot,
+  type Health,
+  type RecoveryReport,
+  type SnapshotLeases,
+  type StoreStatus,
+} from '../shard/index.js';
 import type { PendingIndex } from '../state/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { Log } from '../wal/index.js';
@@ -39,6 +45,7 @@ export interface ObservedDeps {
 }
 
 export class Observation {
+  readonly archive: ArchiveSlot;
   /** Set once the store exists. */
   health: (() => Health) | null = null;
   readonly #deps: ObservedDeps;
@@ -49,7 +56,13 @@ export class Observation {
     this.#deps = deps;
     this.#redundancy = storeRedundancy(deps.backend, deps.options);
     const { arena, backend, metrics, recovery } = deps;
-    this.#metrics = new Metrics({ arena, backend, sample: () => this.#sample() });
+    this.archive = new ArchiveSlot(backend.events);
+    this.#metrics = new Metrics({
+      arena,
+      backend,
+      archive: this.archive,
+      sample: () => this.#sample(),
+    });
     metrics.recoverySeconds.set(recovery.durationMs / 1000);
     metrics.recoveryRecords.set(recovery.logRecords);
     metrics.recoveryCutBytes.set(recovery.tornTail?.bytes ?? 0);
@@ -92,6 +105,7 @@ export class Observation {
       stateRebuilds: rebuilds + (recovery.rebuilt === null ? 0 : 1),
       lastRebuild: lastRebuild ?? recovery.rebuilt,
       recovery,
+      ...this.archive.fields,
     };
   }
 

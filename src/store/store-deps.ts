@@ -27,7 +27,9 @@ export interface StoreDeps {
   readonly checkpoint: Checkpoint;
   readonly expiries: ExpirySweeper;
   readonly space: StoreSpace;
-  readonly observation: Pick<Observation, 'status' | 'metricsText'> & { readonly isFull?: boolean };
+  readonly observation: Pick<Observation, 'archive' | 'status' | 'metricsText'> & {
+    readonly isFull?: boolean;
+  };
   readonly metrics: EngineMetrics;
   readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock' | 'events'>;
   /** Resolves when this replica has confirmed its leadership. */

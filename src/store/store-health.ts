@@ -15,7 +15,7 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (deps.observation.isFull) findings.push('The drive has no space for the log. Free some.');
   const { lastRebuild, recovery, kernel } = deps.observation.status();
   if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why}`);
-  findings.push(...recovery.damages);
+  findings.push(...recovery.damages, ...deps.observation.archive.findings);
   const { devices, reports: values, garbageFailure } = deps.blobs;
   if (garbageFailure !== null) {
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);

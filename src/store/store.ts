@@ -12,6 +12,7 @@ import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
 import { LeaseArbiter } from '../fencing/index.js';
 import {
+  type ArchiveSlot,
   type BlobSource,
   type ChangeFeed,
   type Health,
@@ -340,6 +341,10 @@ export class Store {
     });
   }
 
+  get archive(): ArchiveSlot {
+    return this.#deps.observation.archive;
+  }
+
   status(): StoreStatus {
     return this.#deps.observation.status();
   }
@@ -359,6 +364,7 @@ export class Store {
   /** Settles proposed writes and releases the folder. Unapplied records stay in the log. */
   async close(): Promise<void> {
     const { writer, blobs, checkpoint, expiries, state, endLog, shutDown } = this.#deps;
+    if (this.archive.running !== null) await this.archive.running.close();
     expiries.stop();
     this.watches.close();
     this.feed.close();

@@ -10,6 +10,7 @@ import { EventLog } from '../../src/events/index.js';
 import { type Clock, nodeClock, nodeTimers, systemRandom } from '../../src/io/index.js';
 import type { ClusterChange } from '../../src/metadata/index.js';
 import { nodeMachine } from '../../src/node/index.js';
+import type { Archiver } from '../../src/recovery/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { MemoryLand } from './memory-links.js';
 
@@ -29,6 +30,7 @@ export class NodeWorld {
   /** Of the nodes that are started next. */
   owner: NodeOwner | null = null;
   isObserved = false;
+  archiver: Archiver | null = null;
   machine = nodeMachine(undefined);
 
   constructor(nodes: number) {
@@ -61,6 +63,7 @@ export class NodeWorld {
         timers: nodeTimers(),
         random: systemRandom(),
         nodeLostMs: this.nodeLostMs,
+        archiver: this.archiver,
         events: new EventLog(clock),
         isObserved: this.isObserved,
         ...(this.owner && { owner: this.owner }),

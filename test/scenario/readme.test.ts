@@ -18,6 +18,7 @@ test('the first screen says how to run the demo and the tests', () => {
 
 const pages = {
   'README.md': 1,
+  'docs/ARCHIVE.md': 1,
   'docs/BACKUP.md': 1,
   'docs/CLUSTERS.md': 1,
   'docs/EXPIRY.md': 2,

@@ -1,5 +1,6 @@
 /** Every command of `themis`, as data; implementations are loaded when they run. */
 import { limits } from '../../config/index.js';
+import { archiveCommands } from './archive/commands.js';
 import { backupCommands } from './backup/commands.js';
 import { benchCommand } from './bench/commands.js';
 import { certCommands } from './cert/commands.js';
@@ -243,6 +244,7 @@ export const commands: readonly Command[] = [
   ...objectCommands,
   ...deviceCommands,
   ...backupCommands,
+  ...archiveCommands,
   ...sagaCommands,
   ...leaseCommands,
   ...transactionCommands,

@@ -7,6 +7,7 @@ import type { ShardReplica } from '../../node/index.js';
 import { RoutedStore } from '../../router/index.js';
 import type { SagaMeter } from '../../saga/index.js';
 import {
+  type ArchiveSlot,
   caveatsOf,
   type Health,
   judge,
@@ -30,6 +31,7 @@ export interface ClusterStoreDeps {
   readonly sagaMeter: SagaMeter;
   readonly conflicted: () => void;
   readonly metrics: Metrics;
+  readonly archive: ArchiveSlot;
   readonly recovery: RecoveryReport;
   /** Problems that the open found at the nodes, as sentences. */
   readonly notes: readonly string[];
@@ -39,6 +41,7 @@ export interface ClusterStoreDeps {
 
 export class ClusterStore extends RoutedStore {
   readonly cluster: Cluster;
+  readonly archive: ArchiveSlot;
   readonly #deps: ClusterStoreDeps;
 
   constructor(deps: ClusterStoreDeps) {
@@ -57,6 +60,7 @@ export class ClusterStore extends RoutedStore {
       conflicted,
     });
     this.cluster = cluster;
+    this.archive = deps.archive;
     this.#deps = deps;
   }
 
@@ -90,6 +94,7 @@ export class ClusterStore extends RoutedStore {
       stateRebuilds: 0,
       recovery,
       groups: cluster.groups(),
+      ...this.archive.fields,
     };
   }
 
@@ -103,7 +108,8 @@ export class ClusterStore extends RoutedStore {
 
   health(): Health {
     const { cluster } = this;
-    const { notes, backend, slots } = this.#deps;
+    const { backend, slots } = this.#deps;
+    const notes = [...this.#deps.notes, ...this.archive.findings];
     const caveats = caveatsOf(backend.kernel.kernel.name, 'This store');
     const nodes = cluster.reports();
     const members = nodes.map(({ node }) => node);
@@ -116,6 +122,7 @@ export class ClusterStore extends RoutedStore {
 
   override async close(): Promise<void> {
     try {
+      if (this.archive.running !== null) await this.archive.running.close();
       await super.close();
     } finally {
       await this.#deps.shutDown();

@@ -4,7 +4,7 @@ import type { ValidatedOptions } from '../../config/index.js';
 import { backgroundFilesOver, systemFailure } from '../../io/index.js';
 import { SlotMap } from '../../metadata/index.js';
 import { type NodeMachine, nodeTelemetry, sampleNodes } from '../../node/index.js';
-import { createLeases, type RecoveryReport } from '../../shard/index.js';
+import { ArchiveSlot, createLeases, type RecoveryReport } from '../../shard/index.js';
 import { type ClusterBackends, damageText, Metrics } from '../../store/index.js';
 import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
@@ -63,7 +63,8 @@ async function openAll(
     const nodes = cluster.nodes.filter((node) => node !== null);
     sampleNodes(telemetry.metrics, nodes, leases);
   };
-  const metrics = new Metrics({ arena: telemetry.arena, backend, sample });
+  const archive = new ArchiveSlot(backend.events);
+  const metrics = new Metrics({ arena: telemetry.arena, backend, archive, sample });
   undo.add(() => metrics.close());
   await metrics.listen(options, () => {
     const group = store?.health().groups.find(({ isReadable }) => !isReadable);
@@ -80,6 +81,7 @@ async function openAll(
     sagaMeter,
     conflicted: transactions.percolator.conflicted,
     metrics,
+    archive,
     recovery: recoveryReport(cluster, backend.clock.monotonicMs() - beganMs),
     notes,
     shutDown: () => undo.run(),

@@ -1,7 +1,7 @@
 /** Builds the store of a replica: the same `Store` as a plain one, over the log of a group. */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { SnapshotLeases, ValueWriter } from '../../shard/index.js';
+import { ArchiveSlot, SnapshotLeases, ValueWriter } from '../../shard/index.js';
 import type { PendingIndex, VersionedReader } from '../../state/index.js';
 import {
   type Backend,
@@ -89,7 +89,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
       kernel: backend.kernel.kernel,
       applied: () => client.whenApplied(log.committedIndex),
     }),
-    observation: unobserved,
+    observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
     metrics,
     blobs: values,
     endLog: async () => undefined,

@@ -8,6 +8,7 @@
 import type { Metric, Registry } from 'prom-client';
 import type { ValidatedOptions } from '../../config/index.js';
 import { packageVersion } from '../../io/index.js';
+import type { ArchiveSlot } from '../../shard/index.js';
 import type { MetricFamily, MetricSeries, MetricsArena } from '../../telemetry/index.js';
 import type { Backend } from './backend.js';
 import type { DelaySample, EventLoopDelay } from './event-loop-delay.js';
@@ -18,6 +19,8 @@ export interface MetricsOptions {
   readonly backend: Pick<Backend, 'kernel' | 'eventLoopDelay'>;
   /** Called before each scrape: sets the gauges of numbers that are kept elsewhere. */
   readonly sample: () => void;
+  /** Its metrics follow those of the arena. */
+  readonly archive?: ArchiveSlot;
 }
 
 interface SampleValue {
@@ -57,7 +60,8 @@ export class Metrics {
     const registry = await this.#registry;
     this.#options.sample();
     this.#delay = this.#eventLoop.sample();
-    return registry.metrics();
+    const text = await registry.metrics();
+    return text + ((await this.#options.archive?.running?.metricsText()) ?? '');
   }
 
   /**

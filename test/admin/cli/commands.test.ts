@@ -14,7 +14,7 @@ const shown = commands.filter((command) => command.isHidden !== true);
 test('the commands of the manual are there', () => {
   const names = shown.map(({ path }) => path.join(' ')).sort();
   const plain = ['bench', 'delete', 'demo', 'doctor', 'get', 'put', 'repair', 'scan', 'scrub'];
-  const copies = ['backup', 'export', 'import', 'restore'];
+  const copies = ['archive status', 'archive verify', 'backup', 'export', 'import', 'restore'];
   const objects = ['get', 'list', 'put', 'stat'].map((verb) => `object ${verb}`);
   const devices = ['add', 'list', 'remove', 'replace'].map((verb) => `device ${verb}`);
   const certs = ['init', 'issue', 'revoke', 'show'].map((verb) => `cert ${verb}`);

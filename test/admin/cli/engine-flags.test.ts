@@ -46,7 +46,14 @@ test('defaults are shown in the unit in which they are given', () => {
 test('the demo takes no device, no node and no redundancy of anybody', () => {
   const keys = demoEngineFlags.map(({ key }) => key);
   const own = ['devices', 'spares', 'redundancy', 'redundancyByPrefix', 'inlineBytesMax'];
-  const left = [...own, 'replicas', 'shards'];
+  const left = [
+    ...own,
+    'replicas',
+    'shards',
+    'archive',
+    'archiveKeyFile',
+    'archiveRetentionSeconds',
+  ];
   for (const name of left) assert.not.ok(keys.includes(name), name);
   assert.is(keys.length, engineFlags.length - left.length);
 });

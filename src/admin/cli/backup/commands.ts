@@ -1,4 +1,5 @@
 /** `themis backup`, `restore`, `export` and `import` as data. */
+import { archiveRestoreFlags } from '../archive/commands.js';
 import type { Command, CommandArgument } from '../common/command.js';
 import type { Flag } from '../common/flag.js';
 import { keyEncodingFlag, rangeFlags } from '../common/shared-flags.js';
@@ -35,18 +36,20 @@ const backup = storeCommand('backup', async () => (await import('./run.js')).bac
 });
 
 const restore = storeCommand('restore', async () => (await import('./restore.js')).run, {
-  summary: 'make a store from a backup, or fill a cluster',
+  summary: 'make a store from a backup or an archive, or fill a cluster',
   about:
     'Reads the whole backup and checks it, then makes a store from it in a new or empty folder. ' +
     'The new store may have another layout: replicas, or devices on other drives. With ' +
     '--endpoints it fills an empty cluster, which refuses new clients until the end. After an ' +
-    'interruption the same command goes on where it ended.',
-  arguments: [backupArgument],
-  flags: [rate],
+    'interruption the same command goes on where it ended. From an archive it restores the last ' +
+    'moment at or before --at, and gives the archive to the restored store unless --copy is set.',
+  arguments: [{ ...backupArgument, description: 'the folder of a backup or archive, or s3://...' }],
+  flags: [rate, ...archiveRestoreFlags],
   examples: [
     { line: 'themis restore /mnt/nas/data --dir ./data', what: 'after a loss' },
     { line: 'themis restore ./copy --dir ./data --replicas 3', what: 'with replicas' },
     { line: 'themis restore ./copy --endpoints a:7101 --certs ./certs', what: 'into new nodes' },
+    { line: 'themis restore s3://b/shop --at 2031-05-04T12:30Z --dir ./data', what: 'a moment' },
   ],
 });
 

@@ -1,7 +1,9 @@
 /** themis restore <backup>, into a new folder or into a cluster. */
 import { ThemisError } from '../../../base/index.js';
+import { archiveOptionNames } from '../../../config/index.js';
 import { type RestoreOptions, restore, type Themis } from '../../../engine/index.js';
 import type { BackupReport } from '../../../recovery/index.js';
+import { isArchiveRestore, restoreArchive } from '../archive/restore.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
@@ -9,6 +11,9 @@ import { endpointsOf, storeFolder, withStore } from '../common/with-store.js';
 import { copied } from './run.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
+  if (isArchiveRestore(context)) {
+    return restoreArchive(context, (work, isLive) => restoreInto(context, work, { isLive }));
+  }
   const [word = ''] = context.words;
   const backup = absolute(context, word);
   if (context.environment.fileSystem.stat(backup)?.kind !== 'directory') {
@@ -18,11 +23,12 @@ export async function run(context: CommandContext): Promise<Answer> {
 }
 
 /** `isLive`: the folder of `--dir` has a store, which is opened; otherwise it is created. */
-export function restoreInto(
-  context: CommandContext,
+function restoreInto(
+  given: CommandContext,
   work: (target: string | Themis, options: RestoreOptions) => Promise<BackupReport>,
   { isLive = false } = {},
 ): Promise<Answer> {
+  const context = withoutOwnArchive(given, isLive);
   if (isLive || endpointsOf(context) !== null) {
     const fill = (db: Themis) => copied(context, 'Restore', (options) => work(db, options));
     return withStore(context, fill, { restoring: true });
@@ -30,4 +36,18 @@ export function restoreInto(
   const folder = storeFolder(context);
   const store = engineOptions(context.settings);
   return copied(context, 'Restore', (options) => work(folder, { ...options, store }));
+}
+
+/** A new store gets its archive when it is opened; here the key file is that of the source. */
+function withoutOwnArchive(context: CommandContext, isLive: boolean): CommandContext {
+  const { settings } = context;
+  if (isLive && settings.source('archive') !== null) return context;
+  if (
+    settings.source('archive') === 'flag' ||
+    settings.source('archiveRetentionSeconds') === 'flag'
+  ) {
+    const message = 'give the settings of an archive when the restored store is opened or started';
+    throw new ThemisError('THEMIS_USAGE', message);
+  }
+  return { ...context, settings: settings.without(archiveOptionNames) };
 }

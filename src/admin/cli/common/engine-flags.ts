@@ -3,6 +3,7 @@
  * a new option becomes a flag automatically.
  */
 import {
+  archiveOptionNames,
   type Option,
   optionTable,
   rangeText,
@@ -28,6 +29,7 @@ const options = optionTable.filter(({ name }) => !left.has(name));
 export const engineFlags: readonly Flag[] = options.map(flagOf);
 
 const decidedByDemo: ReadonlySet<string> = new Set([
+  ...archiveOptionNames,
   'replicas',
   'shards',
   'devices',

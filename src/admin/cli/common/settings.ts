@@ -40,6 +40,10 @@ export class Settings {
     this.#values = values;
   }
 
+  without(keys: readonly string[]): Settings {
+    return new Settings(new Map([...this.#values].filter(([key]) => !keys.includes(key))));
+  }
+
   /** `--dir`, `THEMIS_DIR` or the path of a file; null for a default. */
   place(key: string): string | null {
     const setting = this.#values.get(key);

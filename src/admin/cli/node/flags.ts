@@ -16,6 +16,9 @@ const decidedByNode: ReadonlySet<string> = new Set([
   'ringBytes',
   'snapshotLogBytes',
   'snapshotSecondsMax',
+  'archive',
+  'archiveKeyFile',
+  'archiveRetentionSeconds',
 ]);
 
 export const nodeEngineFlags: readonly Flag[] = engineFlags

@@ -1,6 +1,8 @@
 /** From the settings of `themis node` to the options of a node. */
 import { hostPortOf, ThemisError } from '../../../base/index.js';
 import type { NodeOptions, NodeStoreOptions } from '../../../cluster/index.js';
+import { archiveOptionNames, isUrl } from '../../../config/index.js';
+import { absolute } from '../common/absolute.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { engineOptions } from '../common/engine-flags.js';
@@ -12,7 +14,10 @@ import { nodeEngineFlags } from './flags.js';
 export function nodeOptions(context: CommandContext): NodeOptions {
   const { settings } = context;
   const peers = settings.list('peers');
-  const engine: NodeStoreOptions = engineOptions(settings, nodeEngineFlags);
+  const engine: NodeStoreOptions = {
+    ...engineOptions(settings, nodeEngineFlags),
+    ...archiveOf(context),
+  };
   return {
     directory: storeFolder(context),
     listen: settings.text('listen') ?? undefined,
@@ -25,6 +30,18 @@ export function nodeOptions(context: CommandContext): NodeOptions {
     shards: settings.number('shards') ?? undefined,
     engine,
     ...failoverOptions(settings),
+  };
+}
+
+/** Paths are absolute, since later starts reuse them. An empty value overrides the last start's. */
+function archiveOf(context: CommandContext): NodeStoreOptions {
+  const { settings } = context;
+  const [archive, keyFile] = [settings.text('archive'), settings.text('archiveKeyFile')];
+  if (archive === '')
+    return Object.fromEntries(archiveOptionNames.map((name) => [name, undefined]));
+  return {
+    archive: archive === null ? undefined : isUrl(archive) ? archive : absolute(context, archive),
+    archiveKeyFile: keyFile ? absolute(context, keyFile) : undefined,
   };
 }
 

@@ -9,7 +9,7 @@
 
 import { hostPortOf, must } from '../../../base/index.js';
 import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/index.js';
-import { limits } from '../../../config/index.js';
+import { archiveOptionNames, limits } from '../../../config/index.js';
 import type { ThemisEvent } from '../../../events/index.js';
 import type { CallFailure } from '../../../frames/index.js';
 import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
@@ -77,7 +77,7 @@ export async function run(context: CommandContext): Promise<void> {
 /** Saves the settings of a node that has served, so that later starts need only `--dir`. */
 function remember(
   { environment, settings }: CommandContext,
-  { directory, certificates, zone, listen, advertise, announce }: NodeOptions,
+  { directory, certificates, zone, listen, advertise, announce, engine }: NodeOptions,
   address: string,
 ): void {
   const http = settings.text('http');
@@ -86,6 +86,7 @@ function remember(
     listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
     ...(advertise === undefined ? {} : { advertise }),
     ...(announce === undefined ? {} : { announce }),
+    ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
     endpoints: address,
     ...(certificates === null ? { insecure: true } : { certs: certificates }),
     ...(zone === undefined ? {} : { zone }),

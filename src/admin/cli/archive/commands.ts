@@ -1,0 +1,70 @@
+/** The commands `themis archive ...`, and the flags that `themis restore` has for archives. */
+import type { Command, CommandArgument } from '../common/command.js';
+import { engineFlags } from '../common/engine-flags.js';
+import { exitCodes } from '../common/exit-codes.js';
+import type { Flag } from '../common/flag.js';
+import { keyEncodingFlag } from '../common/shared-flags.js';
+
+export const archiveRestoreFlags: readonly Flag[] = [
+  {
+    key: 'at',
+    kind: 'text',
+    placeholder: 'time',
+    description: 'the moment of an archive, an ISO time with its zone (default: the newest)',
+  },
+  {
+    key: 'prefix',
+    kind: 'text',
+    placeholder: 'text',
+    description: 'put only these keys of an archive back, into a store that may be in use',
+  },
+  keyEncodingFlag,
+  {
+    key: 'copy',
+    kind: 'switch',
+    description: 'leave the archive to its store; otherwise that store is fenced from it',
+  },
+];
+
+const archiveArgument: CommandArgument = {
+  name: 'archive',
+  description: 'its folder, or s3://bucket/prefix',
+  isOptional: false,
+};
+
+const shared = {
+  arguments: [archiveArgument],
+  flags: engineFlags.filter(({ key }) => key === 'archiveKeyFile'),
+  exits: [exitCodes.ok, exitCodes.failure, exitCodes.usage, exitCodes.unhealthy],
+};
+
+const status: Command = {
+  ...shared,
+  path: ['archive', 'status'],
+  summary: 'show the times that an archive can restore',
+  about:
+    'Shows the spans of time that can be restored, the bases, and the store that may write to ' +
+    'the archive. It reads only the ends of the spans; themis archive verify reads everything.',
+  examples: [
+    { line: 'themis archive status /mnt/nas/archive', what: 'in a folder' },
+    { line: 'themis archive status s3://backups/shop -o json', what: 'in a bucket, for programs' },
+  ],
+  load: async () => (await import('./run.js')).status,
+};
+
+const verify: Command = {
+  ...shared,
+  path: ['archive', 'verify'],
+  summary: 'rehearse restores from an archive',
+  about:
+    'Reads and checks everything that a restore may need, replays the log over each base, and ' +
+    "compares the results with hashes of the store's own state. It changes nothing, and ends " +
+    'with 3 if the archive is damaged.',
+  examples: [
+    { line: 'themis archive verify /mnt/nas/archive', what: 'every night' },
+    { line: 'themis archive verify s3://backups/shop --archive-key-file key', what: 'encrypted' },
+  ],
+  load: async () => (await import('./run.js')).verify,
+};
+
+export const archiveCommands: readonly Command[] = [status, verify];

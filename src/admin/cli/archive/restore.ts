@@ -1,0 +1,69 @@
+/** themis restore <archive>: a moment into a new store, or a range of it into one that is in use. */
+import { ThemisError } from '../../../base/index.js';
+import { isUrl } from '../../../config/index.js';
+import { type RestoreOptions, restoreFrom, type Themis } from '../../../engine/index.js';
+import {
+  type BackupReport,
+  descriptorName,
+  parseTime,
+  restorePointAt,
+  timeText,
+} from '../../../recovery/index.js';
+import { type KeyRange, userRange } from '../../../state/index.js';
+import { absolute } from '../common/absolute.js';
+import type { Answer, CommandContext } from '../common/command.js';
+import { keyOf } from '../common/key-argument.js';
+import { afterPrefix } from '../common/key-range.js';
+import { withArchive } from './run.js';
+
+/** Also true for a folder that has lost its descriptor, and for flags that only archives take. */
+export function isArchiveRestore(context: CommandContext): boolean {
+  const { words, settings, environment } = context;
+  const [word = ''] = words;
+  if (isUrl(word) || settings.text('at') !== null || settings.text('prefix') !== null) return true;
+  const folder = absolute(context, word);
+  const { fileSystem } = environment;
+  if (fileSystem.stat(folder)?.kind !== 'directory') return false;
+  return [descriptorName, 'bases'].some((name) => fileSystem.stat(`${folder}/${name}`) !== null);
+}
+
+/** Runs a restore on the target that the flags name; `isLive`: that is an existing store. */
+export type RestoreRunner = (
+  work: (target: string | Themis, options: RestoreOptions) => Promise<BackupReport>,
+  isLive: boolean,
+) => Promise<Answer>;
+
+export function restoreArchive(context: CommandContext, run: RestoreRunner): Promise<Answer> {
+  const { settings } = context;
+  const at = settings.text('at');
+  const atMs = at === null ? null : parseTime(at);
+  const range = rangeOfPrefix(context);
+  const takesOver = range === null && !settings.isOn('copy');
+  return withArchive(context, async (archive) => {
+    const point = await restorePointAt(archive, { atMs, range, takesOver });
+    const { source, beforeFinish } = point;
+    const own = range === null ? { beforeFinish } : { range };
+    const answer = await run((target, options) => {
+      return restoreFrom(source, target, { ...options, ...own });
+    }, range !== null).finally(() => point.close());
+    const moment = timeText(point.timeMs);
+    const fenced = takesOver
+      ? '\nThe archive belongs to this store; the former one is fenced.'
+      : '';
+    return {
+      ...answer,
+      value: Object.assign({ at: moment, isTakenOver: takesOver }, answer.value),
+      text: `${answer.text}, as of ${moment}${fenced}`,
+    };
+  });
+}
+
+function rangeOfPrefix(context: CommandContext): KeyRange | null {
+  const word = context.settings.text('prefix');
+  if (word === null) return null;
+  // An unset variable of a script must not replace every key.
+  if (word === '') throw new ThemisError('THEMIS_USAGE', '--prefix is empty');
+  const gte = keyOf(context, word);
+  const lt = afterPrefix(gte);
+  return userRange(lt === undefined ? { gte } : { gte, lt });
+}

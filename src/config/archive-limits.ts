@@ -1,0 +1,25 @@
+/** Bounds of the archive. */
+import { GiB, MiB } from '../base/index.js';
+
+/** Interval between two moments that can be restored. */
+export const archiveCutMs = 1_000;
+/** An idle store extends the span of its archive this often. */
+export const archiveIdleMs = 5_000;
+/** Lag from which `health` reports the archive. */
+export const archiveLagMsMax = 15_000;
+/** How long `open` waits for the first answer of the archive, and `close` for the last. */
+export const archiveOpenMs = 2_000;
+export const archiveCloseMs = 5_000;
+export const archiveRetentionSeconds = 7 * 24 * 3_600;
+/** Age at which a base is renewed, unless half of the retention is less. */
+export const archiveBaseMsMax = 24 * 3_600_000;
+/** A base is also renewed after this many bytes of log, or four times its own if that is more. */
+export const archiveBaseLogBytes = 1 * GiB;
+/** Size at which an object is written. A longer command is not split. */
+export const archiveObjectBytes = 4 * MiB;
+/** Cuts that wait for the archive; beyond that every second one is dropped. */
+export const archiveCutsMax = 4_096;
+/** Bytes of transactions in doubt that those cuts hold. */
+export const archiveCutBytesMax = 32 * MiB;
+/** Memory in which a restore sorts the log; the rest goes to temporary files. */
+export const archiveSortBytes = 192 * MiB;

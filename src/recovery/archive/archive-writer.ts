@@ -1,0 +1,194 @@
+/** Writes a store's archive for one open, or for one leadership of the metadata shard. */
+import { randomUUID } from 'node:crypto';
+import { isThemisError, must, SerialQueue } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { commandOperationBytes } from '../../transaction/index.js';
+import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
+import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
+import { archiveFenced, requireOwner } from './ownership.js';
+import { type ArchiveSegment, readHead, segmentName } from './segments.js';
+import { continuesIn, Shipper } from './shipper.js';
+import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
+
+export interface ArchiveWriterDeps extends BaseKeeperDeps {
+  readonly store: ArchivedStore;
+  readonly term: number;
+  readonly open: () => Promise<ArchiveObjects>;
+  /** Called when changes are lost to the archive, with the reason. */
+  readonly gap: (why: string) => void;
+}
+
+interface ArchiveLink {
+  readonly archive: ArchiveObjects;
+  readonly shipper: Shipper;
+  /** When the newest segment was last seen in the archive. */
+  seenMs: number;
+}
+
+/** Interval of that look. Numbers are free again once another writer has expired them. */
+const lookMs = 10_000;
+
+export class ArchiveWriter {
+  readonly keeper: BaseKeeper;
+  readonly term: number;
+  readonly #deps: ArchiveWriterDeps;
+  readonly #id = randomUUID();
+  readonly #cutting = new SerialQueue();
+  /** Cuts that are not durable in the archive, oldest first. */
+  #cuts: CutVersions[] = [];
+  #link: ArchiveLink | null = null;
+  #hasWritten = false;
+  /** A chain that the store's logs cannot continue. */
+  #brokenChain: number | null = null;
+  #isQuiet = false;
+  #isCutting = false;
+  /** A snapshot slows writes down, so it is kept only with large values, and to catch up. */
+  #keepsSnapshot = false;
+
+  constructor(deps: ArchiveWriterDeps) {
+    this.#deps = deps;
+    this.term = deps.term;
+    this.keeper = new BaseKeeper(deps);
+  }
+
+  get head(): ArchiveSegment | null {
+    return this.#link?.shipper.head ?? null;
+  }
+
+  /** Whether the moments that it writes can be restored. */
+  get hasBase(): boolean {
+    return this.#link !== null && this.keeper.hasBase(this.#link.shipper.chain);
+  }
+
+  /** Takes a cut for a later round, so that a slow or absent archive gets every second, too. */
+  cutAside(): void {
+    if (this.#isCutting || this.#link?.shipper.isBegun === false) return;
+    this.#cut().then(
+      (held) => held.release(),
+      () => undefined, // The next round reports why there is no cut.
+    );
+  }
+
+  /** Ships everything up to a new cut, and returns its time. */
+  async round(isLast: boolean): Promise<number> {
+    try {
+      if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
+      this.#link ??= await this.#attach();
+      return await this.#ship(this.#link, isLast);
+    } catch (error) {
+      const chain = this.#link?.shipper.chain ?? null;
+      this.#link = null;
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED') || chain === this.#brokenChain) {
+        throw error;
+      }
+      this.#brokenChain = chain;
+      this.#deps.gap('the log was truncated before it was shipped (see snapshotLogBytes)');
+      return this.round(isLast);
+    }
+  }
+
+  async #isCurrent(link: ArchiveLink): Promise<boolean> {
+    const nowMs = this.#deps.clock.monotonicMs();
+    const { head } = link.shipper;
+    if (head === null || nowMs - link.seenMs < lookMs) return true;
+    link.seenMs = nowMs;
+    return link.archive.store.has(segmentName(head.number));
+  }
+
+  async #attach(): Promise<ArchiveLink> {
+    const { store, term, open, clock, shipped, gap } = this.#deps;
+    const logs = logsOf(store);
+    const owner = must(logs.storeId, 'a store in this process has an id');
+    const archive = await open();
+    await this.keeper.load(archive);
+    const head = await readHead(archive);
+    requireOwner(archive.location, head, owner);
+    if ((this.keeper.bases.at(-1)?.segment ?? 0) > (head?.number ?? 0)) {
+      throw archiveCorrupt(archive.location, 'the newest segments of its log are missing');
+    }
+    const last = head?.header;
+    // A deposed leader may write once more before it meets a segment of its successor.
+    if (this.#hasWritten && last !== undefined && last.writer !== this.#id && last.term >= term) {
+      throw archiveFenced(archive.location, 'was taken over by a copy of this store');
+    }
+    const isOpen = last !== undefined && last.shards.length > 0 && last.chain !== this.#brokenChain;
+    const continues = isOpen && (await continuesIn(logs, last));
+    if (isOpen && !continues) {
+      this.#brokenChain = last.chain;
+      gap('the store has lost writes that the archive has');
+    }
+    this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
+    const deps = { archive, logs, author: { owner, writer: this.#id, term }, shipped };
+    return { archive, shipper: new Shipper(deps, head, continues), seenMs: clock.monotonicMs() };
+  }
+
+  async #ship(link: ArchiveLink, isLast: boolean): Promise<number> {
+    const { archive, shipper } = link;
+    const { keeper } = this;
+    const due = keeper.due(shipper.isBegun ? shipper.head : null, this.#isQuiet);
+    const job = isLast && this.hasBase ? null : due;
+    const held = await this.#cut();
+    const { cut } = held;
+    const kept = job !== null || this.#keepsSnapshot || this.#cuts.length > 2 ? held : null;
+    if (kept === null) held.release();
+    try {
+      const isMoment = await this.#add(shipper, cut, kept);
+      this.#keepsSnapshot ||= shipper.hasMetLarge;
+      if (!isMoment && kept === null && this.#keepsSnapshot) return await this.#ship(link, isLast);
+      if (!isMoment) throw archiveAway(archive.location, 'it is ahead of this node');
+      this.#isQuiet = !shipper.hasChanges;
+      const written = await this.#flushIfDue(shipper, isLast || job !== null);
+      this.#cuts = this.#cuts.slice(this.#cuts.indexOf(cut) + 1);
+      if (job !== null && written !== null) keeper.begin(job, archive, held.share(), written);
+      else if (!isLast) keeper.expireIfDue(archive);
+      return cut.timeMs;
+    } finally {
+      kept?.release();
+    }
+  }
+
+  /** Adds the waiting cuts and `cut`; returns whether that one is a moment. */
+  async #add(shipper: Shipper, cut: CutVersions, held: HeldCut | null): Promise<boolean> {
+    if (!shipper.isBegun) {
+      shipper.begin(cut);
+      return true;
+    }
+    for (const earlier of this.#cuts.slice(0, Math.max(0, this.#cuts.indexOf(cut)))) {
+      await shipper.add(earlier, held);
+    }
+    return shipper.add(cut, held);
+  }
+
+  async #flushIfDue(shipper: Shipper, isForced: boolean): Promise<ArchiveSegment | null> {
+    const last = shipper.head?.header;
+    shipper.check = this.keeper.checkOf(shipper.chain) ?? shipper.check;
+    const isSame = last?.chain === shipper.chain && last.check === shipper.check;
+    const isRecent = isSame && shipper.timeMs - last.timeMs < limits.archiveIdleMs;
+    const isWhole = this.#hasWritten && (last?.moments.length ?? 0) > 0;
+    if (!isForced && !shipper.hasChanges && isRecent && isWhole) return null;
+    const written = await shipper.flush();
+    this.#hasWritten = true;
+    return written;
+  }
+
+  #cut(): Promise<HeldCut> {
+    return this.#cutting.take(async () => {
+      this.#isCutting = true;
+      try {
+        const held = await HeldCut.take(this.#deps.store, this.#deps.clock);
+        this.#cuts = [...thinned(this.#cuts), held.cut];
+        return held;
+      } finally {
+        this.#isCutting = false;
+      }
+    });
+  }
+}
+
+/** Drops every second cut when there are too many, or when their transactions are too large. */
+function thinned(cuts: CutVersions[]): CutVersions[] {
+  let bytes = 0;
+  for (const { later } of cuts) for (const one of later) bytes += commandOperationBytes(one);
+  if (cuts.length < limits.archiveCutsMax && bytes < limits.archiveCutBytesMax) return cuts;
+  return cuts.filter((_, at) => at % 2 === 1);
+}

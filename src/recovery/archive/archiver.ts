@@ -1,0 +1,335 @@
+/**
+ * Keeps the archive of a store or a node: writes it while it may, otherwise watches its lag, and
+ * reports both. Nothing that a write waits for waits for the archive.
+ */
+import { resolve } from 'node:path';
+import { type ErrorCode, isThemisError, messageOf, ThemisError } from '../../base/index.js';
+import {
+  type ArchivePlace,
+  archivePlaceOf,
+  limits,
+  type ThemisOptions,
+} from '../../config/index.js';
+import type { EventRecorder } from '../../events/index.js';
+import {
+  type Clock,
+  holdProcess,
+  type Random,
+  type TimerHandle,
+  type Timers,
+  wholePath,
+} from '../../io/index.js';
+import type { ArchiveStatus, RunningArchive } from '../../shard/index.js';
+import { ArchiveMetrics } from './archive-metrics.js';
+import {
+  type ArchiveAccess,
+  ArchiveObjects,
+  accessTo,
+  archiveAway,
+  readSecret,
+} from './archive-objects.js';
+import { ArchiveWriter } from './archive-writer.js';
+import { type BaseName, listBases } from './bases.js';
+import { requireOwner } from './ownership.js';
+import { readHead } from './segments.js';
+import type { ArchivedStore } from './store-cuts.js';
+
+export type ArchiveOptions = Pick<
+  ThemisOptions,
+  'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds'
+>;
+
+export interface ArchiverDeps {
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly random: Random;
+}
+
+/** The store or node whose archive it is. */
+export interface ArchiveSubject {
+  readonly events: EventRecorder;
+  readonly store: () => ArchivedStore;
+  /** Rises with each leadership of the metadata shard; null while another node has it. */
+  readonly term: () => number | null;
+}
+
+/** Failures that no retry mends, and that are reported at once. */
+const lasting: readonly ErrorCode[] = [
+  'THEMIS_ARCHIVE_CORRUPT',
+  'THEMIS_ARCHIVE_FENCED',
+  'THEMIS_ARCHIVE_FOREIGN',
+  'THEMIS_ARCHIVE_KEY',
+  'THEMIS_FORMAT_NEWER',
+];
+/** Ticks between two looks of a node that does not write, and between retries at most. */
+const [standbyTicks, retryTicksMax] = [5, 3];
+/** How long aborted work may take to release the store, in milliseconds. */
+const unwindMs = 500;
+
+export class Archiver implements RunningArchive {
+  readonly #deps: ArchiverDeps;
+  readonly #access: ArchiveAccess;
+  readonly #retentionMs: number;
+  readonly #stop: AbortController;
+  readonly #metrics = new ArchiveMetrics();
+  #subject: ArchiveSubject | null = null;
+  #archive: ArchiveObjects | null = null;
+  #writer: ArchiveWriter | null = null;
+  #timer: TimerHandle | null = null;
+  #running: Promise<void> | null = null;
+  #waitTicks = 0;
+  #failure: { readonly error: unknown; readonly count: number } | null = null;
+  #isLagging = false;
+  /** Wall time up to which all writes can be restored; at first, that of the start. */
+  #safeMs: number;
+  #known: { archivedMs: number | null; bases: readonly BaseName[] } = {
+    archivedMs: null,
+    bases: [],
+  };
+
+  /**
+   * For the store or node in `folder`; null without an archive. Throws THEMIS_CONFIG_INVALID, and
+   * THEMIS_ARCHIVE_KEY or _FOREIGN if the archive answers in time.
+   */
+  static async of(
+    folder: string,
+    options: ArchiveOptions,
+    deps: ArchiverDeps,
+  ): Promise<Archiver | null> {
+    const place = placeOf(folder, options);
+    if (place === null) return null;
+    const secret = await readSecret(options.archiveKeyFile);
+    const stop = new AbortController();
+    const random = deps.random.stream('archive');
+    const access = accessTo(place, secret, { timers: deps.timers, random, signal: stop.signal });
+    const seconds = options.archiveRetentionSeconds ?? limits.archiveRetentionSeconds;
+    const archiver = new Archiver(deps, access, seconds * 1_000, stop);
+    const found = ArchiveObjects.find(access).catch((error: unknown) => {
+      if (isLasting(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+    });
+    await archiver.#within(limits.archiveOpenMs / 2, found);
+    return archiver;
+  }
+
+  private constructor(
+    deps: ArchiverDeps,
+    access: ArchiveAccess,
+    retentionMs: number,
+    stop: AbortController,
+  ) {
+    this.#deps = deps;
+    this.#access = access;
+    this.#retentionMs = retentionMs;
+    this.#stop = stop;
+    this.#safeMs = deps.clock.wallMs();
+  }
+
+  start(subject: ArchiveSubject): void {
+    if (this.#stop.signal.aborted) return;
+    this.#subject = subject;
+    this.#safeMs = this.#deps.clock.wallMs();
+    this.#timer = this.#deps.timers.every(limits.archiveCutMs, () => this.#tick(subject));
+    this.#tick(subject);
+  }
+
+  /** Waits briefly for the first moment. Throws if the archive is that of another store. */
+  async whenBegun(): Promise<void> {
+    await this.#within(limits.archiveOpenMs / 2, this.#running);
+    const error = this.#failure?.error;
+    if (isThemisError(error, 'THEMIS_ARCHIVE_FOREIGN')) throw error;
+  }
+
+  status(): ArchiveStatus {
+    const { location } = this.#access;
+    const { archivedMs, bases } = this.#known;
+    const error = this.#failure?.error;
+    const lagMs = Math.max(0, Math.floor(this.#deps.clock.wallMs() - this.#safeMs));
+    const times = { earliestMs: bases[0]?.timeMs ?? null, baseMs: bases.at(-1)?.timeMs ?? null };
+    let problem = this.#writer?.keeper.problem ?? null;
+    if (isLasting(error)) problem = messageOf(error);
+    else if (lagMs > limits.archiveLagMsMax && this.#subject !== null) {
+      const why = error === undefined ? (problem ?? this.#whyLagging()) : messageOf(error);
+      problem = `The archive lags by ${Math.floor(lagMs / 1_000)} s. ${why}`;
+    }
+    return { location, state: this.#state(), lagMs, archivedMs, ...times, problem };
+  }
+
+  metricsText(): Promise<string> {
+    return this.#metrics.text(this.status(), this.#deps.clock.wallMs());
+  }
+
+  /** Ships the newest writes, for `archiveCloseMs` at most. */
+  flush(): Promise<void> {
+    return this.#within(limits.archiveCloseMs, this.#shipLast());
+  }
+
+  async close(): Promise<void> {
+    this.#timer?.cancel();
+    await this.flush();
+    await this.abort();
+  }
+
+  /** Stops without shipping. */
+  abort(): Promise<void> {
+    this.#timer?.cancel();
+    this.#stop.abort();
+    return this.#within(unwindMs, Promise.all([this.#running, this.#writer?.keeper.running]));
+  }
+
+  #state(): ArchiveStatus['state'] {
+    const error = this.#failure?.error;
+    if (isThemisError(error, 'THEMIS_ARCHIVE_FENCED')) return 'fenced';
+    if (error !== undefined) return 'failing';
+    if (this.#writer === null) return this.#subject === null ? 'starting' : 'standby';
+    return this.#writer.hasBase ? 'shipping' : 'starting';
+  }
+
+  #whyLagging(): string {
+    if (this.#writer === null) return 'Check that every node has --archive.';
+    return this.#writer.hasBase ? 'It is slow or does not answer.' : 'It has no base yet.';
+  }
+
+  #tick(subject: ArchiveSubject): void {
+    const term = subject.term();
+    if (this.#running === null && term !== (this.#writer?.term ?? null)) {
+      this.#writer = term === null ? null : this.#writerFor(subject, term);
+      this.#failure = null;
+      this.#waitTicks = 0;
+    }
+    this.#recordLag(subject);
+    if (this.#state() === 'fenced' && this.#writer !== null) return;
+    if (this.#running !== null || this.#waitTicks-- > 0) this.#writer?.cutAside();
+    else this.#run(subject, false);
+  }
+
+  #run(subject: ArchiveSubject, isLast: boolean): void {
+    const writer = this.#writer;
+    const work = writer === null ? this.#look(subject) : this.#write(writer, isLast);
+    this.#running = work.then(
+      () => this.#ended(subject, null),
+      (error: unknown) => this.#ended(subject, { error, count: (this.#failure?.count ?? 0) + 1 }),
+    );
+  }
+
+  #ended(
+    { events, term }: ArchiveSubject,
+    failure: { error: unknown; count: number } | null,
+  ): void {
+    this.#running = null;
+    // A deposed leader is stopped by the segments of the next one.
+    if (this.#stop.signal.aborted || term() !== (this.#writer?.term ?? null)) return;
+    const wasFenced = this.#state() === 'fenced';
+    this.#failure = failure;
+    const retryTicks = Math.min(retryTicksMax, failure?.count ?? 1);
+    this.#waitTicks = (this.#writer === null ? standbyTicks : retryTicks) - 1;
+    if (failure === null || wasFenced) return;
+    this.#metrics.failures.inc();
+    const message = messageOf(failure.error);
+    if (this.#state() === 'fenced') events.record('error', 'archive fenced', message);
+    else if (failure.count === 2) events.record('warn', 'archive failing', message);
+  }
+
+  async #write(writer: ArchiveWriter, isLast: boolean): Promise<void> {
+    const timeMs = await writer.round(isLast);
+    const noted = (): void => {
+      if (writer !== this.#writer || !writer.hasBase) return;
+      this.#safeMs = Math.max(this.#safeMs, timeMs);
+      this.#known = { archivedMs: writer.head?.header.timeMs ?? null, bases: writer.keeper.bases };
+    };
+    if (writer.hasBase) noted();
+    else void writer.keeper.running?.then(noted);
+  }
+
+  async #look({ store }: ArchiveSubject): Promise<void> {
+    const archive = await ArchiveObjects.find(this.#access);
+    const head = archive === null ? null : await readHead(archive);
+    if (archive === null || head === null) return;
+    requireOwner(archive.location, head, store().watches.storeId ?? '');
+    this.#archive ??= archive;
+    const bases = await listBases(archive);
+    if ((bases.at(-1)?.segment ?? 0) < head.header.chain) return;
+    this.#known = { archivedMs: head.header.timeMs, bases };
+    this.#safeMs = Math.max(this.#safeMs, head.header.timeMs);
+  }
+
+  #writerFor({ store, events }: ArchiveSubject, term: number): ArchiveWriter {
+    let isTested = false;
+    return new ArchiveWriter({
+      ...{ clock: this.#deps.clock, events, store: store(), term },
+      signal: this.#stop.signal,
+      retentionMs: this.#retentionMs,
+      shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
+      gap: (why) => {
+        this.#metrics.gaps.inc();
+        events.record('warn', 'archive gap', `The archive continues from a new base: ${why}.`);
+      },
+      open: async () => {
+        const archive = await this.#open();
+        if (!isTested) await archive.requireConditionalWrites();
+        isTested = true;
+        return archive;
+      },
+    });
+  }
+
+  /** An archive that was there is not begun again: its drive may just be unmounted. */
+  async #open(): Promise<ArchiveObjects> {
+    if (this.#archive === null) this.#archive = await ArchiveObjects.findOrCreate(this.#access);
+    else if ((await ArchiveObjects.find(this.#access))?.id !== this.#archive.id) {
+      throw archiveAway(this.#access.location, 'it has disappeared; a restart begins a new one');
+    }
+    return this.#archive;
+  }
+
+  #recordLag({ events }: ArchiveSubject): void {
+    const { lagMs, problem, state } = this.status();
+    const isLagging = lagMs > limits.archiveLagMsMax;
+    if (isLagging === this.#isLagging || state === 'fenced') return;
+    this.#isLagging = isLagging;
+    if (isLagging) events.record('warn', 'archive lagging', problem ?? '', { lagMs });
+    else events.record('info', 'archive caught up', 'The archive has caught up.');
+  }
+
+  async #shipLast(): Promise<void> {
+    while (this.#running !== null && this.#writer !== null) await this.#running;
+    const [subject, writer] = [this.#subject, this.#writer];
+    if (subject === null || writer === null) return;
+    if (isLasting(this.#failure?.error) || this.#stop.signal.aborted) return;
+    this.#run(subject, true);
+    await this.#running;
+    if (!writer.hasBase) await writer.keeper.running;
+  }
+
+  async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
+    const release = holdProcess();
+    let timer: TimerHandle | undefined;
+    const late = new Promise<void>((resolve) => {
+      timer = this.#deps.timers.after(ms, resolve);
+    });
+    try {
+      await Promise.race([work, late]);
+    } finally {
+      timer?.cancel();
+      release();
+    }
+  }
+}
+
+function isLasting(error: unknown): boolean {
+  return isThemisError(error) && lasting.includes(error.code);
+}
+
+function placeOf(folder: string, options: ArchiveOptions): ArchivePlace | null {
+  const invalid = (message: string) => new ThemisError('THEMIS_CONFIG_INVALID', message);
+  if (options.archive === undefined) {
+    if ((options.archiveKeyFile ?? options.archiveRetentionSeconds) === undefined) return null;
+    throw invalid('archiveKeyFile or archiveRetentionSeconds is given without archive.');
+  }
+  const place = archivePlaceOf(options.archive);
+  const [own, other] = [`${wholePath(folder)}/`, `${place.location}/`];
+  const isNested = [own, `${resolve(folder)}/`].some(
+    (one) => one.startsWith(other) || other.startsWith(one),
+  );
+  if (!isNested) return place;
+  throw invalid(`archive is ${place.location}; give a place apart from the store, ${folder}.`);
+}

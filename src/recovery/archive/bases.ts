@@ -1,0 +1,142 @@
+/**
+ * Bases: the whole state at the moment that ends a segment. The descriptor is written last.
+ *
+ *   bases/<segment>-<time in ms>   in an envelope: JSON, BaseDescriptor
+ *   parts/<segment>-<index>        in an envelope: one command, with ascending keys
+ */
+import { inLanes, must } from '../../base/index.js';
+import { partialFolder } from '../../io/index.js';
+import type { CommandOperation } from '../../transaction/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import {
+  identityOfManifest,
+  largeAtOnce,
+  listValueParts,
+  manifestIn,
+  referenceOf,
+  writeValue,
+} from './large-values.js';
+import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.js';
+import { type ArchiveSegment, digitsOf, segmentName, segmentNumbers } from './segments.js';
+import type { HeldCut } from './store-cuts.js';
+
+export interface BaseName {
+  readonly segment: number;
+  readonly timeMs: number;
+}
+
+export interface BaseDescriptor extends BaseName {
+  /** Of its segment. */
+  readonly fingerprint: string;
+  readonly chainBytes: number;
+  readonly run: StoredRun;
+  /** See MomentHash. */
+  readonly hash: string;
+}
+
+const removalsAtOnce = 8;
+
+function objectNameOf({ segment, timeMs }: BaseName): string {
+  return `bases/${digitsOf(segment)}-${timeMs}`;
+}
+
+/** Oldest first. */
+export async function listBases({ store }: ArchiveObjects): Promise<BaseName[]> {
+  return (await store.list('bases')).flatMap((name) => {
+    const [, segment, timeMs] = /^(\d{12})-(\d{1,15})$/.exec(name) ?? [];
+    return segment === undefined ? [] : [{ segment: Number(segment), timeMs: Number(timeMs) }];
+  });
+}
+
+/** Throws THEMIS_ARCHIVE_CORRUPT. */
+export async function readBase(archive: ArchiveObjects, name: BaseName): Promise<BaseDescriptor> {
+  return JSON.parse((await archive.read(objectNameOf(name))).contents.toString());
+}
+
+/** `held` is the last moment of `segment`. Large values that the chain has are not copied again. */
+export async function writeBase(
+  archive: ArchiveObjects,
+  held: HeldCut,
+  { number, header, fingerprint }: ArchiveSegment,
+  shipped: (bytes: number) => void,
+): Promise<BaseDescriptor> {
+  const { timeMs, chain, chainBytes } = header;
+  const parts = await listValueParts(archive);
+  const whole = parts.filter(({ index, segment }) => index === 0 && segment >= chain);
+  const known = new Map(whole.map(({ identity, segment }) => [identity, segment]));
+  const hash = new MomentHash(timeMs);
+  const archived = async (operation: CommandOperation): Promise<CommandOperation> => {
+    if (operation.type !== 'blob') return operation;
+    const segment = known.get(identityOfManifest(operation.value));
+    const value = referenceOf(segment ?? number, operation.value);
+    if (segment === undefined) {
+      shipped(await writeValue(archive, value, held.readLarge(operation.value)));
+    }
+    return { ...operation, value };
+  };
+  async function* entries(): Run {
+    for await (const read of held.entries()) {
+      const page = [...read];
+      if (page.some(({ type }) => type === 'blob')) {
+        await inLanes(page.length, largeAtOnce, async (at) => {
+          page[at] = await archived(must(page[at], 'an entry for each lane'));
+        });
+      }
+      hash.add(page);
+      yield page;
+    }
+  }
+  const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
+  const base = { segment: number, timeMs, fingerprint, chainBytes, run, hash: hash.end() };
+  await archive.write(objectNameOf(base), [Buffer.from(JSON.stringify(base))]);
+  shipped(run.bytes);
+  return base;
+}
+
+/** The hash of the store's own state at a moment. */
+export async function hashState(
+  held: HeldCut,
+  timeMs: number,
+  signal: AbortSignal,
+): Promise<string | null> {
+  const hash = new MomentHash(timeMs);
+  for await (const page of held.entries()) {
+    if (signal.aborted) return null;
+    hash.add(page);
+  }
+  return hash.end();
+}
+
+/**
+ * Removes everything that only moments before `oldest` need. Descriptors go first, so an
+ * interruption leaves no base that lacks a piece, and the next call removes the rest.
+ */
+export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): Promise<void> {
+  const { store } = archive;
+  const remove = (names: readonly string[]): Promise<void> => {
+    return inLanes(names.length, removalsAtOnce, (at) => store.remove(names[at] as string));
+  };
+  const isOld = (segment: number): boolean => segment < oldest.segment;
+  // Reading the base that stays also proves that it can replace the older ones.
+  const named = new Set<string>();
+  for await (const page of readRun(archive, (await readBase(archive, oldest)).run)) {
+    for (const one of page) {
+      if (one.type === 'blob') named.add(identityOfManifest(manifestIn(one.value)));
+    }
+  }
+  await remove(
+    (await listBases(archive)).filter(({ segment }) => isOld(segment)).map(objectNameOf),
+  );
+  for await (const numbers of segmentNumbers(archive, 'oldest first')) {
+    await remove(numbers.filter(isOld).map(segmentName));
+    if (!numbers.every(isOld)) break;
+  }
+  const parts = (await store.list('parts')).filter((name) => isOld(Number.parseInt(name, 10)));
+  await remove(parts.map((name) => `parts/${name}`));
+  const unnamed = (await listValueParts(archive)).filter(({ segment, identity }) => {
+    return segment <= oldest.segment && !named.has(identity);
+  });
+  await remove(unnamed.filter(({ index }) => index === 0).map(({ objectName }) => objectName));
+  await remove(unnamed.filter(({ index }) => index > 0).map(({ objectName }) => objectName));
+  await remove((await store.list(partialFolder)).map((name) => `${partialFolder}/${name}`));
+}

@@ -1,0 +1,165 @@
+/** Objects in an S3 bucket. The signer is loaded with the first request. */
+import { createHash } from 'node:crypto';
+import { messageOf, ThemisError } from '../../base/index.js';
+import type { BucketPlace } from '../../config/index.js';
+import { type ObjectStore, pause, type RandomStream, type Timers } from '../../io/index.js';
+import { retryDelayMs } from '../../resilience/index.js';
+
+export interface BucketDeps {
+  readonly timers: Timers;
+  readonly random: RandomStream;
+  /** Ends all requests. */
+  readonly signal: AbortSignal;
+}
+
+interface BucketRequest {
+  readonly method: 'GET' | 'HEAD' | 'PUT' | 'DELETE';
+  /** After the URL of the bucket. */
+  readonly path: string;
+  readonly body?: Uint8Array;
+  /** A status besides 2xx that is an answer and no failure. */
+  readonly accepts?: number;
+}
+
+interface BucketAnswer {
+  readonly status: number;
+  readonly body: Buffer;
+}
+
+const attemptsMax = 8;
+/** First and longest delay between attempts, in milliseconds. */
+const [retryMs, retryMsMax] = [100, 3_000];
+/** Time for the answer to begin, plus a millisecond for each 64 bytes that are sent. */
+const answerMs = 10_000;
+const bodyMs = 120_000;
+/** With 409, S3 answers the loser of two conditional writes that overlap. */
+const transient: ReadonlySet<number> = new Set([408, 409, 429, 500, 502, 503, 504]);
+
+export class BucketObjects implements ObjectStore {
+  readonly #place: BucketPlace;
+  readonly #deps: BucketDeps;
+  readonly #signingKeys = new Map<string, ArrayBuffer>();
+
+  constructor(place: BucketPlace, deps: BucketDeps) {
+    this.#place = place;
+    this.#deps = deps;
+  }
+
+  async get(name: string): Promise<Buffer | null> {
+    const { status, body } = await this.#at(name, { method: 'GET', accepts: 404 });
+    return status === 404 ? null : body;
+  }
+
+  async has(name: string): Promise<boolean> {
+    return (await this.#at(name, { method: 'HEAD', accepts: 404 })).status !== 404;
+  }
+
+  async create(name: string, body: Uint8Array): Promise<boolean> {
+    return (await this.#at(name, { method: 'PUT', body, accepts: 412 })).status !== 412;
+  }
+
+  async remove(name: string): Promise<void> {
+    await this.#at(name, { method: 'DELETE', accepts: 404 });
+  }
+
+  async list(folder: string): Promise<string[]> {
+    const prefix = this.#place.prefix + (folder === '' ? '' : `${folder}/`);
+    const first = `?list-type=2&delimiter=%2F&prefix=${encodeURIComponent(prefix)}`;
+    const names = new Set<string>();
+    for (let path = first; ; ) {
+      const page = (await this.#request({ method: 'GET', path })).body.toString();
+      if (!page.includes('</ListBucketResult>')) throw failed('the answer is no list of objects');
+      for (const key of [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]) {
+        if (key.length > prefix.length) names.add(key.slice(prefix.length).replace(/\/$/, ''));
+      }
+      if (textsOf(page, 'IsTruncated')[0] !== 'true') return [...names].sort();
+      const [token = ''] = textsOf(page, 'NextContinuationToken');
+      const next = `${first}&continuation-token=${encodeURIComponent(token)}`;
+      if (token === '' || next === path) throw failed('a list of objects has no next page');
+      path = next;
+    }
+  }
+
+  #at(name: string, request: Omit<BucketRequest, 'path'>): Promise<BucketAnswer> {
+    const path = (this.#place.prefix + name).split('/').map(encodeURIComponent).join('/');
+    return this.#request({ ...request, path });
+  }
+
+  async #request(request: BucketRequest): Promise<BucketAnswer> {
+    const { timers, random, signal } = this.#deps;
+    for (let attempt = 1; ; attempt++) {
+      const answer = await this.#send(request).catch(reasonOf);
+      if (typeof answer !== 'string' && isAnswer(answer, request)) return answer;
+      const isTransient = typeof answer === 'string' || transient.has(answer.status);
+      if (!isTransient || attempt === attemptsMax || signal.aborted) {
+        throw failed(typeof answer === 'string' ? answer : refusalOf(answer));
+      }
+      await pause(timers, retryDelayMs(random, attempt - 1, retryMs, retryMsMax));
+    }
+  }
+
+  async #send({ method, path, body }: BucketRequest): Promise<BucketAnswer> {
+    const { AwsV4Signer } = await import('aws4fetch');
+    const { url, region, credentials } = this.#place;
+    const { timers, signal } = this.#deps;
+    const hash = createHash('sha256').update(body ?? '');
+    const condition = method === 'PUT' ? { 'if-none-match': '*' } : {};
+    const { headers } = await new AwsV4Signer({
+      ...{ ...credentials, region, service: 's3', cache: this.#signingKeys },
+      ...{ method, url: url + path },
+      headers: { 'x-amz-content-sha256': hash.digest('hex'), ...condition },
+    }).sign();
+    signal.throwIfAborted();
+    const ended = new AbortController();
+    const end = (): void => ended.abort('no answer in time');
+    signal.addEventListener('abort', end);
+    let timer = timers.after(answerMs + Math.ceil((body?.length ?? 0) / 64), end);
+    try {
+      // A redirect would take the signed request to a host that nobody configured.
+      const options = { method, headers, signal: ended.signal, redirect: 'manual' } as const;
+      const response = await fetch(url + path, { ...options, body: body ?? null });
+      timer.cancel();
+      timer = timers.after(bodyMs, end);
+      return { status: response.status, body: Buffer.from(await response.arrayBuffer()) };
+    } finally {
+      timer.cancel();
+      signal.removeEventListener('abort', end);
+    }
+  }
+}
+
+function isAnswer({ status, body }: BucketAnswer, { accepts }: BucketRequest): boolean {
+  if (status >= 200 && status < 300) return true;
+  return status === accepts && !body.includes('NoSuchBucket');
+}
+
+function refusalOf({ status, body }: BucketAnswer): string {
+  const text = body.toString('utf8', 0, 4_096);
+  const said = [...textsOf(text, 'Code'), ...textsOf(text, 'Message')].join(': ');
+  return `the server answers ${status} ${said.slice(0, 200)}`.trim();
+}
+
+function reasonOf(error: unknown): string {
+  return messageOf(error instanceof Error && error.cause !== undefined ? error.cause : error);
+}
+
+const entities: Readonly<Record<string, string>> = {
+  amp: '&',
+  lt: '<',
+  gt: '>',
+  quot: '"',
+  apos: "'",
+};
+
+/** The contents of all elements with this name. */
+function textsOf(xml: string, element: string): string[] {
+  return Array.from(xml.matchAll(new RegExp(`<${element}>([^<]*)<`, 'g')), ([, text = '']) => {
+    return text.replace(/&(#?)(\w+);/g, (all, isNumber: string, name: string) => {
+      return isNumber ? String.fromCharCode(Number(`0${name}`)) : (entities[name] ?? all);
+    });
+  });
+}
+
+function failed(why: string): ThemisError {
+  return new ThemisError('THEMIS_IO', why);
+}

@@ -1,0 +1,96 @@
+/**
+ * Large values in an archive. The value of a `blob` operation is a *reference*: 12 digits, the
+ * number of the segment that was being written, and then the store's manifest. The value's name is
+ * `<those digits>-<identity>`, with 32 digits of the SHA-256 of the manifest.
+ *
+ *   values/<name>-<index>   in an envelope: 4 MiB of the value; the last part is shorter
+ *
+ * Part 0 is written last and removed first, so a value that has it is whole.
+ */
+import { createHash } from 'node:crypto';
+import { bufferOf, MiB } from '../../base/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import { digitsOf } from './segments.js';
+
+const partBytes = 4 * MiB;
+const [segmentDigits, identityDigits] = [12, 32];
+
+/** Large values that are copied at once. */
+export const largeAtOnce = 8;
+
+export interface ValuePart {
+  readonly objectName: string;
+  readonly segment: number;
+  readonly identity: string;
+  readonly index: number;
+}
+
+export function referenceOf(segment: number, manifest: Uint8Array): Buffer {
+  return Buffer.concat([Buffer.from(digitsOf(segment)), manifest]);
+}
+
+/** False for a bare manifest, as the store logged it. A reference follows before the next moment. */
+export function isReference(value: Uint8Array): boolean {
+  return /^\d{12}$/.test(bufferOf(value).toString('latin1', 0, segmentDigits));
+}
+
+export function manifestIn(reference: Uint8Array): Buffer {
+  return bufferOf(reference).subarray(segmentDigits);
+}
+
+export function identityOfManifest(manifest: Uint8Array): string {
+  return createHash('sha256').update(manifest).digest('hex').slice(0, identityDigits);
+}
+
+export function valueNameOf(reference: Uint8Array): string {
+  const digits = bufferOf(reference).toString('latin1', 0, segmentDigits);
+  return `${digits}-${identityOfManifest(manifestIn(reference))}`;
+}
+
+/** Returns the bytes of the value. */
+export async function writeValue(
+  archive: ArchiveObjects,
+  reference: Buffer,
+  chunks: AsyncIterable<Buffer>,
+): Promise<number> {
+  const name = valueNameOf(reference);
+  let first: Buffer[] = [];
+  let part: Buffer[] = [];
+  let bytes = 0;
+  const flush = async (index: number): Promise<void> => {
+    // A part that exists has the same contents.
+    if (index > 0) await archive.write(`values/${name}-${index}`, part);
+    else first = part;
+    part = [];
+  };
+  for await (const chunk of chunks) {
+    for (let at = 0; at < chunk.length; ) {
+      const piece = chunk.subarray(at, at + partBytes - (bytes % partBytes));
+      part.push(piece);
+      at += piece.length;
+      bytes += piece.length;
+      if (bytes % partBytes === 0) await flush(bytes / partBytes - 1);
+    }
+  }
+  await flush(Math.floor(bytes / partBytes));
+  await archive.write(`values/${name}-0`, first);
+  return bytes;
+}
+
+/** Throws THEMIS_ARCHIVE_CORRUPT. */
+export async function* readValue(archive: ArchiveObjects, name: string): AsyncGenerator<Buffer> {
+  for (let index = 0; ; index++) {
+    const { contents } = await archive.read(`values/${name}-${index}`);
+    if (contents.length > 0) yield contents;
+    if (contents.length < partBytes) return;
+  }
+}
+
+export async function listValueParts({ store }: ArchiveObjects): Promise<ValuePart[]> {
+  return (await store.list('values')).flatMap((listed) => {
+    const [, segment, identity, index] = /^(\d{12})-(\w{32})-(\d+)$/.exec(listed) ?? [];
+    if (identity === undefined) return [];
+    const objectName = `values/${listed}`;
+    return [{ objectName, identity, segment: Number(segment), index: Number(index) }];
+  });
+}

@@ -1,0 +1,165 @@
+/** The state of a store at one moment of its archive: a base, and the log after it. */
+import { assert, bufferOf, isThemisError, MiB, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import {
+  BlobReference,
+  type KeyRange,
+  type StoreCursor,
+  type StoreEntry,
+} from '../../state/index.js';
+import { type CommandOperation, isInRange, nameOf } from '../../transaction/index.js';
+import type { RestoreSource } from '../restore-source.js';
+import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+import { type BaseDescriptor, type BaseName, readBase } from './bases.js';
+import { manifestIn, readValue, valueNameOf } from './large-values.js';
+import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
+import { readSegment, requireLink } from './segments.js';
+import { SortedLog } from './sorted-log.js';
+import { timeText } from './spans.js';
+
+export interface MomentChoice {
+  readonly base: BaseName;
+  /** The moment is the last one at or before this time, in the chain of the base. */
+  readonly atMs: number;
+  /** No later segment is read. */
+  readonly lastSegment: number;
+  /** Null for all keys. */
+  readonly range: KeyRange | null;
+  readonly sortBytes?: number | undefined;
+}
+
+/** Commands after the newest moment so far. Those that are not kept are read again. */
+interface OpenCommands {
+  readonly number: number;
+  readonly start: number;
+  readonly commands: Buffer | null;
+}
+
+const openBytesMax = 64 * MiB;
+const segmentsAhead = 12;
+
+export class ArchiveMoment {
+  timeMs: number;
+  readonly base: BaseDescriptor;
+  readonly #archive: ArchiveObjects;
+  readonly #log: SortedLog;
+
+  private constructor(archive: ArchiveObjects, base: BaseDescriptor, log: SortedLog) {
+    this.#archive = archive;
+    this.base = base;
+    this.#log = log;
+    this.timeMs = base.timeMs;
+  }
+
+  /** Reads and checks the log. Throws THEMIS_ARCHIVE_CORRUPT. */
+  static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
+    const log = new SortedLog(choice.range, choice.sortBytes ?? limits.archiveSortBytes);
+    const moment = new ArchiveMoment(archive, await readBase(archive, choice.base), log);
+    try {
+      await moment.#replay(choice);
+      return moment;
+    } catch (error) {
+      await log.close();
+      if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+      const message = `${error.message} The log is whole up to ${timeText(moment.timeMs)}.`;
+      throw new ThemisError(error.code, message);
+    }
+  }
+
+  /** Expired entries included. */
+  async *entries(range: KeyRange = {}): Run {
+    const base = readRun(this.#archive, this.base.run, range);
+    const isIn = ({ key }: CommandOperation): boolean => isInRange(nameOf(key), range);
+    for await (const page of mergedRuns([base, ...this.#log.runs(range)])) {
+      const [first, last] = [page[0], page.at(-1)] as [CommandOperation, CommandOperation];
+      const isWhole = isIn(first) && isIn(last);
+      const kept = page.filter((one) => one.type !== 'del' && (isWhole || isIn(one)));
+      if (kept.length > 0) yield kept;
+    }
+  }
+
+  /** `floor`: see ArchiveHeader. */
+  source(floor: string | null): RestoreSource {
+    return {
+      location: this.#archive.location,
+      iterate: (range) => cursorOver((from) => this.entries(from), range),
+      readLarge: (value) => {
+        assert(value instanceof ArchivedValue, 'the value is from this source');
+        return readValue(this.#archive, value.name);
+      },
+      floorRecord: async () => (floor === null ? undefined : Buffer.from(floor, 'base64')),
+    };
+  }
+
+  close(): Promise<void> {
+    return this.#log.close();
+  }
+
+  async #replay({ atMs, lastSegment }: MomentChoice): Promise<void> {
+    const archive = this.#archive;
+    const read = (number: number) => readSegment(archive, number);
+    let previous = this.base.fingerprint;
+    let open: OpenCommands[] = [];
+    let openBytes = 0;
+    if (this.timeMs >= atMs) return;
+    for await (const segment of readAhead(
+      this.base.segment + 1,
+      lastSegment,
+      segmentsAhead,
+      read,
+    )) {
+      requireLink(archive, previous, segment);
+      previous = segment.fingerprint;
+      const { number, header, commands } = segment;
+      const moment = header.moments.findLast(({ timeMs }) => timeMs <= atMs);
+      if (moment !== undefined) {
+        for (const one of open) {
+          await this.#log.add(
+            (one.commands ?? (await read(one.number)).commands).subarray(one.start),
+          );
+        }
+        await this.#log.add(commands.subarray(0, moment.end));
+        [open, openBytes, this.timeMs] = [[], 0, moment.timeMs];
+      }
+      if (header.timeMs >= atMs) return;
+      openBytes += commands.length;
+      const kept = openBytes <= openBytesMax ? commands : null;
+      open.push({ number, start: moment?.end ?? 0, commands: kept });
+    }
+    throw archiveCorrupt(archive.location, 'its log ends before the moment');
+  }
+}
+
+function cursorOver(read: (range: KeyRange) => Run, range: KeyRange): StoreCursor {
+  let pages = read(range)[Symbol.asyncIterator]();
+  let page: readonly CommandOperation[] = [];
+  let at = 0;
+  return {
+    nextv: async (count) => {
+      if (at >= page.length) [page, at] = [(await pages.next()).value ?? [], 0];
+      at += count;
+      return page.slice(at - count, at).map(entryOf);
+    },
+    seek: (gte) => {
+      const { gt: _, ...others } = range;
+      [pages, page] = [read({ ...others, gte })[Symbol.asyncIterator](), []];
+    },
+    close: async () => void (await pages.return?.()),
+  };
+}
+
+class ArchivedValue extends BlobReference {
+  readonly name: string;
+
+  constructor(reference: Uint8Array) {
+    super(manifestIn(reference));
+    this.name = valueNameOf(reference);
+  }
+}
+
+function entryOf(operation: CommandOperation): StoreEntry {
+  assert(operation.type !== 'del', 'a state has no deletion');
+  const { type, key, value: bytes, expiresMs } = operation;
+  const value = type === 'blob' ? new ArchivedValue(bytes) : bufferOf(bytes);
+  return expiresMs === undefined ? [key, value] : [key, value, expiresMs];
+}

@@ -1,0 +1,133 @@
+/**
+ * The log of an archive: segments with consecutive numbers. A writer creates the next number only
+ * if it is free, so a segment of anybody else stops it.
+ *
+ *   log/<first 9 digits>/<last 3 digits>   in an envelope:
+ *
+ *   offset  size  field
+ *        0     4  headerBytes  little-endian
+ *        4        header       JSON: ArchiveHeader
+ *                 commands     as in a store's log (state/command.ts), one after another
+ *
+ * The store's state at a *moment* is a base with all commands up to the moment's end applied.
+ * A *chain* is a run of segments without lost changes between them.
+ */
+import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+
+export interface ArchiveHeader {
+  /** Id of the store that may write the next segment, and of those that no longer may. */
+  readonly owner: string;
+  readonly fenced: readonly string[];
+  /** Random for each open or leadership; `term` rises with the leaderships of a cluster. */
+  readonly writer: string;
+  readonly term: number;
+  /** Fingerprint of the previous segment; empty in the first. */
+  readonly previous: string;
+  /** Number of the first segment of the chain. */
+  readonly chain: number;
+  /** `end` is an offset in the commands. Times rise. */
+  readonly moments: readonly { readonly timeMs: number; readonly end: number }[];
+  /** Of the newest moment, in this segment or before it. */
+  readonly timeMs: number;
+  /** Empty in the segment with which a restore hands the archive over. */
+  readonly shards: readonly ShardProgress[];
+  /** Bytes of commands in the chain, this segment's included. */
+  readonly chainBytes: number;
+  /** The newest hash of the store's own state in this chain. */
+  readonly check: StateCheck | null;
+  /** The store's record of its version floor, in base64. */
+  readonly floor: string | null;
+}
+
+export interface ShardProgress {
+  readonly group: number;
+  /** The version at the newest moment; null for a shard that was split off after it. */
+  readonly marked: number | null;
+  /** Commands up to this version are in the archive. */
+  readonly shipped: number;
+  /** The newest of them, by which a store whose log was cut back is recognized. */
+  readonly last: { readonly version: number; readonly sha256: string } | null;
+}
+
+export interface StateCheck {
+  readonly timeMs: number;
+  /** See MomentHash. */
+  readonly hash: string;
+}
+
+export interface ArchiveSegment {
+  readonly number: number;
+  readonly header: ArchiveHeader;
+  readonly fingerprint: string;
+}
+
+export function digitsOf(number: number): string {
+  return String(number).padStart(12, '0');
+}
+
+export function segmentName(number: number): string {
+  const digits = digitsOf(number);
+  return `log/${digits.slice(0, 9)}/${digits.slice(9)}`;
+}
+
+/** Throws THEMIS_ARCHIVE_CORRUPT. */
+export async function readSegment(
+  archive: ArchiveObjects,
+  number: number,
+): Promise<ArchiveSegment & { readonly commands: Buffer }> {
+  const { contents, fingerprint } = await archive.read(segmentName(number));
+  const end = 4 + contents.readUInt32LE(0);
+  const header: ArchiveHeader = JSON.parse(contents.toString('utf8', 4, end));
+  return { number, header, fingerprint, commands: contents.subarray(end) };
+}
+
+/** Null if somebody else has written the segment after `head`. */
+export async function appendSegment(
+  archive: ArchiveObjects,
+  head: ArchiveSegment | null,
+  fields: Omit<ArchiveHeader, 'previous'>,
+  commands: readonly Uint8Array[],
+): Promise<ArchiveSegment | null> {
+  const number = (head?.number ?? 0) + 1;
+  const header = { ...fields, previous: head?.fingerprint ?? '' };
+  const text = Buffer.from(`\0\0\0\0${JSON.stringify(header)}`);
+  text.writeUInt32LE(text.length - 4);
+  const fingerprint = await archive.write(segmentName(number), [text, ...commands]);
+  return fingerprint === null ? null : { number, header, fingerprint };
+}
+
+/** The numbers of the segments, a folder at a time. */
+export async function* segmentNumbers(
+  { store }: ArchiveObjects,
+  order: 'oldest first' | 'newest first',
+): AsyncGenerator<number[]> {
+  const folders = (await store.list('log')).filter((name) => /^\d{9}$/.test(name));
+  for (const folder of order === 'oldest first' ? folders : folders.reverse()) {
+    const names = (await store.list(`log/${folder}`)).filter((name) => /^\d{3}$/.test(name));
+    if (names.length > 0) yield names.map((name) => Number(folder + name));
+  }
+}
+
+/** 0 in a new archive. */
+export async function newestNumber(archive: ArchiveObjects): Promise<number> {
+  for await (const numbers of segmentNumbers(archive, 'newest first')) return Math.max(...numbers);
+  return 0;
+}
+
+/** The newest segment; null in a new archive. Throws THEMIS_ARCHIVE_CORRUPT. */
+export async function readHead(archive: ArchiveObjects): Promise<ArchiveSegment | null> {
+  const number = await newestNumber(archive);
+  if (number === 0) return null;
+  const { commands: _, ...head } = await readSegment(archive, number);
+  return head;
+}
+
+/** Throws THEMIS_ARCHIVE_CORRUPT. */
+export function requireLink(
+  { location }: ArchiveObjects,
+  previous: string,
+  { header, number }: ArchiveSegment,
+): void {
+  if (header.previous === previous) return;
+  throw archiveCorrupt(location, `${segmentName(number)} does not follow the segment before it`);
+}

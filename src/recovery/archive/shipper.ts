@@ -1,0 +1,281 @@
+/**
+ * Appends the changes between cuts to one chain. After any failure it is dropped, and the next one
+ * continues from the newest moment in the archive: the commands after that moment are then there
+ * twice, which changes no later state.
+ */
+import { createHash } from 'node:crypto';
+import { bufferOf, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { groupOf } from '../../metadata/index.js';
+import type { WatchedLogs } from '../../shard/index.js';
+import {
+  commandHeaderBytes,
+  commandOperations,
+  nextOperation,
+  operationKind,
+  operationKinds,
+} from '../../state/index.js';
+import { type CommandOperation, nameOf, readCommand } from '../../transaction/index.js';
+import { type ArchiveObjects, archiveAway } from './archive-objects.js';
+import { largeAtOnce, referenceOf, writeValue } from './large-values.js';
+import { commandOf } from './runs.js';
+import {
+  type ArchiveHeader,
+  type ArchiveSegment,
+  appendSegment,
+  type ShardProgress,
+  type StateCheck,
+} from './segments.js';
+import { type CommandSpan, type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
+
+export interface ShipperDeps {
+  readonly archive: ArchiveObjects;
+  readonly logs: WatchedLogs;
+  readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
+  /** Called for each object that is durable. */
+  readonly shipped: (bytes: number) => void;
+}
+
+interface ShippedShard {
+  readonly reader: ShardLogReader;
+  marked: number | null;
+  /** The progress when this shipper began, until it has passed that. */
+  readonly found: ShardProgress | null;
+  last: ShardProgress['last'];
+  /** The newest command, until the next segment stores its hash in `last`. */
+  newest: CommandSpan['last'] | null;
+}
+
+export class Shipper {
+  head: ArchiveSegment | null;
+  readonly chain: number;
+  /** Of the newest moment, which may not be durable yet. */
+  timeMs: number;
+  /** Goes into the next segment. */
+  check: StateCheck | null;
+  /** Whether a large value was written; only a cut with its snapshot can ship one. */
+  hasMetLarge = false;
+  readonly #deps: ShipperDeps;
+  readonly #shards = new Map<number, ShippedShard>();
+  /** Keys whose newest operation names a manifest, and not a value in the archive. */
+  readonly #large = new Map<string, CommandOperation>();
+  /** One of those values was replaced before it could be read. */
+  #lostLarge: string | null = null;
+  #floor: string | null;
+  #commands: Uint8Array[] = [];
+  #bytes = 0;
+  #moments: { timeMs: number; end: number }[] = [];
+
+  /** Continues the chain of `head`, or else begins a new one after it. */
+  constructor(deps: ShipperDeps, head: ArchiveSegment | null, continues: boolean) {
+    const continued = continues ? head?.header : undefined;
+    this.#deps = deps;
+    this.head = head;
+    this.chain = continued?.chain ?? (head?.number ?? 0) + 1;
+    this.timeMs = head?.header.timeMs ?? 0;
+    this.check = continued?.check ?? null;
+    this.#floor = head?.header.floor ?? null;
+    for (const found of continued?.shards ?? []) {
+      const { group, marked, last } = found;
+      if (marked === null) continue;
+      const reader = new ShardLogReader(deps.logs, group, marked);
+      this.#shards.set(group, { reader, marked, found, last, newest: null });
+    }
+  }
+
+  get isBegun(): boolean {
+    return this.#shards.size > 0;
+  }
+
+  get hasChanges(): boolean {
+    return this.#bytes > 0;
+  }
+
+  get hasMoments(): boolean {
+    return this.#moments.length > 0;
+  }
+
+  /** The first moment of a new chain. It has no commands: only a base gives its state. */
+  begin(cut: CutVersions): void {
+    for (const [group, marked] of cut.versions) this.#addShard(group, marked).marked = marked;
+    this.#mark(cut);
+  }
+
+  /**
+   * Adds the changes up to a cut. Returns false if the cut is no moment: the archive is past it, or
+   * one of its large values is not in `held`, a snapshot of this cut or a later one.
+   */
+  async add(cut: CutVersions, held: HeldCut | null): Promise<boolean> {
+    if (this.#isPast(cut)) return false;
+    for (const [group, version] of cut.versions) {
+      const shard = this.#shards.get(group) ?? this.#addShard(group, await this.#originOf(group));
+      for (let span = await shard.reader.next(version); span !== null; ) {
+        shard.newest = span.last;
+        await this.#append(span.memory);
+        span = await shard.reader.next(version);
+      }
+    }
+    if (cut.later.length > 0) await this.#append(commandOf(cut.later));
+    if (this.#large.size > 0 && (held === null || !(await this.#shipLarge(cut, held)))) {
+      return false;
+    }
+    for (const shard of this.#shards.values()) shard.marked = shard.reader.version;
+    this.#mark(cut);
+    return true;
+  }
+
+  /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if somebody else has written it. */
+  async flush(): Promise<ArchiveSegment> {
+    const { archive, author, shipped } = this.#deps;
+    const { head, chain, timeMs, check } = this;
+    const floor = this.#floor;
+    const before = head?.header.chain === chain ? head.header.chainBytes : 0;
+    const header = {
+      ...{ ...author, fenced: head?.header.fenced ?? [], chain, timeMs, check, floor },
+      moments: this.#moments,
+      shards: this.#progress(),
+      chainBytes: before + this.#bytes,
+    };
+    const written = await appendSegment(archive, head, header, this.#commands);
+    if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
+    this.head = written;
+    shipped(this.#bytes);
+    [this.#commands, this.#moments, this.#bytes] = [[], [], 0];
+    return written;
+  }
+
+  #progress(): ShardProgress[] {
+    const own = Array.from(this.#shards, ([group, shard]): ShardProgress => {
+      const { reader, marked, found, newest } = shard;
+      if (newest !== null) shard.last = { version: newest.version, sha256: hashOf(newest.memory) };
+      shard.newest = null;
+      if (found !== null && found.shipped > reader.version) return { ...found, marked };
+      return { group, marked, shipped: reader.version, last: shard.last };
+    });
+    const known = this.head?.header.chain === this.chain ? this.head.header.shards : [];
+    return [...own, ...known.filter(({ group }) => !this.#shards.has(group))];
+  }
+
+  #isPast({ versions }: CutVersions): boolean {
+    return this.#progress().some(({ group, shipped }) => (versions.get(group) ?? -1) < shipped);
+  }
+
+  #mark({ timeMs, floor }: CutVersions): void {
+    this.#floor = floor ?? this.#floor;
+    // The wall clock may step back, and the next leader has another one.
+    this.timeMs = Math.max(timeMs, this.timeMs + 1);
+    this.#moments.push({ timeMs: this.timeMs, end: this.#bytes });
+  }
+
+  #addShard(group: number, after: number): ShippedShard {
+    const reader = new ShardLogReader(this.#deps.logs, group, after);
+    const known = this.head?.header.chain === this.chain ? this.head.header.shards : [];
+    const found = known.find((shard) => shard.group === group) ?? null;
+    const shard = { reader, marked: null, found, last: null, newest: null };
+    this.#shards.set(group, shard);
+    return shard;
+  }
+
+  /** The log of a new shard begins with copies of entries, which its parent's log had first. */
+  async #originOf(group: number): Promise<number> {
+    const origin = await this.#deps.logs.originOf(group);
+    if (origin !== null) return origin;
+    throw new ThemisError('THEMIS_REVISION_COMPACTED', `Shard ${group} has no origin.`);
+  }
+
+  async #append(commands: Uint8Array): Promise<void> {
+    this.#trackLarge(commands);
+    await this.#push(commands);
+  }
+
+  async #push(commands: Uint8Array): Promise<void> {
+    if (this.#bytes >= limits.archiveObjectBytes) await this.flush();
+    this.#commands.push(commands);
+    this.#bytes += commands.length;
+  }
+
+  /** Decodes only commands that may concern a large value. */
+  #trackLarge(memory: Uint8Array): void {
+    for (let start = 0, at = 0; start < memory.length; start = at) {
+      let isConcerned = this.#large.size > 0;
+      at = start + commandHeaderBytes;
+      for (let left = commandOperations(memory, start); left > 0; left--) {
+        isConcerned ||= operationKind(memory, at) === operationKinds.blob;
+        at = nextOperation(memory, at);
+      }
+      if (!isConcerned) continue;
+      for (const operation of readCommand(memory, start)) {
+        // An expiry may concern an earlier value.
+        if (operation.type === 'del' && operation.expiresMs !== undefined) continue;
+        const name = nameOf(operation.key);
+        if (name === this.#lostLarge) this.#lostLarge = null;
+        if (operation.type !== 'blob') this.#large.delete(name);
+        else this.#large.set(name, copyOfBlob(operation.key, operation));
+        this.hasMetLarge ||= operation.type === 'blob';
+      }
+    }
+  }
+
+  /** Follows each manifest with an operation that names the value in the archive. */
+  async #shipLarge(cut: CutVersions, held: HeldCut): Promise<boolean> {
+    const { archive, shipped } = this.#deps;
+    if (this.#lostLarge !== null && held.cut !== cut) return false;
+    this.#lostLarge = null;
+    const waiting = [...this.#large];
+    const named: CommandOperation[] = [];
+    await inLanes(waiting.length, largeAtOnce, async (at) => {
+      const [name, logged] = must(waiting[at], 'a key for each lane');
+      let entry = await held.entry(logged.key);
+      if (held.cut !== cut && !isSameBlob(entry, logged)) {
+        this.#lostLarge = name;
+        return;
+      }
+      if (entry.type === 'blob') {
+        const value = referenceOf((this.head?.number ?? 0) + 1, entry.value);
+        shipped(await writeValue(archive, value, held.readLarge(entry.value)));
+        entry = { ...entry, value };
+      }
+      named.push(entry);
+      this.#large.delete(name);
+    });
+    if (named.length > 0) await this.#push(commandOf(named));
+    return this.#large.size === 0;
+  }
+}
+
+/** A copy lets the page of the log go. */
+function copyOfBlob(key: Uint8Array, { value }: { readonly value: Uint8Array }): CommandOperation {
+  return { type: 'blob', key: Buffer.from(key), value: Buffer.from(value) };
+}
+
+function isSameBlob(a: CommandOperation, b: CommandOperation): boolean {
+  return a.type === 'blob' && b.type === 'blob' && bufferOf(a.value).equals(b.value);
+}
+
+function hashOf(command: Uint8Array): string {
+  return createHash('sha256').update(command).digest('hex').slice(0, 32);
+}
+
+/**
+ * Whether the store's logs continue what the archive has. They do not after a power cut with
+ * buffered writes, an accepted loss, or a return to an earlier copy of the folder.
+ */
+export async function continuesIn(logs: WatchedLogs, { shards }: ArchiveHeader): Promise<boolean> {
+  // These calls fail, and update the slot map, if it lacks a split.
+  const asked = logs.shardsOf({}).map(async (shard) => {
+    return [groupOf(shard), await logs.newestOf(shard)] as const;
+  });
+  const newest = new Map(await Promise.all(asked));
+  for (const { group, shipped, last } of shards) {
+    if ((newest.get(group) ?? -1) < shipped) return false;
+    if (last === null) continue;
+    try {
+      const span = await new ShardLogReader(logs, group, last.version - 1).next(last.version);
+      if (span === null || hashOf(span.memory) !== last.sha256) return false;
+    } catch (error) {
+      // The log of a quiet shard may begin after its last command.
+      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+    }
+  }
+  return shards.length > 0;
+}

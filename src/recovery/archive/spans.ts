@@ -1,0 +1,95 @@
+/** The times that an archive can restore. */
+import { isThemisError, ThemisError } from '../../base/index.js';
+import type { ArchiveObjects } from './archive-objects.js';
+import { type BaseName, listBases } from './bases.js';
+import { type ArchiveSegment, newestNumber, readSegment } from './segments.js';
+
+/** From the first base of a chain to its last moment. */
+export interface ArchiveSpan {
+  readonly fromMs: number;
+  readonly toMs: number;
+  /** Oldest first; never empty. */
+  readonly bases: readonly BaseName[];
+  readonly last: ArchiveSegment;
+}
+
+export interface ArchiveContents {
+  /** The newest segment that can be read, and the number of the newest. */
+  readonly head: ArchiveSegment | null;
+  readonly newest: number;
+  /** Oldest first. */
+  readonly spans: readonly ArchiveSpan[];
+  /** Of a segment that would have ended a span. */
+  readonly damage: ThemisError | null;
+}
+
+/** Reads the last segment of each chain, or the last one that is not damaged. */
+export async function readContents(archive: ArchiveObjects): Promise<ArchiveContents> {
+  let left = await listBases(archive);
+  // The segment of a base is there, unless the end of the log was cut off.
+  const newest = Math.max(await newestNumber(archive), left.at(-1)?.segment ?? 0);
+  const spans: ArchiveSpan[] = [];
+  let head: ArchiveSegment | null = null;
+  let damage: ThemisError | null = null;
+  for (let number = newest; number >= (left[0]?.segment ?? Math.max(1, newest)); number--) {
+    try {
+      const { commands: _, ...last } = await readSegment(archive, number);
+      const { chain, timeMs: toMs } = last.header;
+      const bases = left.filter(({ segment }) => segment >= chain && segment <= last.number);
+      if (bases[0] !== undefined) spans.unshift({ fromMs: bases[0].timeMs, toMs, bases, last });
+      head ??= last;
+      left = left.filter(({ segment }) => segment < chain);
+      number = chain;
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+      damage ??= error;
+    }
+  }
+  return { head, newest, spans, damage };
+}
+
+export function timeText(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+/** The span with a time, or the newest for null. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT. */
+export function spanAt(
+  location: string,
+  contents: ArchiveContents,
+  atMs: number | null,
+): ArchiveSpan {
+  const { spans, damage } = contents;
+  const span = spans.findLast(({ fromMs, toMs }) => {
+    return atMs === null ? damage === null : atMs >= fromMs && atMs <= toMs;
+  });
+  if (span !== undefined) return span;
+  const texts = spans
+    .slice(-5)
+    .map(({ fromMs, toMs }) => `${timeText(fromMs)} to ${timeText(toMs)}`);
+  const has = `It has ${texts.join(', ') || 'no complete base, so nothing can be restored'}.`;
+  if (damage !== null) throw new ThemisError(damage.code, `${damage.message} ${has}`);
+  const wanted = atMs === null ? 'a moment' : timeText(atMs);
+  const advice = spans.length === 0 ? '' : ' Choose such a time, or none for the newest moment.';
+  throw new ThemisError(
+    'THEMIS_ARCHIVE_SPAN',
+    `The archive ${location} cannot restore ${wanted}. ${has}${advice}`,
+  );
+}
+
+const isoTime =
+  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d(?:[.,]\d{1,9})?)?)(Z|[+-]\d\d(?::?\d\d)?)?$/i;
+
+/** Milliseconds since 1970. Throws THEMIS_CONFIG_INVALID. */
+export function parseTime(text: string): number {
+  const [, day, time = '', zone] = isoTime.exec(text) ?? [];
+  const offset = zone
+    ?.toUpperCase()
+    .replace(/^([+-]\d\d):?(\d\d)?$/, (_, h, m) => `${h}:${m ?? '00'}`);
+  const ms = Date.parse(`${day}T${time.replace(',', '.')}${offset ?? 'Z'}`);
+  // Date.parse moves the 30th of February into March.
+  const isTime = !Number.isNaN(ms) && timeText(Date.parse(`${day}`)).startsWith(`${day}`);
+  if (isTime && zone !== undefined) return ms;
+  const wrong = isTime ? 'has no time zone' : 'is no ISO time';
+  const advice = 'write it like 2031-05-04T12:30:00Z or 2031-05-04T14:30:00+02:00';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', `${JSON.stringify(text)} ${wrong}; ${advice}.`);
+}

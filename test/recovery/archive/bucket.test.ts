@@ -1,0 +1,82 @@
+/** An archive in a bucket whose server throttles, pages, fails, loses answers and hangs. */
+// real-time: requests are repeated after real delays
+import { writeFileSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { KiB, messageOf } from '../../../src/base/index.js';
+import { openArchive, rehearse, restorePointAt } from '../../../src/recovery/index.js';
+import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.js';
+import { type Fault, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
+
+type At = (name: string) => string;
+
+async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
+  const archive = 's3://backups/shop/a=1';
+  const keyFile = at('key');
+  writeFileSync(keyFile, 'k'.repeat(32));
+  const faults: readonly Fault[] = ['throttle', 'lose', 'fail'];
+  let requests = 0;
+  bucket.faultOf = () => (++requests % 7 === 0 ? (faults[requests % 3] as Fault) : 'none');
+  const options = { archive, archiveKeyFile: keyFile, archiveRetentionSeconds: 10 };
+  const stepped = await Stepped.open(at('db'), options);
+  await stepped.stepUntil(() => stepped.archiver.status().state === 'shipping');
+  await stepped.store.put(bytes('large'), Buffer.alloc(99 * KiB, 7));
+  await stepped.store.put(bytes('n'), bytes('1'));
+  const first = await stepped.step();
+  await stepped.store.put(bytes('n'), bytes('2'));
+  await stepped.step();
+  assert.equal(await stateAt(archive, first, { keyFile }), { large: '101376 x 7', n: '1' });
+  assert.match(await stepped.archiver.metricsText(), 'themis_archive_failures_total 0');
+  bucket.faultOf = () => 'none';
+  await stepped.stepUntil(() => (stepped.archiver.status().earliestMs ?? 0) > first);
+  const objects = await openArchive(archive, { keyFile });
+  const point = await restorePointAt(objects, { atMs: null, range: null, takesOver: true });
+  await point.beforeFinish('heir');
+  await stepped.store.put(bytes('n'), bytes('3'));
+  await stepped.stepUntil(() => stepped.archiver.status().state === 'fenced');
+  await stepped.close();
+  assert.equal(await stateAt(archive, null, { keyFile }), { large: '101376 x 7', n: '2' });
+  assert.is((await rehearse(objects, () => undefined)).largeValues, 1);
+  assert.ok(bucket.pagedLists > 0);
+}
+
+async function refusals(bucket: TestBucket, at: At): Promise<void> {
+  const failureOf = (location: string) => openArchive(location).then(() => '', messageOf);
+  assert.match(await failureOf('s3://absent/shop'), /NoSuchBucket|has no archive/);
+  assert.is(await codeFrom(openArchive('s3://backups/empty')), 'THEMIS_ARCHIVE_FOREIGN');
+  bucket.faultOf = () => 'deny';
+  assert.match(await failureOf('s3://backups/shop'), '403 AccessDenied');
+  bucket.faultOf = () => 'overwrite';
+  const stepped = await Stepped.open(at('second'), { archive: 's3://backups/careless' });
+  await stepped.step(20_000);
+  assert.match(stepped.archiver.status().problem ?? '', 'If-None-Match');
+  bucket.faultOf = () => 'hang';
+  for (let tick = 0; tick < 4; tick++) stepped.time.tick();
+  await stepped.store.put(bytes('n'), bytes('written meanwhile'));
+  await stepped.archiver.abort();
+  await stepped.close();
+  bucket.faultOf = () => 'none';
+  if (!isReal) return;
+  process.env['AWS_SECRET_ACCESS_KEY'] = 'wrong';
+  assert.match(await failureOf('s3://backups/shop'), 'SignatureDoesNotMatch');
+}
+
+test('it ships, restores, expires and fences through faults, and names refusals', () =>
+  inFolder(async (at) => {
+    const bucket = await startBucket(at('weed'));
+    Object.assign(process.env, {
+      AWS_ENDPOINT_URL_S3: bucket.endpoint,
+      AWS_ACCESS_KEY_ID: keys.accessKeyId,
+      AWS_SECRET_ACCESS_KEY: keys.secretAccessKey,
+      AWS_SESSION_TOKEN: '',
+      AWS_REGION: 'us-east-1',
+    });
+    try {
+      await throughFaults(bucket, at);
+      await refusals(bucket, at);
+    } finally {
+      await bucket.close();
+    }
+  }));
+
+test.run();

@@ -1,0 +1,138 @@
+/** Every moment of an archive is a state that its store had, whatever happened in between. */
+import { cpSync, readdirSync, renameSync } from 'node:fs';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { KiB, MiB } from '../../../src/base/index.js';
+import { seededRandom } from '../../../src/io/index.js';
+import { openArchive, readContents, rehearse } from '../../../src/recovery/index.js';
+import { bytes, codeFrom, inFolder, Stepped, shown, stateAt } from './archived.js';
+
+const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);
+const spansOf = async (location: string) => (await readContents(await openArchive(location))).spans;
+
+for (const options of [{}, { replicas: 3, shards: 2 }]) {
+  test(`each second has the state of a model, with ${JSON.stringify(options)}`, () =>
+    inFolder(async (at) => {
+      const seed = Date.now() % 100_000;
+      const random = seededRandom(seed).stream('writes');
+      const archive = at('archive');
+      let stepped = await Stepped.open(at('db'), { archive }, options);
+      const model: Record<string, string> = {};
+      const moments: [number, Record<string, string>][] = [];
+      for (let second = 0; second < 10; second++) {
+        const operations = Array.from({ length: 6 }, (_, lane) => {
+          const key = `k${lane}${random.below(3)}`;
+          delete model[key];
+          if (random.chance(0.3)) return { type: 'del', key: bytes(key) } as const;
+          const size =
+            lane > 0 ? 20 : ([20, 1_100 * KiB, second === 8 ? 4 * MiB : 20][second % 3] as number);
+          const value = Buffer.alloc(size, 65 + second);
+          model[key] = shown(value);
+          const expiresMs = lane === 1 ? Date.now() + 10 ** 9 : undefined;
+          return { type: 'put', key: bytes(key), value, expiresMs } as const;
+        });
+        await stepped.store.write(operations.slice(0, 1));
+        await stepped.store.write(operations.slice(1));
+        if (second === 6) {
+          // As in a crash, the archive lacks the last writes.
+          await stepped.archiver.abort();
+          await stepped.store.close();
+          stepped = await Stepped.open(at('db'), { archive }, options, stepped.time.nowMs + 500);
+        }
+        moments.push([await stepped.step(), { ...model }]);
+      }
+      await stepped.close();
+      for (const [timeMs, state] of moments) {
+        assert.equal(await stateAt(archive, timeMs), state, `seed ${seed}`);
+      }
+      assert.equal(await stateAt(archive, null, { sortBytes: 0 }), model, 'sorted in files');
+      assert.is((await verify(archive)).spans.length, 1);
+    }));
+}
+
+test('an archive that is away stops no write, reports its lag, and then gets every second', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive });
+    renameSync(archive, at('away'));
+    const times: number[] = [];
+    for (let second = 0; second < 20; second++) {
+      await stepped.store.put(bytes('n'), bytes(`${second}`));
+      if (second === 5 || second === 7)
+        await stepped.store.put(bytes('big'), Buffer.alloc(99 * KiB, second));
+      times.push(await stepped.step());
+    }
+    const { state, lagMs, problem } = stepped.archiver.status();
+    assert.equal([state, lagMs], ['failing', 20_000]);
+    assert.match(problem ?? '', 'lags by 20 s');
+    assert.match(await stepped.archiver.metricsText(), 'themis_archive_lag_seconds 20');
+    assert.not.ok(readdirSync(at('')).includes('archive'), 'it is not begun again');
+    renameSync(at('away'), archive);
+    await stepped.stepUntil(() => stepped.archiver.status().problem === null);
+    await stepped.close();
+    assert.equal(await stateAt(archive, times[3] as number), { n: '3' });
+    // The first large value was replaced before it could be shipped.
+    assert.equal(await stateAt(archive, times[6] as number), { n: '4' });
+    assert.equal(await stateAt(archive, times[9] as number), { n: '9', big: '101376 x 7' });
+  }));
+
+test('a log that was truncated before it was shipped leaves a gap, and a new base follows', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive }, { segmentBytes: 256 * KiB });
+    await stepped.store.put(bytes('n'), bytes('before'));
+    const before = await stepped.step();
+    for (let round = 0; round < 3; round++) {
+      for (let put = 0; put < 10; put++)
+        await stepped.store.put(bytes('n'), Buffer.alloc(60_000, round));
+      await stepped.store.takeSnapshot();
+    }
+    await stepped.step(10_000);
+    await stepped.close();
+    assert.ok(stepped.eventNames.includes('archive gap'));
+    assert.equal(await stateAt(archive, before), { n: 'before' });
+    assert.is(await codeFrom(stateAt(archive, before + 5_000)), 'THEMIS_ARCHIVE_SPAN');
+    assert.equal(await stateAt(archive, null), { n: '60000 x 2' });
+  }));
+
+test('a store that went back to an earlier copy begins anew, and fences the original', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    await (await Stepped.open(at('db'), { archive })).close();
+    cpSync(at('db'), at('copy'), { recursive: true });
+    const original = await Stepped.open(at('db'), { archive });
+    await original.store.put(bytes('lost'), bytes('1'));
+    const before = await original.step();
+    // The copy passes the version that the archive has, with other writes.
+    const unarchived = await Stepped.open(at('copy'), { archive: at('other') });
+    for (const key of ['a', 'b']) await unarchived.store.put(bytes(key), bytes('2'));
+    await unarchived.close();
+    const copy = await Stepped.open(at('copy'), { archive }, {}, before + 1_000);
+    await original.store.put(bytes('late'), bytes('1'));
+    await original.stepUntil(() => original.archiver.status().state === 'fenced');
+    await original.close();
+    await copy.close();
+    assert.equal(await stateAt(archive, before), { lost: '1' });
+    assert.equal(await stateAt(archive, null), { a: '2', b: '2' });
+  }));
+
+test('bases are renewed, and everything that the retention does not need is removed', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive, archiveRetentionSeconds: 10 });
+    await stepped.store.put(bytes('kept'), Buffer.alloc(99 * KiB, 1));
+    await stepped.store.put(bytes('deleted'), Buffer.alloc(99 * KiB, 2));
+    const first = await stepped.step();
+    await stepped.store.delete(bytes('deleted'));
+    await stepped.stepUntil(() => (stepped.archiver.status().earliestMs ?? 0) > first + 10_000);
+    await stepped.close();
+    const [span] = await spansOf(archive);
+    assert.ok(span !== undefined && span.toMs - span.fromMs >= 10_000, 'the retention is kept');
+    assert.is(await codeFrom(stateAt(archive, first)), 'THEMIS_ARCHIVE_SPAN');
+    assert.equal(await stateAt(archive, span.fromMs), { kept: '101376 x 1' });
+    assert.is(readdirSync(`${archive}/values`).length, 1);
+    assert.is(Number(readdirSync(`${archive}/log/000000000`)[0]), span.bases[0]?.segment);
+    assert.ok((await verify(archive)).hashes >= 3);
+  }));
+
+test.run();

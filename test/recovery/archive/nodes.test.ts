@@ -1,0 +1,100 @@
+/** The archive of a cluster of nodes, through transfers, a split and the loss of its writer. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { must } from '../../../src/base/index.js';
+import { nodeClock, nodeTimers, systemRandom, type Timers } from '../../../src/io/index.js';
+import { readSegment } from '../../../src/recovery/archive/segments.js';
+import { Archiver, openArchive, readContents, rehearse } from '../../../src/recovery/index.js';
+import type { PublicStore } from '../../../src/shard/index.js';
+import type { Attempt } from '../../../src/transaction/index.js';
+import { NodeWorld } from '../../cluster/node-world.js';
+import { clientOf } from '../../server/client-of.js';
+import { bytes, stateAt } from './archived.js';
+
+const accounts = 24;
+const tickMs = 60;
+
+/** Each lane has accounts of its own, and a key that counts its transfers. */
+function transfer(client: PublicStore, lane: number, round: number): Promise<unknown> {
+  const [from, to] = [0, 1].map((at) => bytes(`account ${lane * 6 + ((round + at) % 6)}`));
+  const run = async (attempt: Attempt): Promise<void> => {
+    for (const [key, amount] of [
+      [from, -round],
+      [to, round],
+    ] as [Buffer, number][]) {
+      const value = bytes(`${Number(String((await attempt.get(key)) ?? 0)) + amount}`);
+      attempt.write([{ type: 'put', key, value }]);
+    }
+  };
+  const work = { run, commit: (attempt: Attempt) => attempt.commit(attempt.operations) };
+  return client.transactions.run(work, { timeoutMs: 30_000, attemptsMax: 1_000 });
+}
+
+test('every moment has whole transfers, and the last one all of them', async () => {
+  const world = new NodeWorld(3);
+  const archive = `${world.root}/archive`;
+  const real = nodeTimers();
+  const timers: Timers = { ...real, every: (_, tick) => real.every(tickMs, tick) };
+  const archivers = new Map<number, Archiver>();
+  const writer = () => [...archivers].find(([, one]) => one.status().state === 'shipping');
+  try {
+    for (const node of [1, 2, 3]) {
+      const deps = { clock: nodeClock(), timers, random: systemRandom() };
+      world.archiver = await Archiver.of(world.folder(node), { archive }, deps);
+      archivers.set(node, must(world.archiver, 'it has an archive'));
+      await world.start(node);
+    }
+    await world.until(() => writer() !== undefined);
+    const client = await clientOf(world);
+    let isOver = false;
+    const lanes = Array.from({ length: accounts / 6 }, async (_, lane) => {
+      // The outcome of a transfer may be unknown when its node stops; the sum is the same.
+      for (let round = 1; !isOver; round++) await transfer(client, lane, round).catch(() => null);
+    });
+    const shippedLater = async (): Promise<void> => {
+      const nowMs = Date.now() + 3 * tickMs;
+      await world.until(() => (writer()?.[1].status().archivedMs ?? 0) > nowMs);
+    };
+    await shippedLater();
+    await world.change({ kind: 'split', shard: 1 });
+    await world.until(() => client.watches.logs.shardsOf({}).length === 3);
+    await shippedLater();
+    const [first] = must(writer(), 'a node ships');
+    archivers.delete(first);
+    await world.stop(first);
+    await shippedLater();
+    isOver = true;
+    await Promise.all(lanes);
+    await shippedLater();
+    const keys = Array.from({ length: accounts }, (_, at) => `account ${at}`);
+    const values = await client.getMany(keys.map(bytes));
+    assert.is((await client.status()).archive?.state, 'shipping');
+    await client.close();
+    for (const node of archivers.keys()) await world.stop(node);
+    const expected = Object.fromEntries(keys.map((key, at) => [key, String(values[at])]));
+    assert.equal(await stateAt(archive, null), expected);
+    await checkMoments(archive);
+  } finally {
+    await world.close();
+  }
+});
+
+async function checkMoments(location: string): Promise<void> {
+  const archive = await openArchive(location);
+  const { spans, newest } = await readContents(archive);
+  assert.is(spans.length, 1, 'neither the split nor the new writer needs a base');
+  const stride = Math.ceil(newest / 25);
+  for (let number = 2; number <= newest; number += stride) {
+    const { timeMs } = (await readSegment(archive, number)).header;
+    const balances = Object.values(await stateAt(location, timeMs));
+    assert.is(
+      balances.reduce((sum, balance) => sum + Number(balance), 0),
+      0,
+      `segment ${number}`,
+    );
+  }
+  await rehearse(archive, () => undefined);
+}
+
+test.run();
