@@ -277,6 +277,11 @@ function replaces(start: NodeStart, own: NodeStart): boolean {
 export function merged(own: NodeMembership, other: NodeMembership): NodeMembership {
   if (own.clusterId !== other.clusterId) return own;
   const starts = newestStarts(own.starts, [...other.starts, other.self]);
+  // A node that a recovery gave up may have a higher revision of a directory that no longer exists.
+  const isGivenUp = own.starts.some(({ node, incarnation, boot }) => {
+    return boot === fenceBoot && node === other.self.node && incarnation >= other.self.incarnation;
+  });
+  if (isGivenUp) return own;
   if (other.revision <= own.revision) return starts === own.starts ? own : { ...own, starts };
   const { revision, nodes, shards, slots } = other;
   // A lone node stores its first peer before that one has a name, so this folder is an older copy.

@@ -175,7 +175,10 @@ function endsOf(
  * LOST nodes are no witnesses of a start. Revision 0 makes the node read the directory again, which
  * may have lost its newest records.
  */
-function fenced(membership: NodeMembership, missing: readonly MissingNode[]): NodeMembership {
+export function fenced(
+  membership: NodeMembership,
+  missing: readonly Pick<MissingNode, 'node'>[],
+): NodeMembership {
   const isMissing = (node: number): boolean => missing.some((one) => one.node === node);
   const fences = [...membership.nodes, ...membership.starts]
     .filter(({ node }) => isMissing(node))

@@ -15,6 +15,7 @@ import { NodeFolder } from '../node/index.js';
 import type { NodeOptions } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 import { NodeProcess } from './node-process.js';
+import { refuseRecovering } from './survivors/surviving-folders.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(
@@ -24,6 +25,7 @@ export async function startNodeOn(
   const directory = resolve(options.directory);
   const folder = await NodeFolder.open(directory, environment.machine);
   try {
+    refuseRecovering(environment.machine.fileSystem, directory);
     const membership = await folder.read();
     if (membership?.replicas !== undefined && environment.owner === undefined) {
       const message = `${directory} is one node of a store with replicas. Open the folder that it lies in.`;

@@ -5,6 +5,7 @@
 export { attach, type Unattached } from './attach.js';
 export { checkedWrite, type EncodedOperation } from './checked-write.js';
 export { type Fencing, type WriteConditions, writeUnder } from './conditional-writes.js';
+export { backUpStoppedNode, readStoppedNode, storeOf } from './copied-store.js';
 export type { Decoded, Encodings } from './encodings.js';
 export type { TransactionOptions, ValueEntry } from './entry-methods.js';
 export { type LeaseOptions, listLeases } from './leases.js';

@@ -46,6 +46,7 @@ export { isNullDevice } from './null-device.js';
 export { objectFolder, partialFolder } from './object-folder.js';
 export type { ObjectStore } from './object-store.js';
 export { packageFolder, packageVersion } from './package-folder.js';
+export { acceptsConnections } from './port-probe.js';
 export type { Random, RandomStream } from './random.js';
 export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';

@@ -66,6 +66,39 @@ export function forcedGroups(
   return forced;
 }
 
+/** How a group goes on among some of its nodes. */
+export interface SurvivingGroup {
+  readonly group: number;
+  /** The node with the best log, and the last entry of that log. */
+  readonly node: number;
+  readonly lastIndex: number;
+  /** Null when the nodes can elect a leader. */
+  readonly forced: ForcedGroup | null;
+}
+
+/** Null when none of the nodes has a replica of the group. */
+export function survivingGroup(all: Omit<Found, 'lostEnds'>, group: number): SurvivingGroup | null {
+  const { kernel } = all.backend.kernel;
+  const isMember = (self: MemberName, { recovered }: Pick<RepairedLog, 'recovered'>): boolean => {
+    return newestMembership(recovered, kernel).members.some(({ node, incarnation }) => {
+      return node === self.node && incarnation === self.incarnation;
+    });
+  };
+  // Every node has a journal of every group; it is empty where the group has no replica.
+  const nodes = logsOf(all, group)
+    .filter((log) => isMember(log.self, log) && lastIndexOf(log.recovered) > 0)
+    .map(({ node }) => node);
+  const found = { ...all, nodes, lostEnds: new Map() };
+  const best = furthest(found, group);
+  if (best === null) return null;
+  const { self } = best.node;
+  const others = nodes
+    .map((node) => node.self)
+    .filter((one) => one !== self && isMember(one, best));
+  const forced = canContinue(found, group) ? null : forceGroup(best, self, others, kernel);
+  return { group, node: self.node, lastIndex: endOf(best.recovered).index, forced };
+}
+
 /** Whether, for each group, a remaining node holds every accepted entry. */
 export function haveAll(options: Found & Pick<VerdictOptions, 'groups'>) {
   for (let group = 0; group < options.groups; group++) {

@@ -3,7 +3,13 @@
  * Invariants: a node sends no promise or acknowledgement before its log has synced it.
  */
 export { ClusterNode } from './cluster-node.js';
-export { canContinue, forcedGroups, haveAll } from './group-verdict.js';
+export {
+  canContinue,
+  forcedGroups,
+  haveAll,
+  type SurvivingGroup,
+  survivingGroup,
+} from './group-verdict.js';
 export { readLogEnds } from './log-ends.js';
 export { isAway, lastBootOf, type MissingNode, setAside } from './lost-nodes.js';
 export {

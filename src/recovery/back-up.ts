@@ -31,6 +31,7 @@ import { digestOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import {
   type BeforeFinish,
+  type CopiedStore,
   checkSource,
   dataRange,
   type RestoreSource,
@@ -52,7 +53,7 @@ export interface BackupPorts {
 }
 
 export interface BackupSource {
-  readonly store: PublicStore;
+  readonly store: CopiedStore;
   readonly location: string;
 }
 
@@ -158,12 +159,12 @@ async function copyTo(
 }
 
 /** The snapshot that is copied. */
-class HeldSource {
+export class HeldSource {
   readonly version: number;
-  readonly #store: PublicStore;
+  readonly #store: CopiedStore;
   readonly #lease: SnapshotLease;
 
-  constructor(store: PublicStore) {
+  constructor(store: CopiedStore) {
     this.#store = store;
     this.version = store.acquireForBackup?.() ?? store.acquireSnapshot();
     this.#lease = store.leases.grant({ kind: 'backup' }, async () => undefined);

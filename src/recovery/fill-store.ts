@@ -11,8 +11,8 @@
  * The restore of a range skips 1 and 4, and refuses no clients.
  */
 import { randomUUID } from 'node:crypto';
-import { type ErrorCode, isThemisError, ThemisError } from '../base/index.js';
-import { holdProcess, pause } from '../io/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
+import { holdProcess } from '../io/index.js';
 import {
   decodeRestore,
   type PublicStore,
@@ -29,6 +29,7 @@ import {
   versionFloorKey,
 } from '../state/index.js';
 import { Mirror, type MirrorCounts } from './mirror.js';
+import { type OutageDeps, repeated } from './outages.js';
 import type { MirrorProgress, Pace, PacePorts } from './pace.js';
 import { RestoreClaim } from './restore-claim.js';
 import { type BeforeFinish, checkSource, dataRange, type RestoreSource } from './restore-source.js';
@@ -42,49 +43,6 @@ export interface FillDeps extends PacePorts {
   readonly range: KeyRange | null;
   readonly pace: Pace;
   readonly beforeFinish?: BeforeFinish | undefined;
-}
-
-/** How long a copy retries without progress, and its pause between attempts, in milliseconds. */
-const outageMsMax = 60_000;
-const retryMs = 250;
-
-const outageCodes: ReadonlySet<ErrorCode> = new Set([
-  'THEMIS_BATCH_ACROSS_SHARDS',
-  'THEMIS_DEADLINE_EXCEEDED',
-  'THEMIS_DEVICES_TOO_FEW',
-  'THEMIS_NOT_LEADER',
-  'THEMIS_OUTCOME_UNKNOWN',
-  'THEMIS_OVERLOADED',
-  'THEMIS_SESSION_EXPIRED',
-  'THEMIS_SNAPSHOT_EXPIRED',
-  'THEMIS_TRANSACTION_CONFLICT',
-  'THEMIS_UNAVAILABLE',
-] as const);
-
-export interface OutageDeps extends PacePorts {
-  /** Throws to end the attempts. */
-  readonly check: () => Promise<void> | void;
-  /** Whether the failed attempt got further than the one before. */
-  readonly hasAdvanced?: () => boolean;
-}
-
-/** Repeats idempotent work through lost leaders, for `outageMsMax` after its last progress. */
-export async function repeated<T>(deps: OutageDeps, work: () => Promise<T>): Promise<T> {
-  const { clock, timers, check, hasAdvanced } = deps;
-  let failedMs: number | null = null;
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!isThemisError(error) || !outageCodes.has(error.code)) throw error;
-      if (hasAdvanced?.() === true || failedMs === null) failedMs = clock.monotonicMs();
-      if (clock.monotonicMs() - failedMs > outageMsMax) throw error;
-    }
-    const release = holdProcess();
-    await pause(timers, retryMs);
-    release();
-    await check();
-  }
 }
 
 export function fillStore(deps: FillDeps): Promise<MirrorProgress> {

@@ -9,11 +9,15 @@ export { openArchive, restorePointAt } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
 export { rehearse } from './archive/rehearsal.js';
 export { type ArchiveSpan, parseTime, readContents, timeText } from './archive/spans.js';
-export { type BackupReport, backUp, restoreToFolder } from './back-up.js';
+export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';
+export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
+export { isOutage, type OutageDeps, repeated } from './outages.js';
 export { type BackupOptions, type BackupProgress, Pace } from './pace.js';
 export {
   type BeforeFinish,
+  type CopiedStore,
+  countEntries,
   type RestoreSource,
   sourceOfStore,
   withoutLost,

@@ -1,5 +1,6 @@
 /** The entries that a backup or a restore copies. */
 import { inLanes, isThemisError, must } from '../base/index.js';
+import { nodeClock, nodeTimers } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
 import {
   BlobReference,
@@ -10,11 +11,12 @@ import {
   type StoreCursor,
   type StoreEntry,
   transactionKeysStart,
+  userRange,
   versionFloorKey,
 } from '../state/index.js';
 import { identityOf } from './copied-values.js';
 import { EntryReader } from './entry-reader.js';
-import type { Pace } from './pace.js';
+import { type BackupOptions, Pace } from './pace.js';
 
 /** Entries of one moment, which can be read several times. */
 export interface RestoreSource {
@@ -27,6 +29,18 @@ export interface RestoreSource {
   floorRecord(): Promise<Uint8Array | undefined>;
 }
 
+/** The methods by which a store is copied. */
+export type CopiedStore = Pick<
+  PublicStore,
+  | 'get'
+  | 'iterate'
+  | 'blobs'
+  | 'leases'
+  | 'acquireSnapshot'
+  | 'acquireForBackup'
+  | 'releaseSnapshot'
+>;
+
 /** Called with the id of the restored store after the last write, before it counts as whole. */
 export type BeforeFinish = (storeId: string | null) => Promise<void>;
 
@@ -38,7 +52,7 @@ const largeAtOnce = 8;
 
 /** Without a snapshot, nothing may write to the store meanwhile. */
 export function sourceOfStore(
-  store: PublicStore,
+  store: CopiedStore,
   location: string,
   snapshot?: number,
 ): RestoreSource {
@@ -86,7 +100,7 @@ export function withoutLost(source: RestoreSource, onLost: (key: Buffer) => void
 }
 
 /** False for a large value that has too few fragments. */
-export async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
+async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
   try {
     for await (const _ of chunks);
     return true;
@@ -123,4 +137,21 @@ export async function checkSource(
   });
   await reader.readAll();
   return progress.entries;
+}
+
+/** Reads every value, and counts the entries that can be read. */
+export async function countEntries(
+  source: RestoreSource,
+  options: BackupOptions & Required<Pick<BackupOptions, 'onLost'>>,
+): Promise<number> {
+  const pace = new Pace({ clock: nodeClock(), timers: nodeTimers() }, options);
+  const { pace: take } = pace.in('check');
+  let count = 0;
+  const cursor = withoutLost(source, options.onLost).iterate(userRange({}));
+  const reader = new EntryReader(cursor, (_, { entries, bytes }) => {
+    count += entries;
+    return take(bytes);
+  });
+  await reader.readAll().finally(() => pace.end());
+  return count;
 }

@@ -56,7 +56,9 @@ export async function openScratchCluster(
   }
 }
 
-function readingDevices(backends: ClusterBackends): ClusterBackends {
+export function readingDevices<Backends extends Pick<ClusterBackends, 'member'>>(
+  backends: Backends,
+): Backends {
   const member = (): Backend => {
     const backend = backends.member();
     return { ...backend, deviceThreads: readingOnly(backend.deviceThreads) };
@@ -71,7 +73,7 @@ async function copyCluster(fileSystem: FileSystem, from: string, to: string): Pr
     const node = `${to}/${name}`;
     fileSystem.makeDirectory(node);
     try {
-      await shadowFolder(`${from}/${name}`, node, useOf);
+      await shadowFolder(`${from}/${name}`, node, scratchUseOf);
     } catch (error) {
       if (codeOf(error) === undefined || codeOf(error) === 'ENOSPC') throw error;
       await removeFolder(node);
@@ -79,7 +81,7 @@ async function copyCluster(fileSystem: FileSystem, from: string, to: string): Pr
   }
 }
 
-function useOf(name: string): 'copy' | 'link' | 'skip' {
+export function scratchUseOf(name: string): 'copy' | 'link' | 'skip' {
   if (/\.(?:ldb|sst|snapshot|volume)$/.test(name)) return 'link';
   const isUnneeded = /^(?:lock|aside|lost|lost\+found|ballast|spare-.*)$/.test(name);
   return isUnneeded ? 'skip' : 'copy';

@@ -19,7 +19,9 @@ test('the commands of the manual are there', () => {
   const devices = ['add', 'list', 'remove', 'replace'].map((verb) => `device ${verb}`);
   const certs = ['init', 'issue', 'revoke', 'show'].map((verb) => `cert ${verb}`);
   const nodes = ['config', 'node', 'node drain', 'shard list', 'shard move', 'shard split'];
-  const clusters = ['events', 'leave', 'status', 'stay'].map((verb) => `cluster ${verb}`);
+  const clusters = ['events', 'leave', 'recover', 'status', 'stay'].map(
+    (verb) => `cluster ${verb}`,
+  );
   const sagas = ['list', 'resume', 'show'].map((verb) => `saga ${verb}`);
   const transactions = ['list', 'resolve', 'show'].map((verb) => `transaction ${verb}`);
   const nouns = [...objects, ...devices, ...certs, ...clusters, ...sagas, ...transactions];

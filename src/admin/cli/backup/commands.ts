@@ -15,6 +15,18 @@ const rate: Flag = {
   description: 'read no faster than this (default: as fast as it goes)',
 };
 
+const skipLost: Flag = {
+  key: 'skipLost',
+  kind: 'switch',
+  description: 'name and leave out large values with too few fragments',
+};
+
+const resume: Flag = {
+  key: 'resume',
+  kind: 'switch',
+  description: 'skip the lines that an interrupted import has stored',
+};
+
 const backupArgument: CommandArgument = {
   name: 'backup',
   description: 'the folder of the backup',
@@ -26,9 +38,10 @@ const backup = storeCommand('backup', async () => (await import('./run.js')).bac
   about:
     'Copies a store into a folder that is a store itself, and reads the copy again before it ' +
     'takes its name. An earlier backup in that folder is replaced at the end, and only what is ' +
-    'new is written. After an interruption the next call goes on where it ended.',
+    'new is written. After an interruption the next call goes on where it ended. With --dir it ' +
+    'also reads the folder of a stopped node.',
   arguments: [backupArgument],
-  flags: [rate],
+  flags: [rate, skipLost],
   examples: [
     { line: 'themis backup /mnt/nas/data --dir ./data', what: 'every night, to the same folder' },
     { line: 'themis backup ../copy --bytes-per-second 50000000', what: 'at most 50 MB a second' },
@@ -44,7 +57,7 @@ const restore = storeCommand('restore', async () => (await import('./restore.js'
     'interruption the same command goes on where it ended. From an archive it restores the last ' +
     'moment at or before --at, and gives the archive to the restored store unless --copy is set.',
   arguments: [{ ...backupArgument, description: 'the folder of a backup or archive, or s3://...' }],
-  flags: [rate, ...archiveRestoreFlags],
+  flags: [rate, skipLost, ...archiveRestoreFlags],
   examples: [
     { line: 'themis restore /mnt/nas/data --dir ./data', what: 'after a loss' },
     { line: 'themis restore ./copy --dir ./data --replicas 3', what: 'with replicas' },
@@ -58,8 +71,8 @@ const exportEntries = storeCommand('export', async () => (await import('./export
   about:
     'Writes all entries, or a range of them, as they are at one moment: one JSON object a line, ' +
     'bytes that are no text as base64. The last line counts them, so that themis import knows ' +
-    'whether anything is missing.',
-  flags: [...rangeFlags, keyEncodingFlag],
+    'whether anything is missing. With --dir it also reads the folder of a stopped node.',
+  flags: [...rangeFlags, keyEncodingFlag, skipLost],
   examples: [
     { line: 'themis export --dir ./data | gzip > data.jsonl.gz', what: 'everything, in one file' },
     { line: 'themis export --dir ./data --prefix user/ | jq .value', what: 'for other programs' },
@@ -73,9 +86,11 @@ const importEntries = storeCommand('import', async () => (await import('./import
     'that is no text is stored as JSON. Entries that exist are replaced. When a line is wrong, ' +
     'all lines before it are stored, and the message names it.',
   arguments: [{ name: 'file', description: 'the lines (default: stdin)', isOptional: true }],
+  flags: [resume],
   examples: [
     { line: 'themis import data.jsonl --dir ./data', what: 'from a file' },
     { line: 'gunzip -c data.jsonl.gz | themis import --dir ./data', what: 'from a program' },
+    { line: 'themis import data.jsonl --resume --dir ./data', what: 'after an interruption' },
   ],
 });
 

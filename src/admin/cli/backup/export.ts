@@ -1,69 +1,118 @@
 /** themis export */
-import { isThemisError } from '../../../base/index.js';
-import type { Themis } from '../../../engine/index.js';
+import { ThemisError } from '../../../base/index.js';
+import { readStoppedNode, storeOf } from '../../../engine/index.js';
+import {
+  type CopiedStore,
+  EntryReader,
+  HeldSource,
+  isOutage,
+  type RestoreSource,
+  repeated,
+  sourceOfStore,
+  withoutLost,
+} from '../../../recovery/index.js';
+import { refuseHalfRestored, unfinishedRestore } from '../../../shard/index.js';
+import { BlobReference, type KeyRange, userRange } from '../../../state/index.js';
 import type { CommandContext } from '../common/command.js';
 import { rangeOf } from '../common/key-range.js';
-import { asBytes, readStore, throwIfAborted } from '../common/with-store.js';
+import { readStore, throwIfAborted } from '../common/with-store.js';
+import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
 
 export async function run(context: CommandContext): Promise<void> {
-  const { terminal, signal } = context;
-  const range = rangeOf(context);
-  await readStore(context, async (store) => {
+  const range = userRange(rangeOf(context));
+  const write = (store: CopiedStore) => new Exporter(context, store, range).run();
+  const node = stoppedNodeOf(context);
+  const written =
+    node === null ? readStore(context, (db) => write(storeOf(db))) : readStoppedNode(node, write);
+  await written.catch(adviseOnLost);
+}
+
+class Exporter {
+  readonly #context: CommandContext;
+  readonly #store: CopiedStore;
+  /** The keys that are not written yet. */
+  #range: KeyRange;
+  #entries = 0;
+  /** Snapshots that entries were written of. */
+  #moments = 0;
+
+  constructor(context: CommandContext, store: CopiedStore, range: KeyRange) {
+    this.#context = context;
+    this.#store = store;
+    this.#range = range;
+  }
+
+  /** A snapshot is lost with a node that holds it; the rest then comes from a new one. */
+  async run(): Promise<void> {
+    const { terminal, signal, environment } = this.#context;
+    const { clock, timers } = environment;
+    const outages = { clock, timers, check: () => throwIfAborted(signal) };
+    refuseHalfRestored(await repeated(outages, () => unfinishedRestore(this.#store)));
     await terminal.write(`${JSON.stringify(exportHeader)}\n`);
-    let entries = 0;
-    for await (const line of lines(store, range)) {
-      throwIfAborted(signal);
-      if (!line.more) entries++;
-      await terminal.write(line.text);
-    }
-    await terminal.write(`${JSON.stringify({ entries })}\n`);
-  });
-}
-
-type TimedEntry = readonly [key: Uint8Array, value: Uint8Array | undefined, expiresMs?: number];
-
-interface Line {
-  readonly text: string;
-  /** The value continues in the next line. */
-  readonly more: boolean;
-}
-
-/** Large values are exported in parts, as they were when the export began. */
-async function* lines(store: Themis, range: ReturnType<typeof rangeOf>): AsyncGenerator<Line> {
-  const snapshot = store.snapshot();
-  try {
-    const options = { ...range, ...asBytes, snapshot, largeValues: false, expiries: true };
-    const entries = store.iterator<Uint8Array, Uint8Array | undefined>(options);
-    for await (const entry of entries) {
-      const [key, value, expiresMs]: TimedEntry = entry;
-      if (value !== undefined) yield { text: entryText(key, value, { expiresMs }), more: false };
-      else yield* largeLines(key, store.getStream(key, { snapshot }), expiresMs);
-    }
-  } finally {
-    await snapshot.close();
-  }
-}
-
-async function* largeLines(
-  key: Uint8Array,
-  chunks: AsyncIterable<Uint8Array>,
-  expiresMs: number | undefined,
-): AsyncGenerator<Line> {
-  let marks: EntryMarks = { expiresMs };
-  let part: Buffer | null = null;
-  try {
-    for await (const chunk of chunks) {
-      if (part !== null) {
-        yield { text: entryText(key, part, { ...marks, more: true }), more: true };
-        marks = {};
+    let before = 0;
+    await repeated({ ...outages, hasAdvanced: () => this.#entries > before }, async () => {
+      before = this.#entries;
+      const held = new HeldSource(this.#store);
+      try {
+        await this.#writeRest(sourceOfStore(this.#store, '', held.version));
+      } finally {
+        held.release();
       }
-      part = Buffer.from(chunk);
-    }
-  } catch (error) {
-    // The key expired after it was listed.
-    if (part === null && isThemisError(error, 'THEMIS_KEY_NOT_FOUND')) return;
-    throw error;
+    });
+    const moments = this.#moments > 1 ? { moments: this.#moments } : {};
+    await terminal.write(`${JSON.stringify({ entries: this.#entries, ...moments })}\n`);
   }
-  yield { text: entryText(key, part ?? Buffer.alloc(0), marks), more: false };
+
+  async #writeRest(whole: RestoreSource): Promise<void> {
+    const { terminal, signal } = this.#context;
+    const { onLost } = lostListener(this.#context);
+    const source = onLost === undefined ? whole : withoutLost(whole, onLost);
+    const { gte: _, ...bounds } = this.#range;
+    const first = this.#entries;
+    await new EntryReader(source.iterate(this.#range), async (entries) => {
+      if (this.#entries === first && ++this.#moments > 1) {
+        terminal.note(
+          `note: a node was lost; after ${first} entries, the export is of a later moment\n`,
+        );
+      }
+      for (const [key, value, expiresMs] of entries) {
+        throwIfAborted(signal);
+        if (value instanceof BlobReference) {
+          await this.#writeLarge(key, source.readLarge(value), expiresMs);
+        } else await terminal.write(entryText(key, value, { expiresMs }));
+        this.#entries++;
+        this.#range = { ...bounds, gt: key };
+      }
+    }).readAll();
+  }
+
+  /** In parts, a line each. */
+  async #writeLarge(
+    key: Uint8Array,
+    chunks: AsyncIterable<Uint8Array>,
+    expiresMs: number | undefined,
+  ): Promise<void> {
+    const { terminal, signal } = this.#context;
+    let marks: EntryMarks = { expiresMs };
+    let part: Buffer | null = null;
+    let isBegun = false;
+    try {
+      for await (const chunk of chunks) {
+        throwIfAborted(signal);
+        if (part !== null) {
+          isBegun = true;
+          await terminal.write(entryText(key, part, { ...marks, more: true }));
+          marks = {};
+        }
+        part = Buffer.from(chunk);
+      }
+    } catch (error) {
+      if (!isBegun || !isOutage(error)) throw error;
+      // A new snapshot may have another value under the key.
+      const message = `The export broke off within a large value (${error.message}). Repeat it.`;
+      throw new ThemisError('THEMIS_IO', message, error);
+    }
+    await terminal.write(entryText(key, part ?? Buffer.alloc(0), marks));
+  }
 }

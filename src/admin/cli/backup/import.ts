@@ -1,12 +1,14 @@
 /** themis import [file] */
 import { isThemisError, KiB, ThemisError } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
-import type { Themis } from '../../../engine/index.js';
+import { storeOf, type Themis } from '../../../engine/index.js';
+import { type OutageDeps, repeated } from '../../../recovery/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { fileSource, stdinSource } from '../common/value-source.js';
 import { asBytes, throwIfAborted, withStore } from '../common/with-store.js';
 import { plural } from '../text/units-text.js';
 import { type EntryLine, parseEntryLine } from './entry-line.js';
+import { ImportProgress } from './import-progress.js';
 import { type TextLine, textLines } from './text-lines.js';
 
 /** A value in base64, its key, and the JSON around them. */
@@ -14,18 +16,20 @@ const lineBytesMax = Math.ceil((limits.valueBytesMax * 4) / 3) + 64 * KiB;
 /** Bytes of one write batch. */
 const batchBytes = 256 * KiB;
 const batchEntries = 1_000;
+/** Writes between two records of the progress. */
+const writesPerRecord = 8;
 
 type ImportedEntry = Extract<EntryLine, { kind: 'entry' }>;
 
 export async function run(context: CommandContext): Promise<Answer> {
-  const { words, terminal } = context;
+  const { words, terminal, settings } = context;
   const needed = 'lines are needed: name a file, or pipe them in';
   const [file] = words;
   const source =
     file === undefined ? stdinSource(context, needed) : fileSource(context, file, 'the file');
   const store = (opened: Themis): Promise<number> => {
-    const importer = new Importer(opened, textLines(source.chunks, lineBytesMax));
-    return importer.run(context.signal);
+    const importer = new Importer(opened, textLines(source.chunks, lineBytesMax), context);
+    return importer.run(settings.isOn('resume'));
   };
   const entries = await withStore(context, store, { createIfMissing: true });
   const text = terminal.isTty ? `stored ${plural(entries, 'entry', 'entries')}` : null;
@@ -39,27 +43,41 @@ class Importer {
   #batchBytes = 0;
   #entries = 0;
   #line = 0;
+  #writes = 0;
+  readonly #progress: ImportProgress;
+  readonly #outages: OutageDeps;
+  readonly #signal: AbortSignal;
 
-  constructor(store: Themis, lines: AsyncGenerator<TextLine>) {
+  constructor(
+    store: Themis,
+    lines: AsyncGenerator<TextLine>,
+    { environment, signal }: CommandContext,
+  ) {
+    const { clock, timers } = environment;
+    this.#outages = { clock, timers, check: () => throwIfAborted(signal) };
+    this.#signal = signal;
+    this.#progress = new ImportProgress(storeOf(store));
     this.#store = store;
     this.#lines = lines;
   }
 
   /** Resolves to the number of entries stored. On a failure, stores the entries before it. */
-  async run(signal: AbortSignal): Promise<number> {
+  async run(resumes: boolean): Promise<number> {
+    if (resumes) await repeated(this.#outages, () => this.#progress.resume());
     try {
-      await this.#storeAll(signal);
+      await this.#storeAll();
     } catch (error) {
       await this.#flush();
       throw this.#located(error);
     }
+    await repeated(this.#outages, () => this.#progress.remove());
     return this.#entries;
   }
 
-  async #storeAll(signal: AbortSignal): Promise<void> {
+  async #storeAll(): Promise<void> {
     let [isExport, isEnded] = [false, false];
     for (let line = await this.#next(); line !== null; line = await this.#next()) {
-      throwIfAborted(signal);
+      throwIfAborted(this.#signal);
       if (isEnded) throw new ThemisError('THEMIS_USAGE', 'follows the end of the export');
       if (line.kind === 'entry') await this.#add(line);
       else if (line.kind === 'header') isExport = true;
@@ -80,9 +98,13 @@ class Importer {
 
   async #next(): Promise<EntryLine | null> {
     const { done, value } = await this.#lines.next();
-    if (done === true) return null;
+    if (done === true) {
+      this.#progress.add(null);
+      return null;
+    }
     this.#line = value.number;
     if (value.kind === 'unreadable') throw new ThemisError('THEMIS_USAGE', value.fault);
+    this.#progress.add(value.text);
     return parseEntryLine(value.text);
   }
 
@@ -94,16 +116,42 @@ class Importer {
 
   async #add(entry: ImportedEntry): Promise<void> {
     const { key, value, expiresMs } = entry;
-    // A batch would put large values into the log of a cluster.
-    if (entry.more || value.length > batchBytes) {
+    const writes = this.#writes;
+    if (this.#progress.isSkipping) {
+      if (entry.more) for await (const _ of this.#parts(entry));
+    } else if (entry.more || value.length > batchBytes) {
+      // A batch would put large values into the log of a cluster.
       await this.#flush();
-      await this.#store.putStream(key, this.#parts(entry), { expiresMs });
+      await this.#putLong(entry);
     } else {
       this.#batch.push({ type: 'put', key, value, expiresMs });
       this.#batchBytes += key.length + value.length;
     }
     this.#entries++;
     if (this.#batchBytes >= batchBytes || this.#batch.length >= batchEntries) await this.#flush();
+    if (Math.floor(this.#writes / writesPerRecord) === Math.floor(writes / writesPerRecord)) return;
+    await repeated(this.#outages, () => this.#progress.save());
+  }
+
+  /** The input cannot be read twice, so a write is repeated only while its parts are in memory. */
+  async #putLong(entry: ImportedEntry): Promise<void> {
+    const parts = this.#parts(entry);
+    const head: Uint8Array[] = [];
+    let isWhole = false;
+    for (let bytes = 0; bytes <= limits.valueBytesMax; ) {
+      const next = await parts.next();
+      isWhole = next.done === true;
+      if (next.done === true) break;
+      head.push(next.value);
+      bytes += next.value.length;
+    }
+    const chunks = async function* (): AsyncGenerator<Uint8Array> {
+      yield* head;
+      yield* parts;
+    };
+    const put = () => this.#store.putStream(entry.key, chunks(), { expiresMs: entry.expiresMs });
+    await (isWhole ? repeated(this.#outages, put) : put());
+    this.#writes++;
   }
 
   /** A long value: its first part, and those in the lines that follow. */
@@ -124,7 +172,9 @@ class Importer {
     const batch = this.#batch;
     this.#batch = [];
     this.#batchBytes = 0;
-    if (batch.length > 0) await this.#store.batch<Buffer, Buffer>(batch, asBytes);
+    if (batch.length === 0) return;
+    await repeated(this.#outages, () => this.#store.batch<Buffer, Buffer>(batch, asBytes));
+    this.#writes++;
   }
 
   #located(error: unknown): unknown {

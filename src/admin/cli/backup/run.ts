@@ -1,14 +1,20 @@
 /** themis backup <folder>, and the progress of every copy. */
+import { backUpStoppedNode } from '../../../engine/index.js';
 import type { BackupOptions, BackupProgress, BackupReport } from '../../../recovery/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
 import { startProgress } from '../text/progress.js';
 import { bytesText, countText, durationText, plural } from '../text/units-text.js';
+import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 
 export function backup(context: CommandContext): Promise<Answer> {
   const [backup = ''] = context.words;
   const folder = absolute(context, backup);
+  const node = stoppedNodeOf(context);
+  if (node !== null) {
+    return copied(context, 'Backup', (options) => backUpStoppedNode(node, folder, options));
+  }
   return readStore(context, (store) => {
     return copied(context, 'Backup', (options) => store.backup(folder, options));
   });
@@ -31,9 +37,11 @@ export async function copied(
     progress.update(ratio, words);
   };
   try {
-    const options = { signal, onProgress };
+    const options = { signal, onProgress, ...lostListener(context) };
     const report = await work(bytesPerSecond === null ? options : { ...options, bytesPerSecond });
     return { value: report, isLine: true, text: sentence(context, report) };
+  } catch (error) {
+    return adviseOnLost(error);
   } finally {
     progress.clear();
   }

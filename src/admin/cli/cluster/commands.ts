@@ -197,11 +197,38 @@ const split = change(
   },
 );
 
+const recover: Command = {
+  path: ['cluster', 'recover'],
+  summary: 'go on from the folders that are left after a majority was lost',
+  about:
+    'Reads the folders of all surviving nodes, which must be stopped, and says what may be lost; ' +
+    'without --yes it changes nothing and ends with 1. With --yes the survivors become the ' +
+    'cluster, and refuse the other nodes unless those rejoin without their data.',
+  arguments: [
+    { name: 'folder...', description: 'those of the survivors (default: --dir)', isOptional: true },
+  ],
+  flags: [
+    { key: 'yes', kind: 'switch', description: 'accept the loss, and change the folders' },
+    {
+      key: 'ignoreRunning',
+      kind: 'switch',
+      description: 'give up nodes whose addresses accept connections',
+    },
+  ],
+  examples: [
+    { line: 'themis cluster recover ./n1', what: 'what may be lost' },
+    { line: 'themis cluster recover ./n1 ./n4 --yes', what: 'go on with two of five nodes' },
+  ],
+  exits: [ok, failure, usage, unhealthy],
+  load: async () => (await import('./recover.js')).run,
+};
+
 export const clusterCommands: readonly Command[] = [
   status,
   events,
   leave,
   stay,
+  recover,
   drain,
   fence,
   shards,

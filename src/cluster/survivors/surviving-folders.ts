@@ -1,0 +1,84 @@
+/** The folders of the stopped nodes that are left of a cluster, before any of them is opened. */
+import { ThemisError } from '../../base/index.js';
+import type { FileSystem } from '../../io/index.js';
+import type { NodeMembership, NodeRecord } from '../../metadata/index.js';
+import { type NodeMachine, portsOf, readNodeFile } from '../../node/index.js';
+import { nodeFileName } from '../../store/index.js';
+import { staleness } from '../handshake.js';
+
+/** A folder has this file from the first change of a recovery until the last one. */
+export const recoveringName = 'recovering';
+
+export interface SurvivingFolder {
+  readonly directory: string;
+  readonly membership: NodeMembership;
+}
+
+export function isNodeFolder(fileSystem: FileSystem, directory: string): boolean {
+  return fileSystem.stat(`${directory}/${nodeFileName}`)?.kind === 'file';
+}
+
+export function isRecovering(fileSystem: FileSystem, directory: string): boolean {
+  return fileSystem.stat(`${directory}/${recoveringName}`) !== null;
+}
+
+/** Throws THEMIS_FOLDER_INVALID for a folder whose recovery was interrupted. */
+export function refuseRecovering(fileSystem: FileSystem, directory: string): void {
+  if (!isRecovering(fileSystem, directory)) return;
+  const advice = 'Run themis cluster recover again, with the same folders.';
+  throw invalid(`The recovery of ${directory} was interrupted. ${advice}`);
+}
+
+/** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless they can go on together. */
+export function readFolders(
+  machine: NodeMachine,
+  directories: readonly string[],
+): SurvivingFolder[] {
+  const folders = directories.map((directory) => {
+    const isNode = isNodeFolder(machine.fileSystem, directory);
+    const membership = isNode ? readNodeFile(portsOf(machine), directory) : null;
+    if (membership?.phase === 'member') return { directory, membership };
+    if (membership !== null) throw invalid(`${directory} has no data: its node was still joining.`);
+    const what = isNode ? `has a damaged file ${nodeFileName}` : 'is not the folder of a node';
+    throw invalid(`${directory} ${what}.`);
+  });
+  for (const [at, folder] of folders.entries()) {
+    for (const earlier of folders.slice(0, at)) checkPair(earlier, folder);
+  }
+  const all = folders.map(({ membership }) => membership);
+  for (const { directory, membership } of folders) {
+    const why = staleness(membership.self, all);
+    if (why !== null) throw invalid(`${directory} cannot take part: ${why}. Leave it out.`);
+  }
+  return folders;
+}
+
+function checkPair(a: SurvivingFolder, b: SurvivingFolder): void {
+  const both = `${a.directory} and ${b.directory}`;
+  if (a.membership.clusterId !== b.membership.clusterId) {
+    const message = `${both} are of different clusters. Name the folders of one.`;
+    throw new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+  }
+  const { node } = a.membership.self;
+  if (node === b.membership.self.node) throw invalid(`${both} are both node ${node}. Name one.`);
+}
+
+/** The newest copy of the cluster's directory among the folders. */
+export function newestOf(folders: readonly SurvivingFolder[]): NodeMembership {
+  const all = folders.map(({ membership }) => membership);
+  return all.reduce((newest, one) => (one.revision > newest.revision ? one : newest));
+}
+
+/** The nodes of the cluster that have none of the folders. */
+export function absentNodes(
+  nodes: readonly NodeRecord[],
+  folders: readonly SurvivingFolder[],
+): NodeRecord[] {
+  return nodes.filter(({ node, state }) => {
+    return state !== 'LEFT' && folders.every(({ membership }) => membership.self.node !== node);
+  });
+}
+
+function invalid(message: string): ThemisError {
+  return new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
