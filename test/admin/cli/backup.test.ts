@@ -44,6 +44,24 @@ test('an export that lacks a line is refused, wherever that was', async () => {
   }
 });
 
+test('an interrupted import skips its stored lines with --resume, unless they differ', async () => {
+  const machine = new Machine();
+  const lines = Array.from({ length: 9_000 }, (_, at) => `{"key":"k${at}","value":"v"}\n`);
+  const run = (given: readonly string[], ...flags: string[]) => {
+    return machine.run(['import', ...inStore, ...flags], { stdin: [given.join('')] });
+  };
+  const stored = async (key: string) => (await machine.run(['get', key, ...inStore])).out.trim();
+  assert.is((await run([...lines.slice(0, 8_500), 'cut off'])).exit, 2);
+  await machine.run(['put', 'k0', 'changed', ...inStore]);
+  for (const other of [lines.slice(1), lines.slice(0, 10)]) {
+    assert.match((await run(other, '--resume')).err, 'are not those that the interrupted import');
+  }
+  assert.is((await run(lines, '--resume', '--json')).out, '{"entries":9000}\n');
+  assert.equal([await stored('k0'), await stored('k8999')], ['changed', 'v']);
+  await run(lines.slice(0, 1), '--resume');
+  assert.is(await stored('k0'), 'v');
+});
+
 test('lines of people: any JSON as a value, marks and ends of Windows, empty lines', async () => {
   const machine = new Machine();
   const text =

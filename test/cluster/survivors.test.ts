@@ -1,0 +1,135 @@
+/** The stopped nodes that are left after a majority was lost. */
+// real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, MiB, must } from '../../src/base/index.js';
+import type { ClientStore } from '../../src/client/client-store.js';
+import { planRecovery, recoverCluster } from '../../src/cluster/index.js';
+import { backUpStoppedNode, open } from '../../src/engine/index.js';
+import { SystemError } from '../../src/io/index.js';
+import { type Attempt, defaultBudget } from '../../src/transaction/index.js';
+import { clientOf } from '../server/client-of.js';
+import { NodeWorld } from './node-world.js';
+
+const keys = Array.from({ length: 20 }, (_, at) => Buffer.from(`key${at}`));
+const { signal } = new AbortController();
+const outcome = (work: Promise<unknown>) => work.then(() => 'done', codeOf);
+
+function versionsOf(client: ClientStore): Promise<number[]> {
+  const run = (attempt: Attempt) => Promise.all(keys.map((key) => attempt.versionOf(key)));
+  return client.transactions.run({ run, commit: (attempt) => attempt.commit([]) }, defaultBudget);
+}
+
+async function putAll(client: ClientStore, value: string): Promise<void> {
+  await Promise.all(keys.map((key) => client.put(key, Buffer.from(value))));
+}
+
+async function valuesIn(client: ClientStore): Promise<string[]> {
+  return [...new Set((await client.getMany(keys)).map(String))];
+}
+
+/** Resolves when every replica has applied all that any has committed. */
+function caughtUp(world: NodeWorld): Promise<void> {
+  return world.until(() => {
+    const all = [...world.running.values()].flatMap((node) => node.status().groups);
+    const held = all.filter(({ role }) => role !== 'none');
+    return held.every(({ group, applied }) => {
+      return held.every((other) => other.group !== group || other.committed <= applied);
+    });
+  });
+}
+
+test('one node of three gives its data back, goes on alone, and fences the others', async () => {
+  const world = new NodeWorld(3);
+  const { machine } = world;
+  const [one, two] = [world.folder(1), world.folder(2)];
+  const plan = (...folders: string[]) => planRecovery(machine, folders, signal);
+  try {
+    await world.startAll([1, 2, 3]);
+    let client = await clientOf(world);
+    await putAll(client, 'kept');
+    for (let at = 0; at < 3; at++)
+      await client.put(Buffer.from(`large${at}`), Buffer.alloc(2 * MiB));
+    await caughtUp(world);
+    assert.is(await outcome(plan(one)), 'LEVEL_LOCKED');
+    await world.stop(1);
+    await putAll(client, 'lost');
+    const lostVersions = await versionsOf(client);
+    // The others get a directory with a higher revision than the survivor's.
+    for (let turn = 0; turn < 8; turn++) {
+      await world.change({ kind: turn % 2 === 0 ? 'remove' : 'keep', node: 3 });
+    }
+    await client.close();
+    for (const node of [2, 3]) await world.stop(node);
+
+    assert.is(await outcome(plan(one, two)), 'THEMIS_CONFIG_INVALID');
+    assert.is(await outcome(plan(one, one)), 'THEMIS_FOLDER_INVALID');
+    assert.is(
+      await outcome(recoverCluster(machine, [join(world.root, 'none')])),
+      'THEMIS_FOLDER_INVALID',
+    );
+    const { givenUp, entries, lostKeys } = await plan(one);
+    assert.equal([givenUp.map(({ node }) => node), entries], [[2, 3], 23 - lostKeys.length]);
+    const skipped: string[] = [];
+    const backup = join(world.root, 'backup');
+    await backUpStoppedNode(one, backup, { onLost: (key) => skipped.push(String(key)) });
+    const copy = await open(backup);
+    assert.equal([skipped, (await copy.keys().all()).length], [lostKeys, entries]);
+    await copy.close();
+
+    // The recovery fails at its last write of the file `node`.
+    let writes = 0;
+    const replace: typeof machine.files.replace = async (path, bytes) => {
+      if (++writes === 3) throw new SystemError('EIO', 'write', path);
+      await machine.files.replace(path, bytes);
+    };
+    const failing = { ...machine, files: { ...machine.files, replace } };
+    assert.is(await outcome(recoverCluster(failing, [one])), 'THEMIS_IO');
+    assert.is(await outcome(world.start(1)), 'THEMIS_FOLDER_INVALID');
+    await recoverCluster(machine, [one]);
+    assert.is(await outcome(plan(one, two)), 'THEMIS_FOLDER_INVALID');
+
+    await world.startAll([1]);
+    client = await clientOf(world);
+    assert.equal(await valuesIn(client), ['kept']);
+    assert.ok(Math.min(...(await versionsOf(client))) > Math.max(...lostVersions));
+    await putAll(client, 'new');
+    const nodes = await world.startAll([2, 3], {}, [1]);
+    await world.until(() => nodes[0].status().groups.every(({ voters }) => voters.length === 3));
+    assert.ok(nodes.slice(0, 2).every((node) => must(node.status().incarnation, 'joined') > 1));
+    assert.equal(await valuesIn(client), ['new']);
+    await client.close();
+  } finally {
+    await world.close();
+  }
+});
+
+test('two nodes of five go on when they have every shard between them', async () => {
+  const world = new NodeWorld(5);
+  try {
+    await world.startAll([1, 2, 3, 4, 5]);
+    let client = await clientOf(world);
+    await client.write(keys.map((key) => ({ type: 'put', key, value: Buffer.from('kept') })));
+    await client.close();
+    await caughtUp(world);
+    for (const node of [1, 2, 3, 4, 5]) await world.stop(node);
+    // Shard 1 is on nodes 2 to 4, and shard 2 on nodes 3 to 5.
+    const moved = join(world.root, 'moved');
+    renameSync(world.folder(5), moved);
+    assert.is(await outcome(recoverCluster(world.machine, [moved])), 'THEMIS_UNAVAILABLE');
+    await recoverCluster(world.machine, [world.folder(2), moved]);
+    renameSync(moved, world.folder(5));
+    const [node] = await world.startAll([2, 5]);
+    client = await clientOf(world);
+    assert.equal(await valuesIn(client), ['kept']);
+    await world.until(() => node.status().groups.every(({ voters }) => voters.length === 2));
+    await putAll(client, 'new');
+    await client.close();
+  } finally {
+    await world.close();
+  }
+});
+
+test.run();

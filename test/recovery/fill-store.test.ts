@@ -1,0 +1,144 @@
+/** Restores into a cluster of nodes. */
+// real-time: nodes elect leaders, and restores renew their claims, by the real clock
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, MiB, must } from '../../src/base/index.js';
+import { storeOf } from '../../src/engine/index.js';
+import { connect, open, restore, type Themis } from '../../src/index.js';
+import { nodeTimers } from '../../src/io/index.js';
+import { RestoreClaim } from '../../src/recovery/restore-claim.js';
+import { MetadataClient, RpcClient } from '../../src/rpc/index.js';
+import { decodeRestore, restoreKey } from '../../src/shard/index.js';
+import { floorAbove, floorOf, logIndexesMax } from '../../src/state/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { onSockets } from '../server/socket-nodes.js';
+
+const keys = Array.from({ length: 3_000 }, (_, at) => `key${String(at).padStart(4, '0')}`);
+const stored = (key: string) => key.repeat(100);
+const large = 'large'.repeat(MiB / 4);
+const expiresMs = 8e15;
+const outcome = (work: Promise<unknown>) => work.then(() => 'done', codeOf);
+
+/** Resolves with the highest version and token of the original, which are from after its backup. */
+async function backUpShop(folder: string): Promise<number> {
+  const db = await open(join(temporaryFolder(), 'shop'));
+  await db.batch(keys.map((key) => ({ type: 'put', key, value: stored(key) })));
+  await db.put('large', large, { expiresMs });
+  db.registerSaga('order', { steps: [{ name: 'pay', run: () => 'paid' }] });
+  await db.saga('order', null, { id: 'first' });
+  await db.lease('held', { ttlMs: 600_000, holder: 'cashier' });
+  await db.backup(folder);
+  const { token } = await db.lease('later');
+  await db.close();
+  return token;
+}
+
+async function versionsIn(db: Themis): Promise<number[]> {
+  const entries = await Promise.all(keys.slice(0, 40).map((key) => db.getEntry(key)));
+  return entries.map((entry) => must(entry, 'it was restored').version);
+}
+
+test('a restore fills a cluster through an interruption and a lost node', async () => {
+  const backup = join(temporaryFolder(), 'backup');
+  const highest = await backUpShop(backup);
+  await onSockets(3, async (addresses, nodes) => {
+    const db = await connect(addresses, { insecure: true, restoring: true });
+    const watch = db.watch({ gte: 'key0000', lte: 'key0000' });
+    const abort = new AbortController();
+    const aborted = restore(backup, db, {
+      signal: abort.signal,
+      onProgress: ({ phase, written }) => phase === 'copy' && written > 500 && abort.abort(),
+    });
+    assert.is(await outcome(aborted), 'THEMIS_ABORTED');
+    const refusals = [connect(addresses, { insecure: true }), db.backup(`${backup}-half`)];
+    for (const refused of refusals.map(outcome))
+      assert.is(await refused, 'THEMIS_RESTORE_UNFINISHED');
+
+    const client = new RpcClient({ certificates: null, timers: nodeTimers() });
+    const split = { kind: 'split', shard: 1 } as const;
+    await Promise.any(addresses.map((one) => new MetadataClient(client.shared(one)).change(split)));
+    while ((await db.info()).groups?.filter(({ leader }) => leader !== null).length !== 4);
+    client.close();
+    const before = (await db.keys().all()).length;
+    let stopped: Promise<void> | undefined;
+    const { entries, written } = await restore(backup, db, {
+      onProgress: ({ phase, written }) => {
+        if (phase !== 'copy' || written === 0) return;
+        const leaders = nodes.filter((node) => node.status().groups.some((one) => one.isServing));
+        stopped ??= leaders[0]?.stop();
+      },
+    });
+    await must(stopped, 'a leader was stopped');
+    assert.ok(before > 500 && written < entries && entries === keys.length + 1, `${written}`);
+
+    const app = await connect(addresses, { insecure: true });
+    assert.equal(await app.values({ lt: 'l' }).all(), keys.map(stored));
+    const entry = await app.getEntry('large');
+    assert.equal([entry?.value === large, entry?.expiresMs], [true, expiresMs]);
+    assert.is((await app.sagas.get('first'))?.state, 'completed');
+    assert.is((await app.leases.get('held'))?.holder, 'cashier');
+    assert.is(await outcome(app.lease('held', { waitMs: 0 })), 'THEMIS_LEASE_HELD');
+    const versions = [...(await versionsIn(app)), (await app.lease('later')).token];
+    versions.push(must((await watch.next()).value, 'it saw the restore').version);
+    assert.ok(Math.min(...versions) > highest + 64 * logIndexesMax, `${versions}`);
+    assert.is(await outcome(restore(backup, db)), 'THEMIS_STORE_NOT_EMPTY');
+    await Promise.all([app.close(), db.close()]);
+  });
+});
+
+test('a claim is refused while its owner renews it, and ends the writes of a paused one', async () => {
+  const db = await open(join(temporaryFolder(), 'db'));
+  const store = storeOf(db);
+  const found = async () => decodeRestore(await store.get(restoreKey));
+  let skippedMs = 0;
+  const clock = { wallMs: () => 0, monotonicMs: () => skippedMs };
+  const real = nodeTimers();
+  const timers = Object.assign(Object.create(real), { every: () => ({ cancel: () => undefined }) });
+  const describe = () => ({ source: 'backup', startedMs: 0, entries: 0, isRange: false });
+  const [a, b] = ['a', 'b'].map(
+    (owner) => new RestoreClaim({ store, clock, timers, owner, describe }),
+  );
+  const [first, second] = [must(a, 'two claims'), must(b, 'two claims')];
+  const skip = async (): Promise<void> => {
+    skippedMs += 4_000;
+  };
+  const keep = setInterval(() => undefined, 1_000);
+  await first.take(null, skip);
+  assert.is(await outcome(second.take(null, skip)), 'THEMIS_RESTORE_RUNNING');
+  const renewing = () => skip().then(() => first.confirm());
+  assert.is(await outcome(second.take(await found(), renewing)), 'THEMIS_RESTORE_RUNNING');
+  await second.take(await found(), skip);
+  assert.is(await outcome(first.confirm()), 'THEMIS_RESTORE_RUNNING');
+  assert.is(await outcome(first.finish()), 'THEMIS_RESTORE_RUNNING');
+  await second.finish();
+  assert.is(await found(), null);
+  clearInterval(keep);
+  await db.close();
+});
+
+test('each copy is above its source and above earlier copies, until no versions are left', () => {
+  const nowMs = Date.UTC(2030, 0);
+  for (const [splits, copiesMin] of [
+    [true, 120],
+    [false, 7_900],
+  ] as const) {
+    const target = { record: undefined, splits };
+    let [source, copies]: [Uint8Array | undefined, number] = [undefined, 0];
+    const chain = (): void => {
+      for (; ; copies++) {
+        const copy = floorAbove(source, target, copies % 2 === 0 ? nowMs : 0);
+        assert.ok(floorOf(copy) >= floorOf(source) + (splits ? 65 : 1) * logIndexesMax);
+        source = copy;
+      }
+    };
+    assert.throws(chain, (error: unknown) => codeOf(error) === 'THEMIS_VERSIONS_EXHAUSTED');
+    assert.ok(copies >= copiesMin, `${copies}`);
+  }
+  const [earlier = 0, later = 0] = [0, 1_000].map((ms) => {
+    return floorOf(floorAbove(undefined, { record: undefined, splits: false }, nowMs + ms));
+  });
+  assert.is(later - earlier, 1_000_000);
+});
+
+test.run();
