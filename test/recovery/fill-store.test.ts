@@ -87,7 +87,7 @@ test('a restore fills a cluster through an interruption and a lost node', async 
   });
 });
 
-test('a claim is refused while its owner renews it, and ends the writes of a paused one', async () => {
+test('a claim holds while its owner renews it, and a paused owner loses it', async () => {
   const db = await open(join(temporaryFolder(), 'db'));
   const store = storeOf(db);
   const found = async () => decodeRestore(await store.get(restoreKey));

@@ -29,8 +29,8 @@ export class Survivors {
   #store: RoutedStore | null = null;
 
   /**
-   * Opens the logs, and changes no entry. The caller has locked the folders, and runs `undo` to stop
-   * the nodes. Throws THEMIS_UNAVAILABLE when a shard has no replica in the folders.
+   * Opens the logs, and changes no entry. The caller has locked the folders, and stops the
+   * nodes by `undo`. Throws THEMIS_UNAVAILABLE when a shard has no replica in the folders.
    */
   static async open(
     machine: NodeMachine,
