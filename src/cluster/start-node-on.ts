@@ -15,7 +15,7 @@ import { NodeFolder } from '../node/index.js';
 import type { NodeOptions } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 import { NodeProcess } from './node-process.js';
-import { refuseRecovering } from './survivors/surviving-folders.js';
+import { refuseRecovering } from './recovery-mark.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(

@@ -17,15 +17,9 @@ import { NodeFolder, type NodeMachine } from '../../node/index.js';
 import { countEntries, sourceOfStore } from '../../recovery/index.js';
 import { floorAbove, versionFloorKey } from '../../state/index.js';
 import { fenced } from '../recover-nodes.js';
+import { isRecovering, recoveringName } from '../recovery-mark.js';
 import { readSurvivors } from './read-survivors.js';
-import {
-  absentNodes,
-  isRecovering,
-  newestOf,
-  readFolders,
-  recoveringName,
-  type SurvivingFolder,
-} from './surviving-folders.js';
+import { absentNodes, newestOf, readFolders, type SurvivingFolder } from './surviving-folders.js';
 import { Survivors } from './survivors.js';
 
 export interface ShardRecovery {

@@ -6,9 +6,6 @@ import { type NodeMachine, portsOf, readNodeFile } from '../../node/index.js';
 import { nodeFileName } from '../../store/index.js';
 import { staleness } from '../handshake.js';
 
-/** A folder has this file from the first change of a recovery until the last one. */
-export const recoveringName = 'recovering';
-
 export interface SurvivingFolder {
   readonly directory: string;
   readonly membership: NodeMembership;
@@ -16,17 +13,6 @@ export interface SurvivingFolder {
 
 export function isNodeFolder(fileSystem: FileSystem, directory: string): boolean {
   return fileSystem.stat(`${directory}/${nodeFileName}`)?.kind === 'file';
-}
-
-export function isRecovering(fileSystem: FileSystem, directory: string): boolean {
-  return fileSystem.stat(`${directory}/${recoveringName}`) !== null;
-}
-
-/** Throws THEMIS_FOLDER_INVALID for a folder whose recovery was interrupted. */
-export function refuseRecovering(fileSystem: FileSystem, directory: string): void {
-  if (!isRecovering(fileSystem, directory)) return;
-  const advice = 'Run themis cluster recover again, with the same folders.';
-  throw invalid(`The recovery of ${directory} was interrupted. ${advice}`);
 }
 
 /** Throws THEMIS_FOLDER_INVALID and THEMIS_FOLDER_FOREIGN unless they can go on together. */
