@@ -48,4 +48,11 @@ export type {
   StoreStatus,
   ValueStat,
 } from './shard/index.js';
+export type {
+  CapacityReport,
+  SloReport,
+  StatedLoad,
+  UsageHistory,
+  UsagePoint,
+} from './slo/index.js';
 export type { TransactionOutcome, TransactionStatus } from './transaction/index.js';

@@ -52,6 +52,7 @@ const registry = {
   THEMIS_BLOB_LOST: { retryable: false, status: 'DATA_LOSS' }, // Too few fragments of a large value are left; the message names the missing ones.
   THEMIS_CALL_UNKNOWN: { retryable: false, status: 'UNIMPLEMENTED' }, // The node does not implement the call; it runs another version of Themis.
   THEMIS_CERTIFICATE_INVALID: { retryable: false, status: 'FAILED_PRECONDITION' }, // A certificate, its key or a revocation list cannot be used; the message names the file.
+  THEMIS_CLOCK_STEPPED: { retryable: false, status: 'FAILED_PRECONDITION' }, // A warning in reports of objectives: the wall clock jumped inside the window, which ignores that.
   THEMIS_CLOSED: { retryable: false, status: 'UNAVAILABLE' }, // The component was closed before or during the call.
   THEMIS_CLUSTER_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another cluster answers at the addresses of the nodes; nothing was sent to it. Connect again.
   THEMIS_CONFIG_INVALID: { retryable: false, status: 'INVALID_ARGUMENT' }, // An option is unknown, of the wrong type or out of range.

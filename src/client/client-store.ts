@@ -6,8 +6,14 @@ import type { TimerHandle } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
-import { defineSagaMetrics } from '../saga/index.js';
-import { askEvents, askReport, type RemoteShard } from '../session/index.js';
+import { defineSagaMetrics, ReportedSagas } from '../saga/index.js';
+import {
+  askEvents,
+  askNodes,
+  askReport,
+  type RemoteShard,
+  sendSagaCounts,
+} from '../session/index.js';
 import {
   decodeRestore,
   type Health,
@@ -18,9 +24,10 @@ import {
   type StoreStatus,
   type UnfinishedRestore,
 } from '../shard/index.js';
+import type { Measurements, SloQuestion } from '../slo/index.js';
 import type { StoreCursor } from '../state/index.js';
-import { arenaText } from '../store/index.js';
-import type { MetricsArena } from '../telemetry/index.js';
+import { arenaText, scrapeOf } from '../store/index.js';
+import type { MetricsArena, Scrape } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { CallTimeout } from './call-timeout.js';
 import { reportOf, statusOf } from './cluster-report.js';
@@ -53,6 +60,7 @@ export class ClientStore extends RoutedStore {
   readonly #nodes: RemoteNodes;
   readonly #metadata: ShardLeader;
   readonly #timeout: CallTimeout | null;
+  readonly #sagaMeter: ReportedSagas;
 
   /** Throws THEMIS_UNAVAILABLE when no replica of the metadata shard answers. */
   static async open(deps: ClientStoreDeps): Promise<ClientStore> {
@@ -100,6 +108,11 @@ export class ClientStore extends RoutedStore {
     };
     const near = deps.near === null ? null : new NearReads(deps.near, replicas);
     const readNear = near === null ? null : near.getMany.bind(near);
+    const sagaMeter = new ReportedSagas(defineSagaMetrics(arena), timers, async (events) => {
+      const all = nodes.all();
+      const node = all.find(({ state }) => state !== 'closed') ?? all[0];
+      if (node !== undefined) await sendSagaCounts(node, events);
+    });
     super({
       kernel,
       clock,
@@ -113,7 +126,7 @@ export class ClientStore extends RoutedStore {
       leaderMissing: () => view.refresh(),
       form: 'client',
       readNear,
-      sagaMeter: defineSagaMetrics(arena),
+      sagaMeter,
       conflicted: defineConflicts(arena),
     });
     this.#deps = deps;
@@ -122,6 +135,7 @@ export class ClientStore extends RoutedStore {
     this.#timeout = timeout;
     const ask = () => nodes.all().map((node) => node.wallClock());
     this.expiryClock = new NodeClock({ clock, timers, ask });
+    this.#sagaMeter = sagaMeter;
   }
 
   override get(...taken: ArgumentsOf<'get'>): ReturnType<RoutedStore['get']> {
@@ -185,12 +199,21 @@ export class ClientStore extends RoutedStore {
     return arenaText(this.#deps.arena);
   }
 
+  async scrape(): Promise<Scrape> {
+    this.#nodes.countConnections();
+    return scrapeOf(this.#deps.arena);
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return askNodes(this.#nodes.all(), question);
+  }
+
   async takeSnapshot(): Promise<void> {
     await Promise.all(this.#nodes.all().map((node) => node.takeSnapshot()));
   }
 
   override async close(): Promise<void> {
-    await super.close();
+    await Promise.all([super.close(), this.#sagaMeter.flush()]);
     this.#metadata.close();
     this.#nodes.close();
     this.#deps.view.close();

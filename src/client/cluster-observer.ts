@@ -1,8 +1,10 @@
 /** Reads the health and the events of a cluster from each of its nodes. It needs no majority. */
+
 import type { EventQuery } from '../events/index.js';
 import { type FramePort, holdProcess, type Timers } from '../io/index.js';
 import {
   askEvents,
+  askNodes,
   askReportInTime,
   type GatheredEvents,
   NodeSessions,
@@ -10,6 +12,7 @@ import {
   type RemoteNode,
 } from '../session/index.js';
 import type { ClusterReport } from '../shard/index.js';
+import type { Measurements, SloQuestion } from '../slo/index.js';
 import { reportOf } from './cluster-report.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
@@ -42,6 +45,10 @@ export class ClusterObserver {
   #nodesOf({ clusterId, nodes }: ClusterDescription): RemoteNode[] {
     this.#clusterId = clusterId;
     return this.#sessions.to(nodes);
+  }
+
+  observe(cluster: ClusterDescription, question: SloQuestion): Promise<Measurements> {
+    return askNodes(this.#nodesOf(cluster), question);
   }
 
   close(): void {

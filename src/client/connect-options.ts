@@ -5,7 +5,9 @@ import {
   balancerNames,
   type EncodingOption,
   limits,
+  type MetricsRegistry,
   nearestWord,
+  validateOptions,
 } from '../config/index.js';
 
 export interface ConnectOptions {
@@ -31,6 +33,10 @@ export interface ConnectOptions {
   readonly timeoutMs?: number | undefined;
   /** Connects also to a cluster whose restore is unfinished, as `restore` needs. Default false. */
   readonly restoring?: boolean | undefined;
+  /** A prom-client Registry that has this client's metrics while it is open. */
+  readonly registry?: MetricsRegistry | undefined;
+  /** Makes a span for each call, through @opentelemetry/api. Default false. */
+  readonly tracing?: boolean | undefined;
 }
 
 const known = [
@@ -44,6 +50,8 @@ const known = [
   'balancer',
   'timeoutMs',
   'restoring',
+  'registry',
+  'tracing',
 ];
 
 /** Returns the places of nodes (discovery/resolver-of.ts). Throws THEMIS_CONFIG_INVALID. */
@@ -77,7 +85,8 @@ export function validateConnectOptions(
   throw invalid('The first argument names nodes: ["host:port", ...].');
 }
 
-function checkCalls({ balancer, timeoutMs }: ConnectOptions): void {
+function checkCalls({ balancer, timeoutMs, registry, tracing }: ConnectOptions): void {
+  validateOptions('client', { registry, tracing });
   if (balancer !== undefined && !balancerNames.includes(balancer)) {
     throw invalid(`balancer is one of ${balancerNames.join(', ')}.`);
   }

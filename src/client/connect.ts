@@ -65,8 +65,9 @@ function clientOf<K, V>(
       return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys, call) };
     }
   }
-  const { keyEncoding, valueEncoding } = options;
-  return new ClusterClient(endpoints.join(','), { keyEncoding, valueEncoding }, async () => {
+  const { keyEncoding, valueEncoding, registry, tracing } = options;
+  const own = { keyEncoding, valueEncoding, registry, tracing };
+  return new ClusterClient(endpoints.join(','), own, async () => {
     // Loaded only now: embedded stores need none of it.
     const { openClientStore } = await import('./open-client-store.js');
     return openClientStore(endpoints, options, waitMs);

@@ -88,7 +88,6 @@ export class NodeObserver {
   async metricsText(): Promise<string> {
     const { engine } = this.#state;
     const own = this.latest?.nodes.find(({ node }) => node === this.#self);
-    engine?.showHealth(this.latest);
     this.#ready.set(readinessOf(this.checks()).reasons.length === 0 ? 1 : 0);
     this.#mayStop.set(own?.whyNotStop === null ? 1 : 0);
     const archive = (await this.#deps.environment.archiver?.metricsText()) ?? '';

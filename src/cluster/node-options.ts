@@ -84,6 +84,7 @@ const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'archive',
   'archiveKeyFile',
   'archiveRetentionSeconds',
+  'slo',
 ];
 
 /** Checks the types at runtime, for JavaScript callers. */

@@ -14,6 +14,7 @@ import {
 import { CallPolicy } from '../resilience/index.js';
 import { peerPort, ServedNode } from '../session/index.js';
 import type { Health } from '../shard/index.js';
+import { type SloReport, sloOf } from '../slo/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { Deferred } from './deferred.js';
 import { DirectoryLeader } from './directory-leader.js';
@@ -49,6 +50,7 @@ import { NodeObserver } from './node-observer.js';
 import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
 import { replicaStatuses } from './replica-statuses.js';
+import { startProbe } from './shard-probe.js';
 import { TopologyWatch } from './topology-watch.js';
 
 export interface NodeProcessDeps {
@@ -203,6 +205,10 @@ export class NodeProcess implements RunningNode {
     return own + failover + (await this.#deps.environment.links.metricsText());
   }
 
+  async slo(): Promise<SloReport> {
+    return sloOf(this.#opened().monitor);
+  }
+
   async drain(): Promise<void> {
     if (this.#phase !== 'ready') return;
     this.#setPhase('draining');
@@ -240,11 +246,13 @@ export class NodeProcess implements RunningNode {
     });
     this.#finding = finder.find().then((found) => {
       this.#engine = found;
+      found.health = () => this.observer.latest;
       return found;
     });
     const engine = await this.#finding;
     if (this.#ending !== null) return;
     this.#waitsFor = 'its shards have no leaders yet';
+    startProbe(engine, this, this.#record, environment, () => this.#routed());
     await engine.start();
     await this.#record.update((own) => {
       return own === null || own.phase === 'member' ? own : { ...own, phase: 'member' };

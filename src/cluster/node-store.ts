@@ -88,6 +88,7 @@ export class NodeStore extends RoutedStore {
         refresh,
       },
       form: 'node',
+      commitCalls: engine.monitor.calls,
     });
     this.#deps = deps;
     this.#reached = reached;

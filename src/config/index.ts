@@ -15,9 +15,11 @@ export { environment, searchPath } from './environment.js';
 export * as limits from './limits.js';
 export { memoryBytes } from './memory.js';
 export { nearestWord } from './nearest.js';
+export { checkReplicasObjective, defaultObjectives, type Objectives } from './objectives-option.js';
 export { type Option, optionTable, rangeText } from './option-table.js';
 export {
   type EncodingOption,
+  type MetricsRegistry,
   resolveOptions,
   type ThemisOptions,
   type ValidatedOptions,

@@ -6,6 +6,7 @@ import { GiB, KiB, MiB } from '../base/index.js';
 import { environmentPrefix } from './environment.js';
 import * as limits from './limits.js';
 import { threadsFor } from './memory.js';
+import { objectivesText } from './objectives-option.js';
 import { prefixesText, redundancyText } from './redundancy-option.js';
 
 /** The values that an option accepts. */
@@ -18,6 +19,9 @@ export type OptionRange =
   | { readonly kind: 'paths'; readonly max: number }
   /** See redundancy-option.ts. */
   | { readonly kind: 'redundancy' | 'redundancyByPrefix' }
+  /** See objectives-option.ts. */
+  | { readonly kind: 'objectives' }
+  | { readonly kind: 'registry' }
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
   | {
       readonly kind: 'integer' | 'bytes';
@@ -233,6 +237,21 @@ const rows = {
     default: '127.0.0.1',
     help: 'address that the metrics are served on',
   },
+  registry: {
+    range: { kind: 'registry' },
+    default: null,
+    help: 'registry of the application that gets the metrics while the store is open',
+  },
+  tracing: {
+    range: { kind: 'boolean' },
+    default: false,
+    help: 'make a span for each call, through @opentelemetry/api',
+  },
+  slo: {
+    range: { kind: 'objectives' },
+    default: null,
+    help: 'objectives that differ from the defaults, such as availability=0.999',
+  },
 } as const satisfies Record<string, Omit<Option, 'name' | 'environment'>>;
 
 export type OptionName = keyof typeof rows;
@@ -266,6 +285,10 @@ export function rangeText(range: OptionRange): string {
       return redundancyText;
     case 'redundancyByPrefix':
       return prefixesText;
+    case 'objectives':
+      return objectivesText;
+    case 'registry':
+      return 'a Registry of prom-client';
     case 'choice':
       return `one of ${range.choices.join(', ')}`;
     case 'integer':

@@ -6,6 +6,7 @@
 import type { Transcoder } from 'abstract-level';
 import { GiB, KiB, MiB, must, ThemisError } from '../base/index.js';
 import { nearestWord } from './nearest.js';
+import { type Objectives, type ObjectivesInput, objectivesOf } from './objectives-option.js';
 import {
   type Option,
   type OptionName,
@@ -25,6 +26,18 @@ type Untyped = ReturnType<typeof JSON.parse>;
 
 /** The name of an encoding, or an object that encodes and decodes. */
 export type EncodingOption = string | Transcoder.PartialEncoding<Untyped>;
+
+/** The part of prom-client's Registry that Themis calls. */
+export interface MetricsRegistry {
+  registerMetric(metric: never): void;
+  getSingleMetric(name: string): unknown;
+  removeSingleMetric(name: string): void;
+}
+
+function isRegistry(value: unknown): value is MetricsRegistry {
+  const methods = ['registerMetric', 'getSingleMetric', 'removeSingleMetric'];
+  return methods.every((name) => typeof Reflect.get(Object(value), name) === 'function');
+}
 
 /** Options of `open` and of `new Themis`. Ranges and defaults are in option-table.ts. */
 export interface ThemisOptions {
@@ -114,6 +127,12 @@ export interface ThemisOptions {
   readonly metricsPort?: number | undefined;
   /** Address that the metrics are served on. Default 127.0.0.1. */
   readonly metricsHost?: string | undefined;
+  /** A prom-client Registry that has the store's metrics while it is open. */
+  readonly registry?: MetricsRegistry | undefined;
+  /** Makes a span for each call, through @opentelemetry/api. Default false. */
+  readonly tracing?: boolean | undefined;
+  /** Objectives that differ from the defaults. */
+  readonly slo?: ObjectivesInput | undefined;
 }
 
 /** Options whose absence means something; all others have a default. */
@@ -130,10 +149,12 @@ type Optional =
   | 'archive'
   | 'archiveKeyFile'
   | 'archiveRetentionSeconds'
+  | 'registry'
   | 'metricsPort';
 
 /** Options whose values are normalized. */
 interface Shaped {
+  readonly slo?: Objectives;
   readonly redundancy?: RedundancyOption;
   readonly redundancyByPrefix?: Readonly<Record<string, RedundancyOption>>;
 }
@@ -239,6 +260,10 @@ function converted({ range }: Option, raw: unknown): OptionValue | null {
       return redundancyOf(raw);
     case 'redundancyByPrefix':
       return redundancyByPrefixOf(raw);
+    case 'objectives':
+      return objectivesOf(raw);
+    case 'registry':
+      return isRegistry(raw) ? raw : null;
   }
 }
 
@@ -271,6 +296,8 @@ function inRange({ range }: Option, value: OptionValue): boolean {
       return value !== '';
     case 'redundancy':
     case 'redundancyByPrefix':
+    case 'objectives':
+    case 'registry':
       return true;
     case 'paths':
       return Array.isArray(value) && value.length > 0 && value.length <= range.max;

@@ -89,3 +89,18 @@ export const auditFilesKept = 4;
 export const auditEntriesWaitingMax = 10_000;
 /** Characters of one text in an entry. */
 export const auditTextMax = 1_000;
+/** Shortest and longest window of objectives. */
+export const sloWindowSecondsMin = 60;
+export const sloWindowSecondsMax = 30 * 86_400;
+/** A probe that takes longer has failed, in milliseconds. */
+export const sloProbeMs = 3_000;
+/** Interval of saving the windows and of measuring the folder: a crash loses so much history. */
+export const sloSaveMs = 60_000;
+/** Growth after which the file of the windows is compacted, and the longest one that is read. */
+export const sloFileBytes = 4 * MiB;
+export const sloFileBytesMax = 32 * MiB;
+/** A sudden difference between the wall clock and the monotonic one that is reported. */
+export const sloClockStepMs = 2_000;
+/** How long the first measurement of the disk is awaited, and how long a later one. */
+export const sloDiskWaitMs = 2_000;
+export const sloScrapeWaitMs = 10;

@@ -16,6 +16,8 @@ export interface GroupReplica {
   readonly nextIndex: number;
   readonly commitIndex: number;
   readonly canPropose: boolean;
+  /** The last entry that a member has made durable; 0 unless this replica leads. */
+  storedBy(node: number): number;
   /** Entries that are kept in memory. */
   blocksBetween(first: number, last: number): EntryBlock[];
   /** Null when the log keeps neither the entry nor a block that names it. */

@@ -89,6 +89,11 @@ export class Leadership {
     this.#confirm();
   }
 
+  /** The last entry that a member has made durable, as far as it has answered. */
+  storedBy(node: number): number {
+    return this.#matchOf(node);
+  }
+
   transfer(to: number): void {
     const state = this.#state;
     const isVoting = memberOf(state.membership, to)?.role === 'voter';

@@ -126,6 +126,10 @@ export class PaxosGroup implements GroupReplica {
     return Math.min(this.#electionAtMs, this.#candidacy?.wakeAtMs ?? never);
   }
 
+  storedBy(node: number): number {
+    return this.#leadership?.storedBy(node) ?? 0;
+  }
+
   blocksBetween(first: number, last: number): EntryBlock[] {
     return this.#state.log.blocksBetween(first, last);
   }

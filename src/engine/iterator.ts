@@ -1,7 +1,9 @@
 /** abstract-level's iterator over a cursor of the store. */
+
 import { AbstractIterator, type AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
+import { kinds, unmeasured } from '../slo/index.js';
 import { BlobReference, type StoreCursor } from '../state/index.js';
 import type { IteratorOptions } from './level-options.js';
 import { onAbort } from './signals.js';
@@ -13,7 +15,7 @@ type StoredEntry = [Uint8Array | undefined, Uint8Array | BlobReference | undefin
 const prefetch = 1000;
 
 /** `whole` reads a large value when the iterator returns it. */
-type IteratedStore = Pick<PublicStore, 'leases' | 'whole'>;
+type IteratedStore = Pick<PublicStore, 'leases' | 'whole' | 'calls'>;
 
 export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, Uint8Array> {
   readonly #cursor: LeasedCursor;
@@ -113,7 +115,9 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
 
   async #fetch(size: number): Promise<StoredEntry[]> {
     this.#checkAborted();
-    const entries: StoredEntry[] = await this.#untilAborted(this.#cursor.nextv(size));
+    const calls = this.#store.calls ?? unmeasured;
+    const page = calls.end(kinds.scan, calls.begin(kinds.scan), this.#cursor.nextv(size));
+    const entries: StoredEntry[] = await this.#untilAborted(page);
     this.#checkAborted();
     if (!this.#expiries) for (const entry of entries) if (entry.length > 2) entry.length = 2;
     if (!this.#keys) for (const entry of entries) entry[0] = undefined;

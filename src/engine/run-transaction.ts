@@ -1,10 +1,12 @@
 /** Runs the callbacks of `db.transaction`, and commits their writes. */
+
 import type { AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
+import { kinds, unmeasured } from '../slo/index.js';
 import {
   type Attempt,
   commitProtocols,
@@ -45,6 +47,15 @@ export interface TransactionRecords {
 
 /** Longest delay of a Node.js timer, in milliseconds. */
 const timeoutMsMax = 2 ** 31 - 1;
+
+/** The time includes the callback and its repetitions. */
+export function timedTransaction<K, V, T>(
+  store: Pick<PublicStore, 'calls'> | null,
+  call: TransactionCall<K, V, T>,
+): Promise<T> {
+  const calls = store?.calls ?? unmeasured;
+  return calls.end(kinds.transaction, calls.begin(kinds.transaction), runTransaction(call));
+}
 
 export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;

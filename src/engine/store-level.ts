@@ -15,6 +15,7 @@ import { HeldLeases } from '../fencing/index.js';
 import { type Clock, holdProcess, nodeTimers } from '../io/index.js';
 import { outlastCallers } from '../session/index.js';
 import { expiryOf, type PublicStore, type RemoteClock } from '../shard/index.js';
+import { type CallTimer, kinds, unmeasured } from '../slo/index.js';
 import { checkUserKey, ownKey, ownRange } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 import { chainedBatch } from './chained-batch.js';
@@ -39,13 +40,14 @@ export const orderedWrites = Symbol('orderedWrites');
 export const runningCalls = Symbol('runningCalls');
 
 const timers = nodeTimers();
+const { read, write } = kinds;
 
 export interface OpenFlags {
   readonly createIfMissing: boolean;
   readonly errorIfExists: boolean;
 }
 
-interface StoreLevelDeps {
+export interface StoreLevelDeps {
   readonly location: string;
   readonly open: (flags: OpenFlags) => Promise<PublicStore>;
   readonly clock: Clock;
@@ -55,6 +57,7 @@ interface OpenedLevel {
   readonly store: PublicStore;
   readonly writes: OrderedWrites;
   readonly leases: HeldLeases;
+  readonly calls: CallTimer;
 }
 
 type SingleOptions = Omit<EncodedOperation, 'type' | 'key'>;
@@ -119,7 +122,12 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const { arbitration } = store;
     const { clock } = this.#deps;
     const leases = new HeldLeases({ arbitration, clock, timers, hold: holdProcess });
-    this.#level = { store, writes: new OrderedWrites(store), leases };
+    this.#level = {
+      store,
+      writes: new OrderedWrites(store),
+      leases,
+      calls: store.calls ?? unmeasured,
+    };
   }
 
   /** `lastUse` still has the store, while calls of users are already refused. */
@@ -135,8 +143,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   _put(key: Uint8Array, value: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
-    const { store, writes } = this.#opened();
-    if (isPlain(options) && writes.isIdle) return store.put(key, value);
+    const { store, writes, calls } = this.#opened();
+    if (isPlain(options) && writes.isIdle)
+      return calls.end(write, calls.begin(write), store.put(key, value));
     const { ttlMs, expiresMs, ifVersion, ifAbsent } = options;
     const operation = { type: 'put', key, value, ttlMs, expiresMs, ifVersion, ifAbsent } as const;
     return this.#write([operation], options, sendSingle);
@@ -144,8 +153,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
 
   _del(key: Uint8Array, options: SingleOptions): Promise<void> {
     checkUserKey(key);
-    const { store, writes } = this.#opened();
-    if (isPlain(options) && writes.isIdle) return store.delete(key);
+    const { store, writes, calls } = this.#opened();
+    if (isPlain(options) && writes.isIdle)
+      return calls.end(write, calls.begin(write), store.delete(key));
     const { ifVersion, ifAbsent } = options;
     return this.#write([{ type: 'del', key, ifVersion, ifAbsent }], options, sendSingle);
   }
@@ -171,23 +181,27 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   #get(key: Uint8Array, options: ReadOptions): Promise<Buffer | undefined> {
     const own = ownKey(key);
     if (options.transaction !== undefined) return options.transaction.get(own);
-    const { store } = this.#opened();
-    return store.get(own, options.snapshot?.versionIn(store));
+    const { store, calls } = this.#opened();
+    return calls.end(read, calls.begin(read), store.get(own, options.snapshot?.versionIn(store)));
   }
 
   _getSync(key: Uint8Array, options: ReadOptions): Buffer | undefined {
     checkSignal(options.signal);
     checkUserKey(key);
-    const { store } = this.#opened();
-    return store.getSync(key, options.snapshot?.versionIn(store));
+    const { store, calls } = this.#opened();
+    const beganMs = calls.begin(read);
+    const value = store.getSync(key, options.snapshot?.versionIn(store));
+    calls.ended(read, beganMs);
+    return value;
   }
 
   _getMany(keys: readonly Uint8Array[], options: ReadOptions): Promise<(Buffer | undefined)[]> {
     return abortable(options.signal, () => {
       const own = keys.map(ownKey);
       if (options.transaction !== undefined) return options.transaction.getMany(own);
-      const { store } = this.#opened();
-      return store.getMany(own, options.snapshot?.versionIn(store));
+      const { store, calls } = this.#opened();
+      const version = options.snapshot?.versionIn(store);
+      return calls.end(read, calls.begin(read), store.getMany(own, version));
     });
   }
 
@@ -196,8 +210,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       const own = ownKey(key);
       const { transaction } = options;
       if (transaction !== undefined) return (await transaction.get(own)) !== undefined;
-      const { store } = this.#opened();
-      return store.has(own, options.snapshot?.versionIn(store));
+      const { store, calls } = this.#opened();
+      const version = options.snapshot?.versionIn(store);
+      return calls.end(read, calls.begin(read), store.has(own, version));
     });
   }
 
@@ -207,8 +222,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
       const { transaction } = options;
       if (transaction !== undefined)
         return (await transaction.getMany(own)).map((value) => value !== undefined);
-      const { store } = this.#opened();
-      return store.hasMany(own, options.snapshot?.versionIn(store));
+      const { store, calls } = this.#opened();
+      const version = options.snapshot?.versionIn(store);
+      return calls.end(read, calls.begin(read), store.hasMany(own, version));
     });
   }
 
@@ -264,17 +280,19 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     options: SignalOptions,
     send: typeof sendBatch,
   ): Promise<void> {
-    const { store, writes } = this.#opened();
+    const { store, writes, calls } = this.#opened();
     const checked = checkedWrite(encoded, this[expiryClock], options);
     const { operations, conditions, fences, signal } = checked;
     const timed = store.expiryClock === undefined ? unchanged : this.#timing(encoded);
-    return abortable(signal, (sending) => {
+    const beganMs = calls.begin(write);
+    const written = abortable(signal, (sending) => {
       if (conditions.length + fences.length > 0) return writes.writeIf(checked, sending, timed);
       return writes.write(operations, (own) => {
         sending();
         return send(store, timed(own));
       });
     });
+    return calls.end(write, beganMs, written);
   }
 
   /** Holds the write back while the nodes' clock is unknown; its times to live begin after that. */

@@ -53,7 +53,8 @@ import { type OptionNames, optionNames } from './near-misses.js';
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
-import { readEntry, runTransaction } from './run-transaction.js';
+import { ReportingLevel } from './reporting-level.js';
+import { readEntry, timedTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
 import { abortable, checkSignal, failOnAbort, type SignalOptions } from './signals.js';
 import type { ThemisSnapshot } from './snapshot.js';
@@ -65,7 +66,6 @@ import {
   openedStore,
   orderedWrites,
   runningCalls,
-  StoreLevel,
 } from './store-level.js';
 import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
 import { surveyedHealth } from './surveyed-health.js';
@@ -82,7 +82,7 @@ import type { Watch } from './watch.js';
  * A database. Create it with `open`, or with `new Themis(location, options)` for abstract-level's
  * deferred open. Errors carry a stable `code`: abstract-level's `LEVEL_*` or `THEMIS_*`.
  */
-export class Themis<K = string, V = string> extends StoreLevel<K, V> {
+export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** RemoteThemis declares fewer. */
   protected static readonly features: typeof levelManifest = levelManifest;
 
@@ -224,7 +224,14 @@ export class Themis<K = string, V = string> extends StoreLevel<K, V> {
     options: TransactionOptions = {},
   ): Promise<T> {
     const store = () => this[openedStore]();
-    const run = () => runTransaction({ db: this, clock: this.#clock, store, callback, options });
+    const run = () =>
+      timedTransaction(this[currentStore], {
+        db: this,
+        clock: this.#clock,
+        store,
+        callback,
+        options,
+      });
     return this[runningCalls].begin(() => {
       if (this.status !== 'opening') return run();
       return abortable(options?.signal, () => this.#deferred()).then(run);

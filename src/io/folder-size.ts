@@ -8,14 +8,14 @@ const blockBytes = 512;
 
 /**
  * Recursive disk usage of a folder; 0 if it is absent. Follows links: a node's folder may be on a
- * separate drive.
+ * separate drive. `skipped`: a name that is left out at every depth.
  */
-export function folderBytes(path: string): Promise<number> {
-  return bytesBelow(path, new Set());
+export function folderBytes(path: string, skipped = ''): Promise<number> {
+  return bytesBelow(path, new Set(), skipped);
 }
 
 /** `counted`: files and folders that were already counted under another name. */
-async function bytesBelow(path: string, counted: Set<string>): Promise<number> {
+async function bytesBelow(path: string, counted: Set<string>, skipped: string): Promise<number> {
   try {
     const found = await stat(path);
     const file = `${found.dev}:${found.ino}`;
@@ -23,8 +23,10 @@ async function bytesBelow(path: string, counted: Set<string>): Promise<number> {
     counted.add(file);
     const ownBytes = found.blocks * blockBytes;
     if (!found.isDirectory()) return ownBytes;
-    const names = await readdir(path);
-    const sizes = await Promise.all(names.map((name) => bytesBelow(join(path, name), counted)));
+    const names = (await readdir(path)).filter((name) => name !== skipped);
+    const sizes = await Promise.all(
+      names.map((name) => bytesBelow(join(path, name), counted, skipped)),
+    );
     return sizes.reduce((sum, size) => sum + size, ownBytes);
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return 0;

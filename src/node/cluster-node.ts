@@ -2,6 +2,7 @@
  * The storage of a node: its one log, and a host for each group. It is opened first and started
  * later, because it may vote only after the other nodes have stored its start.
  */
+
 import { assert, isThemisError, must, ThemisError, type Undo } from '../base/index.js';
 import type { ShardRepair } from '../blob/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
@@ -17,6 +18,7 @@ import {
 import { type Network, systemFailure, type Transport } from '../io/index.js';
 import { generationOf, generationsMax, groupOf, type NodeBoot } from '../metadata/index.js';
 import type { FragmentNode, ShardService } from '../shard/index.js';
+import type { CallMeter } from '../slo/index.js';
 import { type Backend, type EngineMetrics, firstGroup, type LogReport } from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
@@ -26,6 +28,7 @@ import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
 import type { ReplicaHost } from './replica/replica-host.js';
 import { ReplicaNode } from './replica/replica-node.js';
 import { ReplicaService } from './replica/replica-service.js';
+import { ReplicationMeter } from './replication-meter.js';
 import { portsOf } from './sealed-file.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
@@ -51,6 +54,9 @@ export interface ClusterNodeOptions {
   /** The arena of `metrics`, which includes the counters of the log thread. */
   readonly arena: MetricsArena;
   readonly consensus: ConsensusMetrics;
+  readonly calls: CallMeter;
+  /** See NodeTelemetry. */
+  readonly timedAt: 'replicas' | 'database';
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
   /** Members, the role or the service of a group changed at this node. */
@@ -70,6 +76,8 @@ export interface OpenedNode {
   /** Opens the host of an additional group. */
   readonly openHost: (group: number, logStart: number) => Promise<ReplicaHost>;
   readonly recovered: ReadonlyMap<number, RecoveredGroup>;
+  /** How long the open took. */
+  readonly openMs: number;
   /** Where the logs ended when the node was closed, or null. */
   readonly ends: readonly LogEnd[] | null;
 }
@@ -78,6 +86,8 @@ export class ClusterNode {
   readonly self: MemberName;
   readonly largeValues: LargeValues;
   readonly report: LogReport;
+  readonly replication: ReplicationMeter;
+  readonly openMs: number;
   readonly #hosts: ReplicaHost[];
   /** By the number of the shard. */
   readonly #services = new Map<number, ShardService>();
@@ -103,6 +113,16 @@ export class ClusterNode {
     this.largeValues = parts.largeValues;
     this.#hosts = [...parts.hosts];
     this.#openHost = parts.openHost;
+    this.openMs = parts.openMs;
+    const { consensus, calls, timedAt } = parts.options;
+    this.replication = new ReplicationMeter({
+      node: this.self.node,
+      next: new ConsensusMeter(consensus),
+      elected: (ms, isWinner) => {
+        // The nodes of an embedded cluster share a meter, which counts an election once.
+        if (isWinner || timedAt === 'replicas') calls.elected(ms);
+      },
+    });
   }
 
   /** Every group, by number. */
@@ -116,7 +136,7 @@ export class ClusterNode {
     if (host === undefined || generation > generationsMax) return undefined;
     const service = this.#services.get(shard);
     if (service !== undefined) return service;
-    const made = new ReplicaService(host, this.self.node, generation);
+    const made = new ReplicaService(host, this.self.node, generation, this.#options);
     this.#services.set(shard, made);
     return made;
   }
@@ -144,6 +164,15 @@ export class ClusterNode {
       const committed = this.#replicaNode?.replica(group)?.commitIndex ?? 0;
       return sum + Math.max(0, committed - appliedIndex);
     }, 0);
+  }
+
+  /** Room in use of the ring of its log. */
+  get ringUsedBytes(): number {
+    return this.#log.usedBytes;
+  }
+
+  get computeQueued(): number {
+    return this.#options.backend.computeQueued;
   }
 
   /** Of the shards that are led here and have large values. */
@@ -224,7 +253,7 @@ export class ClusterNode {
     membershipOf: (group: number) => Membership,
     forced: ReadonlyMap<number, ForcedGroup> = new Map(),
   ): Promise<void> {
-    const { backend, clusterId, network, options, consensus, timing } = this.#options;
+    const { backend, clusterId, network, options, timing } = this.#options;
     const { clock, timers, random } = backend;
     const transport = network.connect(this.self.node);
     this.#transport = transport;
@@ -243,7 +272,7 @@ export class ClusterNode {
       keptBytesMax: keptBytesMaxOf(options),
       blockBytesMax: blockBytesMaxOf(this.report),
       logSegmentsMax: Math.ceil(limits.groupsSnapshotLogBytes / this.report.segmentBytes),
-      observer: new ConsensusMeter(consensus),
+      observer: this.replication,
       endOfTurn: (task) => backend.endOfTurn(task),
       failed: (error) => {
         this.#failure = error;

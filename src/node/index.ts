@@ -15,14 +15,13 @@ export { isAway, lastBootOf, type MissingNode, setAside } from './lost-nodes.js'
 export {
   NodeEngine,
   type NodeEngineDeps,
-  type NodeTelemetry,
-  nodeTelemetry,
   type ReplicaSummary,
 } from './node-engine.js';
 export { NodeFolder, readNodeFile, shardFolder } from './node-folder.js';
 export { type NodeMachine, nodeMachine } from './node-machine.js';
+export { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
+export { observeNodes } from './observe-nodes.js';
 export type { LogState } from './replica/fitness.js';
 export { isDamage, ReplicaHost } from './replica/replica-host.js';
 export { ShardReplica } from './replica/shard-replica.js';
-export { sampleNodes } from './sample-nodes.js';
 export { type ClusterPorts, portsOf, readBlock, writeBlock } from './sealed-file.js';

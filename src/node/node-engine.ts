@@ -6,13 +6,7 @@
 import type { ThemisError } from '../base/index.js';
 import type { ShardHealthReport } from '../blob/index.js';
 import { limits, type ThemisOptions } from '../config/index.js';
-import {
-  type ConsensusMetrics,
-  type ConsensusTiming,
-  defineConsensusMetrics,
-  type MemberName,
-  type Membership,
-} from '../consensus/index.js';
+import type { ConsensusTiming, MemberName, Membership } from '../consensus/index.js';
 import type { EventLog } from '../events/index.js';
 import { type Network, systemFailure } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
@@ -27,26 +21,22 @@ import {
 import {
   createLeases,
   type FragmentNode,
+  type Health,
   type ShardService,
   type SnapshotLeases,
 } from '../shard/index.js';
-import {
-  type Backend,
-  defineMetrics,
-  type EngineMetrics,
-  firstMembership,
-  Metrics,
-} from '../store/index.js';
-import { MetricsArena } from '../telemetry/index.js';
+import type { SloMonitor } from '../slo/index.js';
+import { type Backend, type EngineMetrics, firstMembership, type Metrics } from '../store/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
+import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
+import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
 import type { LogState } from './replica/fitness.js';
 import type { ReplicaNode } from './replica/replica-node.js';
-import { sampleNodes } from './sample-nodes.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 
@@ -76,20 +66,6 @@ export interface NodeEngineDeps {
   readonly failed: (error: ThemisError) => void;
 }
 
-/** The instruments of one node, or of all nodes of an embedded cluster. */
-export interface NodeTelemetry {
-  readonly arena: MetricsArena;
-  readonly metrics: EngineMetrics;
-  readonly consensus: ConsensusMetrics;
-}
-
-export function nodeTelemetry(groups: number): NodeTelemetry {
-  const arena = new MetricsArena();
-  const metrics = defineMetrics(arena);
-  const numbers = Array.from({ length: groups }, (_, group) => group);
-  return { arena, metrics, consensus: defineConsensusMetrics(arena, numbers) };
-}
-
 /** One group's replica at this node. */
 export interface ReplicaSummary extends GroupMembers {
   readonly role: 'leader' | 'candidate' | 'follower' | 'learner' | 'none';
@@ -105,7 +81,10 @@ export class NodeEngine {
   readonly #membership: NodeMembership;
   /** Leases on the snapshots that this node's callers have open, over all shards. */
   readonly leases: SnapshotLeases;
-  readonly showHealth: EngineMetrics['showHealth'];
+  /** The last verdict, for metrics and objectives; set by the node. */
+  health: () => Health | null = () => null;
+  /** Counts the sagas that clients report. */
+  readonly sagaMeter: EngineMetrics['sagas'];
   readonly #reconciler: MembershipReconciler;
   readonly #metrics: Metrics;
   readonly #machine: EngineMachine;
@@ -121,7 +100,7 @@ export class NodeEngine {
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
     const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
     const { clusterId, self, groups, phase } = membership;
-    const telemetry = options.telemetry ?? nodeTelemetry(groups);
+    const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own.clock, 'replicas');
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({
@@ -156,23 +135,23 @@ export class NodeEngine {
     node: ClusterNode,
     { membership, wanted }: NodeEngineDeps,
     machine: EngineMachine,
-    { arena, metrics }: NodeTelemetry,
+    telemetry: NodeTelemetry,
   ) {
     this.node = node;
     this.#membership = membership;
     this.#machine = machine;
-    this.showHealth = metrics.showHealth;
     const { timers } = machine.own;
-    this.leases = createLeases(machine.own, machine.options, metrics);
+    this.leases = createLeases(machine.own, machine.options, telemetry.metrics);
+    this.sagaMeter = telemetry.metrics.sagas;
     this.#reconciler = new MembershipReconciler({
       timers,
       leaderOf: (group) => (this.#isServing(group) ? node.replicaNode : null),
       wanted,
     });
-    this.#metrics = new Metrics({
-      arena,
-      backend: machine.own,
-      sample: () => sampleNodes(metrics, [node], this.leases),
+    this.#metrics = observeNodes({
+      ...{ node: node.self.node, nodes: () => [node], telemetry, leases: this.leases },
+      health: () => this.health(),
+      ...{ backend: machine.own, options: machine.options },
     });
   }
 
@@ -341,6 +320,10 @@ export class NodeEngine {
     }
   }
 
+  get monitor(): SloMonitor {
+    return this.#metrics.monitor;
+  }
+
   metricsText(): Promise<string> {
     return this.#metrics.metricsText();
   }
@@ -348,8 +331,7 @@ export class NodeEngine {
   async stop(): Promise<void> {
     this.#reconciler.close();
     try {
-      await this.#metrics.close();
-      await this.node.stop();
+      await Promise.all([this.#metrics.close(), this.node.stop()]);
       await this.#reconciler.settled();
     } finally {
       await this.#machine.own.close();

@@ -46,6 +46,7 @@ export async function openClusterNode(options: ClusterNodeOptions): Promise<Clus
 
 async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<ClusterNode> {
   const { backend, directory, clusterId } = options;
+  const beganMs = backend.clock.monotonicMs();
   const folder = { location: directory, createIfMissing: true, errorIfExists: false };
   prepareFolder(backend, folder);
   undo.add(await backend.lock(directory));
@@ -85,6 +86,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     openHost,
     recovered,
     ends,
+    openMs: backend.clock.monotonicMs() - beganMs,
   });
 }
 

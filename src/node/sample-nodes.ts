@@ -5,12 +5,24 @@ import type { EngineMetrics } from '../store/index.js';
 import type { ClusterNode } from './cluster-node.js';
 
 export function sampleNodes(
-  metrics: Pick<EngineMetrics, 'showLeases' | 'repair' | 'applyLagOperations'>,
+  metrics: EngineMetrics,
   nodes: readonly ClusterNode[],
   leases: SnapshotLeases,
 ): void {
   metrics.showLeases(leases);
-  metrics.applyLagOperations.set(nodes.reduce((sum, { applyLag }) => sum + applyLag, 0));
+  const sum = (read: (node: ClusterNode) => number) =>
+    nodes.reduce((all, one) => all + read(one), 0);
+  const most = (read: (node: ClusterNode) => number) => Math.max(0, ...nodes.map(read));
+  const replicas = nodes.flatMap(({ hosts }) => hosts).flatMap(({ replica }) => replica ?? []);
+  metrics.applyLagOperations.set(sum(({ applyLag }) => applyLag));
+  metrics.ringUsedBytes.set(sum(({ ringUsedBytes }) => ringUsedBytes));
+  metrics.pendingOperations.set(replicas.reduce((all, one) => all + one.pendingOperations, 0));
+  metrics.cacheBytes.set(replicas.reduce((all, one) => all + one.cacheBytes, 0));
+  // The nodes of a process share their compute threads, and open side by side.
+  metrics.computeQueued.set(most(({ computeQueued }) => computeQueued));
+  metrics.recoverySeconds.set(most(({ openMs }) => openMs) / 1000);
+  metrics.recoveryRecords.set(sum(({ report }) => report.records));
+  metrics.recoveryCutBytes.set(sum(({ report }) => report.torn?.bytes ?? 0));
   // A leader that was just elected has no report yet.
   const shards = nodes
     .flatMap(({ redundancies }) => redundancies)

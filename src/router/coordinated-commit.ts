@@ -2,8 +2,10 @@
  * Commits a transaction over leaders in several processes. The node that leads its home shard runs
  * this; a client does only where that node is of version 0.1.
  */
+
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import { notLeader, type ShardService, type TransactionCommit } from '../shard/index.js';
+import { type CallMeter, kinds } from '../slo/index.js';
 import {
   type CommittingShard,
   commitProtocols,
@@ -37,6 +39,17 @@ export function coordinate(
       throw error;
     },
   );
+}
+
+/** A commit resolves with its refusal, which may be a fault of the store. */
+export function timedCommit(
+  calls: CallMeter | undefined,
+  commit: () => Promise<ThemisError | null>,
+): Promise<ThemisError | null> {
+  if (calls === undefined) return commit();
+  const ended = calls.end(kinds.transaction, calls.begin(kinds.transaction), commit());
+  ended.then(calls.failed, () => undefined); // The caller gets the rejection.
+  return ended;
 }
 
 /**

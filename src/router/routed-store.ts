@@ -3,6 +3,7 @@
  * their slots, and the leader of a shard answers for it. Writes of several shards are transactions,
  * and scans and snapshots read cuts.
  */
+
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 import { limits } from '../config/index.js';
@@ -25,9 +26,10 @@ import {
   Watches,
   type WriteOperation,
 } from '../shard/index.js';
+import type { CallMeter } from '../slo/index.js';
 import { BlobReference, type KeyRange, type StoreCursor, versionFloorKey } from '../state/index.js';
 import type { TransactionPeer, Transactions } from '../transaction/index.js';
-import { coordinate } from './coordinated-commit.js';
+import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
 import { KeyPlaces } from './key-places.js';
@@ -60,12 +62,17 @@ export interface RoutedStoreDeps extends RouteDeps {
   readonly leases?: SnapshotLeases;
   /** Absent where no sagas run. */
   readonly sagaMeter?: SagaMeter;
+  /** Times the commits that a node coordinates. */
+  readonly commitCalls?: CallMeter;
   /** See TransactionRunnerDeps. */
   readonly conflicted?: () => void;
 }
 
 /** The stores built on this one get the remaining methods from their nodes. */
-type Routed = Omit<PublicStore, 'status' | 'health' | 'events' | 'metrics' | 'takeSnapshot'>;
+type Routed = Omit<
+  PublicStore,
+  'status' | 'health' | 'events' | 'metrics' | 'observe' | 'takeSnapshot'
+>;
 
 export class RoutedStore implements Routed {
   readonly #deps: RoutedStoreDeps;
@@ -91,7 +98,9 @@ export class RoutedStore implements Routed {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
       const commit = () => coordinate(transaction, (shard) => this.routeTo(shard));
-      return this.#commits.once(transaction.name, commit);
+      return this.#commits.once(transaction.name, () =>
+        timedCommit(this.#deps.commitCalls, commit),
+      );
     },
     outcomeOf: (name) => this.#commits.outcomeOf(name),
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),

@@ -17,6 +17,7 @@ export type {
   SagaDefinition,
   SagaStep,
 } from './definition.js';
+export { addSagaCounts, ReportedSagas, type SagaCount } from './saga-counts.js';
 export type { SagaDatabase, SagaRecords } from './saga-database.js';
 export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
 export type { SagaStatus } from './saga-status.js';

@@ -67,6 +67,8 @@ const sessionRights: Readonly<Record<string, Right>> = {
   confirm: ['read'],
   close: 'peer',
   report: 'peer',
+  observe: 'peer',
+  countSagas: ['write'],
   // Those of clears show keys.
   events: ['read'],
   openRelay: 'peer',

@@ -53,6 +53,10 @@ export class AnnouncedNode implements RunningNode {
     return this.#node.metrics();
   }
 
+  slo(): ReturnType<RunningNode['slo']> {
+    return this.#node.slo();
+  }
+
   drain(): Promise<void> {
     return this.#node.drain();
   }

@@ -5,17 +5,18 @@
  *   /readyz             503 with the reasons while clients should use other nodes; ?verbose
  *   /readyz?maintenance 503 with the reason unless all data stays available without this node
  *   /metrics            all metrics
- *   /metrics/sharding   consensus and redundancy alone
+ *   /metrics/sharding   consensus, redundancy and objectives alone
+ *   /slo, /api/slo      the objectives as JSON
  */
 
 import { escapedLine, isThemisError } from '../base/index.js';
 import { type NodeCheck, type RunningNode, readinessOf } from '../cluster/index.js';
 import type { HttpPages, HttpReply } from '../io/index.js';
 
-type Observed = Pick<RunningNode, 'checks' | 'health' | 'status' | 'metrics'>;
+type Observed = Pick<RunningNode, 'checks' | 'health' | 'status' | 'metrics' | 'slo'>;
 
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
-const shardingFamily = /^# HELP themis_(?:paxos|shard)_/;
+const shardingFamily = /^# HELP themis(?:db)?_(?:paxos|shard|replica|slo)_/;
 const opening: NodeCheck = { name: 'serving', isWell: false, why: 'its folder is being opened' };
 
 /** `node` returns null until the node's folder is open. */
@@ -26,6 +27,16 @@ export function nodePages(node: () => Observed | null): HttpPages {
     const families = text.split(/^(?=# HELP )/m).filter(isWanted);
     return { status: 200, type: metricsType, body: families.join('') };
   };
+  const slo = async (): Promise<HttpReply> => {
+    const type = 'application/json';
+    try {
+      const report = await node()?.slo();
+      if (report !== undefined) return { status: 200, type, body: JSON.stringify(report) };
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+    }
+    return { status: 503, type, body: JSON.stringify({ error: opening.why }) };
+  };
   return {
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
     '/readyz': async (query) => {
@@ -34,6 +45,8 @@ export function nodePages(node: () => Observed | null): HttpPages {
     },
     '/metrics': () => metrics(() => true),
     '/metrics/sharding': () => metrics((family) => shardingFamily.test(family)),
+    '/slo': slo,
+    '/api/slo': slo,
   };
 }
 

@@ -139,6 +139,10 @@ export const methods = {
   history: 142,
   origin: 143,
 
+  /** Measurements. */
+  observe: 200,
+  countSagas: 201,
+
   /** Recent events of a node. */
   events: 190,
 

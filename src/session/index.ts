@@ -14,6 +14,7 @@ export { callerOver } from './caller-over.js';
 export { CheckedPort, type NodeRoute, peerPort } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
 export { checkCluster, checkIdentity, type NodeIdentity } from './node-identity.js';
+export { askNodes, sendSagaCounts } from './observe-calls.js';
 export { RelayedPort } from './relayed-port.js';
 export { RemoteFragments } from './remote-fragments.js';
 export { RemoteNode } from './remote-node.js';

@@ -29,6 +29,7 @@ import {
   type WatchSince,
   type WriteOperation,
 } from '../shard/index.js';
+import type { Measurements, SloQuestion } from '../slo/index.js';
 import {
   type BlobReference,
   type KeyRange,
@@ -242,6 +243,10 @@ export class RemoteStore implements PublicStore {
 
   metrics(): Promise<string> {
     return ask(this.#caller, 'metrics', {});
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return ask(this.#caller, 'observe', question);
   }
 
   get space(): StoreSpace {

@@ -6,6 +6,7 @@ import { checkEventQuery } from '../events/index.js';
 import { Answerer, type Handlers, jsonBody, type Resource } from '../frames/index.js';
 import { type FramePort, nodeTimers, packageVersion } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
+import { checkedQuestion } from '../slo/index.js';
 import { methods, readOperations, readRange, readRepair } from './calls.js';
 import { greetCaller, removeCaller, restCaller } from './command-callers.js';
 import { leaseHandlers } from './lease-calls.js';
@@ -93,6 +94,7 @@ const questions: {
   health: async (store) => store.health(),
   events: (store, query) => store.events(checkEventQuery(query)),
   metrics: (store) => store.metrics(),
+  observe: (store, question) => store.observe(checkedQuestion(question)),
   takeSnapshot: async (store) => {
     await store.takeSnapshot();
     return null;

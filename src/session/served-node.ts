@@ -25,6 +25,7 @@ import { methods, readNames, readOperations } from './calls.js';
 import { coordinatorHandlers } from './coordinator-calls.js';
 import { fragmentHandlers } from './fragment-calls.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
+import { type MeasuredEngine, observeHandlers } from './observe-calls.js';
 import { commitHandlers } from './remote-commits.js';
 import { ServedCalls } from './served-calls.js';
 import { clusterValueHandlers } from './served-cluster-values.js';
@@ -56,7 +57,7 @@ export interface ServedNodeDeps {
   readonly openPeer: (node: number) => FramePort;
 }
 
-export interface ServedEngine {
+export interface ServedEngine extends MeasuredEngine {
   readonly largeValues: { readonly values: ValueService; readonly fragments: ServedFragments };
   /** Leases of the callers' open resources. */
   readonly leases: SnapshotLeases;
@@ -104,6 +105,7 @@ export class ServedNode {
       ...pauseHandlers((group) => servedAt(group).service, calls),
       ...coordinatorHandlers(this.#deps.coordinator, calls, (shard) => check.useShard(shard)),
       ...chunkHandlers(calls),
+      ...observeHandlers(engine),
       ...clusterValueHandlers(() => engine().largeValues.values, calls),
       ...fragmentHandlers(() => engine().largeValues.fragments),
       ...relayHandlers((node) => this.#openRelayed(node), guard, calls),

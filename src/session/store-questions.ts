@@ -2,6 +2,7 @@
 
 import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { DeviceStatus, Health, StoreStatus } from '../shard/index.js';
+import type { Measurements, SloQuestion } from '../slo/index.js';
 import type { TransactionOutcome, TransactionStatus } from '../transaction/index.js';
 
 export interface Greeting {
@@ -32,6 +33,7 @@ export interface StoreQuestions {
   health: Question<Nothing, Health>;
   events: Question<EventQuery, ThemisEvent[]>;
   metrics: Question<Nothing, string>;
+  observe: Question<SloQuestion, Measurements>;
   takeSnapshot: Question<Nothing, null>;
   blobs: Question<Nothing, BlobsAnswer>;
   addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;

@@ -39,6 +39,7 @@ export type {
   SealedRoom,
   ServedFragments,
 } from './fragment-node.js';
+export { durabilityOf } from './health/durability.js';
 export { judge, verdictCodes } from './health/judge.js';
 export { groupName } from './health/words.js';
 export type {

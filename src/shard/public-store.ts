@@ -6,12 +6,14 @@ import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { LeaseArbitration } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import type { SagaMeter } from '../saga/index.js';
+import type { CallMeter, Observable } from '../slo/index.js';
 import {
   type BlobReference,
   type KeyRange,
   type StoreCursor,
   versionFloorKey,
 } from '../state/index.js';
+import type { Scrape } from '../telemetry/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import type { BlobSource } from './blob-source.js';
 import type { ChangeFeed } from './change-feed.js';
@@ -24,7 +26,7 @@ import type { StoreWatches } from './watches.js';
 import type { WriteOperation } from './write-operation.js';
 
 /** `snapshot` is a number from `acquireSnapshot`; without one, a read sees every acknowledged write. */
-export interface PublicStore {
+export interface PublicStore extends Observable {
   put(key: Uint8Array, value: Uint8Array): Promise<void>;
   delete(key: Uint8Array): Promise<void>;
   /** Writes an atomic batch. */
@@ -84,6 +86,10 @@ export interface PublicStore {
   events(query: EventQuery): Promise<ThemisEvent[]>;
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
+  /** The same for a registry; absent where another process has the store. */
+  scrape?(): Promise<Scrape>;
+  /** The database counts its calls here; absent where nodes or another process do. */
+  readonly calls?: CallMeter | undefined;
   /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */
   bounded?<T>(call: Promise<T>): Promise<T>;
   /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */

@@ -53,11 +53,13 @@ export { ReadCache, type ReadCacheMeter } from './read-cache.js';
 export {
   belongsToData,
   checkUserKey,
+  isProbeKey,
   isReserved,
   leaseKeysStart,
   localKeysStart,
   ownKey,
   ownRange,
+  probeKeysStart,
   requestKeysStart,
   reservedKeysStart,
   sagaKeysStart,

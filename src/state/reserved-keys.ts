@@ -47,6 +47,14 @@ export const versionFloorKey: Uint8Array = Buffer.concat([
 /** Prefix of the records that belong to a running store, and not to a copy of its data. */
 export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('local/')]);
 
+/** Prefix of the keys that the probes of nodes write. */
+export const probeKeysStart: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('probe/')]);
+
+export function isProbeKey(key: Uint8Array | undefined): boolean {
+  if (key === undefined || key[0] !== 0xff) return false;
+  return compareBytes(key.subarray(0, probeKeysStart.length), probeKeysStart) === 0;
+}
+
 /** Whether a backup carries the entry: a user's, or a record such as that of a saga or a lease. */
 export function belongsToData(key: Uint8Array): boolean {
   if (!isReserved(key)) return true;

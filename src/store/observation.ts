@@ -1,14 +1,17 @@
 /** The metrics of a running store, their optional port, and its status. */
+
 import type { ThemisError } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
 import {
   ArchiveSlot,
+  durabilityOf,
   type Health,
   type RecoveryReport,
   type SnapshotLeases,
   type StoreStatus,
 } from '../shard/index.js';
+import { type CallMeter, type MonitoredStore, SloMonitor } from '../slo/index.js';
 import type { PendingIndex } from '../state/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { Log } from '../wal/index.js';
@@ -17,6 +20,7 @@ import type { EngineMetrics } from './backend/metric-catalog.js';
 import { Metrics } from './backend/metrics.js';
 import type { StateClient } from './backend/state-client.js';
 import type { StateRenewal } from './backend/state-renewal.js';
+import type { BlobLayer } from './blob-layer.js';
 import type { Checkpoint } from './checkpoint.js';
 import { type StoreRedundancy, storeRedundancy } from './store-redundancy.js';
 
@@ -40,8 +44,8 @@ export interface ObservedDeps {
   readonly openWriters: () => number;
   /** Why the store cannot serve, or null. */
   readonly failure: () => ThemisError | null;
-  /** Updates the gauges of large values. */
-  readonly sampleBlobs: () => void;
+  readonly calls: CallMeter;
+  readonly blobs: Pick<BlobLayer, 'sample'>;
 }
 
 export class Observation {
@@ -50,17 +54,18 @@ export class Observation {
   health: (() => Health) | null = null;
   readonly #deps: ObservedDeps;
   readonly #redundancy: StoreRedundancy;
-  readonly #metrics: Metrics;
+  readonly metrics: Metrics;
 
   constructor(deps: ObservedDeps) {
     this.#deps = deps;
     this.#redundancy = storeRedundancy(deps.backend, deps.options);
     const { arena, backend, metrics, recovery } = deps;
     this.archive = new ArchiveSlot(backend.events);
-    this.#metrics = new Metrics({
+    this.metrics = new Metrics({
+      archive: this.archive,
       arena,
       backend,
-      archive: this.archive,
+      monitor: monitorOf(deps, () => this.health?.() ?? null),
       sample: () => this.#sample(),
     });
     metrics.recoverySeconds.set(recovery.durationMs / 1000);
@@ -69,19 +74,16 @@ export class Observation {
     if (recovery.rebuilt !== null) metrics.stateRebuilds.inc();
   }
 
-  /** Opens the port when the options name one. Throws THEMIS_PORT_UNAVAILABLE. */
+  /** Starts the objectives, and opens the port if there is one. Throws THEMIS_PORT_UNAVAILABLE. */
   listen(): Promise<void> {
     const { options, failure } = this.#deps;
-    return this.#metrics.listen(options, () => failure()?.message ?? null);
+    this.metrics.monitor.start();
+    return this.metrics.listen(options, () => failure()?.message ?? null);
   }
 
   /** The log refuses records for lack of space. */
   get isFull(): boolean {
     return this.#deps.log.isFull;
-  }
-
-  metricsText(): Promise<string> {
-    return this.#metrics.metricsText();
   }
 
   status(): StoreStatus {
@@ -110,7 +112,7 @@ export class Observation {
   }
 
   close(): Promise<void> {
-    return this.#metrics.close();
+    return this.metrics.close();
   }
 
   #sample(): void {
@@ -121,7 +123,28 @@ export class Observation {
     metrics.showLeases(this.#deps.leases);
     metrics.computeQueued.set(backend.computeQueued);
     metrics.applyLagOperations.set(replicated.committedIndex - state.appliedIndex);
-    this.#deps.sampleBlobs();
+    this.#deps.blobs.sample();
     metrics.showHealth(this.health?.() ?? null);
   }
+}
+
+/** A plain store has one shard, number 1, which works unless its log or state has failed. */
+function monitorOf(
+  { calls, failure, options, backend }: ObservedDeps,
+  health: () => Health | null,
+): SloMonitor {
+  const { clock, timers, host } = backend;
+  // The last round ends while the store closes.
+  const works = (): boolean => (failure()?.code ?? 'THEMIS_CLOSED') === 'THEMIS_CLOSED';
+  const store: MonitoredStore = {
+    node: 0,
+    isOneShard: true,
+    calls,
+    states: () => new Map([[1, works()]]),
+    lags: () => new Map(),
+    durability: () => durabilityOf(health()),
+  };
+  const { slo: objectives, location: directory, readOnly } = options;
+  const saves = readOnly ? 'none' : 'used';
+  return new SloMonitor({ store, objectives, directory, saves, clock, timers, host });
 }

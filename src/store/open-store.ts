@@ -10,7 +10,7 @@
  */
 
 import { bufferOf, isThemisError, Undo } from '../base/index.js';
-import { limits, type ValidatedOptions } from '../config/index.js';
+import { checkReplicasObjective, limits, type ValidatedOptions } from '../config/index.js';
 import { SingleVoter } from '../consensus/index.js';
 import { systemFailure } from '../io/index.js';
 import {
@@ -19,6 +19,7 @@ import {
   type SnapshotLeases,
   ValueWriter,
 } from '../shard/index.js';
+import { CallMeter } from '../slo/index.js';
 import {
   BlobReference,
   LiveSnapshots,
@@ -72,11 +73,13 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
   const undo = new Undo();
   undo.add(() => backend.close());
   const arena = new MetricsArena();
+  const calls = new CallMeter(backend.clock, 'reported');
   const opening: StoreOpening = {
     backend,
     options,
     undo,
-    metrics: defineMetrics(arena),
+    calls,
+    metrics: defineMetrics(arena, calls.failed),
     shared: {
       // Not a WebAssembly.Memory: each of those reserves 10 GiB of addresses until it is collected.
       ring: new Uint8Array(new SharedArrayBuffer(options.ringBytes)),
@@ -87,6 +90,7 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
     beganMs: backend.clock.monotonicMs(),
   };
   try {
+    checkReplicasObjective(options.slo, 1);
     return await assemble(opening, await recover(opening));
   } catch (error) {
     await undo.runAfterFailure();
@@ -300,6 +304,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     expiries,
     space: spaceOf(recovered, backend),
     observation,
+    measured: observation.metrics,
     metrics,
     endLog,
     shutDown,
@@ -348,7 +353,8 @@ function createObservation(
     syncMode: report.mode,
     openWriters: () => committer.openWriters,
     failure: () => committer.failure,
-    sampleBlobs: () => blobs.sample(),
+    calls: opening.calls,
+    blobs,
   });
 }
 

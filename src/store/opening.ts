@@ -3,6 +3,7 @@
 import type { Undo } from '../base/index.js';
 import type { ValidatedOptions } from '../config/index.js';
 import type { ReplicatedLog } from '../consensus/index.js';
+import type { CallMeter } from '../slo/index.js';
 import type { SwitchedStore } from '../state/index.js';
 import type { Backend, SharedDeps, StartedLogClient } from './backend/backend.js';
 import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
@@ -19,6 +20,7 @@ export interface StoreOpening {
   readonly options: ValidatedOptions;
   readonly shared: SharedDeps;
   readonly metrics: EngineMetrics;
+  readonly calls: CallMeter;
   readonly undo: Undo;
   readonly beganMs: number;
 }

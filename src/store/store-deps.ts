@@ -5,6 +5,7 @@ import type { BlobSource, SnapshotLeases, StoreSpace, ValueWriter } from '../sha
 import type { LiveSnapshots, PendingIndex } from '../state/index.js';
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { Metrics } from './backend/metrics.js';
 import type { StateClient } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Checkpoint } from './checkpoint.js';
@@ -27,9 +28,9 @@ export interface StoreDeps {
   readonly checkpoint: Checkpoint;
   readonly expiries: ExpirySweeper;
   readonly space: StoreSpace;
-  readonly observation: Pick<Observation, 'archive' | 'status' | 'metricsText'> & {
-    readonly isFull?: boolean;
-  };
+  readonly observation: Pick<Observation, 'archive' | 'status'> & { readonly isFull?: boolean };
+  /** Null in a replica, which is measured with its node. */
+  readonly measured: Metrics | null;
   readonly metrics: EngineMetrics;
   readonly backend: Pick<Backend, 'timers' | 'hold' | 'clock' | 'events'>;
   /** Resolves when this replica has confirmed its leadership. */

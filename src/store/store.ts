@@ -25,6 +25,7 @@ import {
   Watches,
   type WriteOperation,
 } from '../shard/index.js';
+import type { CallMeter, Measurements, SloQuestion } from '../slo/index.js';
 import {
   BlobReference,
   type HasExpired,
@@ -33,6 +34,7 @@ import {
   type StoredValue,
   versionFloorKey,
 } from '../state/index.js';
+import type { Scrape } from '../telemetry/index.js';
 import {
   localAttempts,
   type TransactionAttempt,
@@ -40,6 +42,7 @@ import {
   type TransactionShards,
 } from '../transaction/index.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
+import type { Metrics } from './backend/metrics.js';
 import { clearEntries, deleteOlder } from './clear-entries.js';
 import { recordedClear } from './clear-event.js';
 import type { Committer } from './committer.js';
@@ -232,6 +235,12 @@ export class Store {
     return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
   }
 
+  /** Reads a small record of Themis' own, which the metrics do not count. */
+  async getRecord(key: Uint8Array): Promise<Buffer | undefined> {
+    const value = await this.#deps.reader.get(key, this.#deps.log.committedIndex);
+    return isInline(value) ? value : undefined;
+  }
+
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     this.#count.put.inc();
     return this.#deps.writer.putStream(key, source, expiresMs);
@@ -350,7 +359,23 @@ export class Store {
   }
 
   metrics(): Promise<string> {
-    return this.#deps.observation.metricsText();
+    return this.#measured.metricsText();
+  }
+
+  scrape(): Promise<Scrape> {
+    return this.#measured.scrape();
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return this.#measured.monitor.observe(question);
+  }
+
+  get calls(): CallMeter | undefined {
+    return this.#deps.measured?.monitor.calls;
+  }
+
+  get #measured(): Metrics {
+    return must(this.#deps.measured, 'a replica is measured with its node');
   }
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {

@@ -11,6 +11,7 @@
 
 export { MetricsArena } from './arena.js';
 export { logLinearBounds } from './bounds.js';
+export { type Collected, familyOf, gaugeOf, type SampleValue, type Scrape } from './families.js';
 export type { Counter, Gauge, Histogram } from './instruments.js';
 export { type ArenaLayout, attachLane, type MetricsLane } from './lane.js';
 export type { MetricFamily, MetricSeries } from './series.js';

@@ -100,6 +100,8 @@ export async function serveCluster(
       engine: () => ({
         largeValues: must(cluster.nodes[number - 1], 'the node is open').largeValues,
         leases,
+        monitor: store,
+        sagaMeter: store.sagaMeter,
         takeSnapshot: async () => undefined,
       }),
       coordinator: () => coordinator,

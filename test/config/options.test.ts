@@ -50,6 +50,7 @@ test('absent options have the defaults of the table, and the result is frozen', 
     ringBytes: 64 * MiB,
     snapshotLogBytes: 1024 * MiB,
     metricsHost: '127.0.0.1',
+    tracing: false,
   });
   assert.ok(Object.isFrozen(options));
   assert.equal(validateOptions('/data', { kernel: undefined, metricsPort: undefined }), options);
@@ -155,6 +156,8 @@ test('for every option, flags win over environment, file and default in turn', (
     }
   };
   for (const { name, range, environment } of optionTable) {
+    // A registry has no text, and objectives come back with their defaults.
+    if (range.kind === 'registry' || range.kind === 'objectives') continue;
     const [one, two] = values(range);
     const base = name === 'location' ? {} : { location: '/data' };
     const get = (inputs: Parameters<typeof resolveOptions>[0]) => {

@@ -38,6 +38,7 @@ function replicaAt(commitIndex: number): GroupReplica & { nextIndex: number; rol
     wakeAtMs: Number.POSITIVE_INFINITY,
     step: () => undefined,
     blocksBetween: () => [],
+    storedBy: () => 0,
     nameAt: () => logStart,
   };
 }

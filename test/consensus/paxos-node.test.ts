@@ -62,6 +62,10 @@ class Scripted implements GroupReplica {
     return [];
   }
 
+  storedBy(): number {
+    return 0;
+  }
+
   nameAt(index: number) {
     return { index, ballot: 0, chain: 0 };
   }

@@ -217,6 +217,10 @@ function wrongValues({ range }: Option): readonly unknown[] {
     case 'redundancy':
     case 'redundancyByPrefix':
       return [...never, '', 5, true, ['']];
+    case 'objectives':
+      return [null, [], () => 1, 5, true, 'fast', { availability: 1 }];
+    case 'registry':
+      return [...never, '', 5, true];
     case 'choice':
       return [...never, '', 'no such choice', 5, true];
     case 'integer':

@@ -1,7 +1,7 @@
 /** What a node answers to probes, by phase and checks; and metrics, whole and in part. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
+import { must, ThemisError } from '../../src/base/index.js';
 import type { NodeCheck } from '../../src/cluster/index.js';
 import { nodePages } from '../../src/server/index.js';
 
@@ -16,7 +16,10 @@ const metrics = async () =>
     .join('');
 
 const unasked = (): never => assert.unreachable() as never;
-const others = { metrics, health: unasked, status: unasked };
+const slo = async (): Promise<never> => {
+  throw new ThemisError('THEMIS_UNAVAILABLE', 'It is starting.');
+};
+const others = { metrics, slo, health: unasked, status: unasked };
 
 async function get(node: Parameters<typeof nodePages>[0], path: string, query = '') {
   const page = must(nodePages(node)[path], path);
@@ -49,6 +52,12 @@ test('metrics of sharding are those of consensus and redundancy', async () => {
   const sharding = counted('themis_paxos_learn_total') + counted('themis_shard_health');
   assert.equal(await get(node, '/metrics/sharding'), [200, sharding]);
   assert.equal((await get(() => null, '/metrics'))[0], 503);
+});
+
+test('a node without an open folder has no objectives yet', async () => {
+  const refusal = [503, '{"error":"its folder is being opened"}'];
+  assert.equal(await get(() => null, '/slo'), refusal);
+  assert.equal(await get(() => ({ checks: () => [], ...others }), '/api/slo'), refusal);
 });
 
 test.run();

@@ -22,6 +22,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'security', what: 'certificates, identities of peers, who may do what' },
     { folder: 'checker', what: 'checkers of histories: linearizability, isolation, watches' },
     { folder: 'events', what: 'rare things that happened, for logs and operators' },
+    { folder: 'slo', what: 'sliding windows, objectives, error budgets, capacity' },
     { folder: 'pool', what: 'threads, and the typed protocol with their workers' },
   ],
   [

@@ -1,4 +1,5 @@
 /** Every command of `themis`, as data; implementations are loaded when they run. */
+
 import { limits } from '../../config/index.js';
 import { archiveCommands } from './archive/commands.js';
 import { backupCommands } from './backup/commands.js';
@@ -17,6 +18,7 @@ import { leaseCommands } from './lease/commands.js';
 import { nodeCommands } from './node/commands.js';
 import { objectCommands } from './object/commands.js';
 import { sagaCommands } from './saga/commands.js';
+import { sloCommands } from './slo/commands.js';
 import { transactionCommands } from './transaction/commands.js';
 
 const seed: Flag = {
@@ -250,6 +252,7 @@ export const commands: readonly Command[] = [
   ...transactionCommands,
   ...certCommands,
   status,
+  ...sloCommands,
   doctor,
   benchCommand,
   ...nodeCommands,

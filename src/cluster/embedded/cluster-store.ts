@@ -15,7 +15,9 @@ import {
   type SnapshotLeases,
   type StoreStatus,
 } from '../../shard/index.js';
+import type { CallMeter, Measurements, SloQuestion } from '../../slo/index.js';
 import type { Backend, Metrics } from '../../store/index.js';
+import type { Scrape } from '../../telemetry/index.js';
 import { placedShards } from '../health-watch.js';
 import type { Cluster } from './cluster.js';
 
@@ -104,6 +106,18 @@ export class ClusterStore extends RoutedStore {
 
   metrics(): Promise<string> {
     return this.#deps.metrics.metricsText();
+  }
+
+  scrape(): Promise<Scrape> {
+    return this.#deps.metrics.scrape();
+  }
+
+  observe(question: SloQuestion): Promise<Measurements> {
+    return this.#deps.metrics.monitor.observe(question);
+  }
+
+  get calls(): CallMeter {
+    return this.#deps.metrics.monitor.calls;
   }
 
   health(): Health {

@@ -1,11 +1,11 @@
 /** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 import { ThemisError, Undo } from '../../base/index.js';
-import type { ValidatedOptions } from '../../config/index.js';
+import { checkReplicasObjective, type ValidatedOptions } from '../../config/index.js';
 import { backgroundFilesOver, systemFailure } from '../../io/index.js';
 import { SlotMap } from '../../metadata/index.js';
-import { type NodeMachine, nodeTelemetry, sampleNodes } from '../../node/index.js';
+import { type NodeMachine, nodeTelemetry, observeNodes } from '../../node/index.js';
 import { ArchiveSlot, createLeases, type RecoveryReport } from '../../shard/index.js';
-import { type ClusterBackends, damageText, Metrics } from '../../store/index.js';
+import { type ClusterBackends, damageText } from '../../store/index.js';
 import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
 import { ClusterStore } from './cluster-store.js';
@@ -49,22 +49,30 @@ async function openAll(
   prepareLocation(backend, options);
   undo.add(await backend.lock(options.location));
   const { manifest, isManifestLost } = findOrCreate(backend, options);
+  checkReplicasObjective(options.slo, manifest.nodes);
   const notes = isManifestLost ? ['The file cluster was lost and was written again.'] : [];
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
-  const telemetry = nodeTelemetry(manifest.groups);
+  const telemetry = nodeTelemetry(manifest.groups, backend.clock, 'database');
   const machine = machineOf(backends, options);
   const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
   await new ClusterStart(deps).run();
   const leases = createLeases(backend, options, telemetry.metrics);
   let store: ClusterStore | null = null;
-  const sample = () => {
-    telemetry.metrics.showHealth(store?.health() ?? null);
-    const nodes = cluster.nodes.filter((node) => node !== null);
-    sampleNodes(telemetry.metrics, nodes, leases);
-  };
+  const nodes = () => cluster.nodes.filter((node) => node !== null);
+  const health = () => store?.health() ?? null;
   const archive = new ArchiveSlot(backend.events);
-  const metrics = new Metrics({ arena: telemetry.arena, backend, archive, sample });
+  const metrics = observeNodes({
+    node: 0,
+    nodes,
+    health,
+    archive,
+    backend,
+    options,
+    telemetry,
+    leases,
+  });
+  metrics.monitor.start();
   undo.add(() => metrics.close());
   await metrics.listen(options, () => {
     const group = store?.health().groups.find(({ isReadable }) => !isReadable);

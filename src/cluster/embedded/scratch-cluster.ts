@@ -3,6 +3,7 @@
  * a temporary folder with links to the immutable files, and to the volumes of devices, which are
  * opened read-only.
  */
+
 import { codeOf, isThemisError, ThemisError, Undo } from '../../base/index.js';
 import type { ValidatedOptions } from '../../config/index.js';
 import {
@@ -13,6 +14,7 @@ import {
   shadowFolder,
 } from '../../io/index.js';
 import type { Health, PublicStore } from '../../shard/index.js';
+import { historyName } from '../../slo/index.js';
 import {
   acquireReadLock,
   type Backend,
@@ -68,7 +70,9 @@ export function readingDevices<Backends extends Pick<ClusterBackends, 'member'>>
 
 /** Nodes whose folders cannot be read are left out: the others may be a majority. */
 async function copyCluster(fileSystem: FileSystem, from: string, to: string): Promise<void> {
-  await shadowFolder(from, to, (name) => (name === clusterName ? 'copy' : 'skip'));
+  await shadowFolder(from, to, (name) =>
+    [clusterName, historyName].includes(name) ? 'copy' : 'skip',
+  );
   for (const name of fileSystem.list(from).filter(isNodeName)) {
     const node = `${to}/${name}`;
     fileSystem.makeDirectory(node);

@@ -24,7 +24,9 @@ import {
   type ValueService,
   type ValueStat,
 } from '../../shard/index.js';
+import { kinds } from '../../slo/index.js';
 import {
+  isProbeKey,
   type KeyRange,
   readBy,
   type StoreCursor,
@@ -34,6 +36,7 @@ import { recordedClear, type Store } from '../../store/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
+import { ServedCallMeter, type ServedCallMeterDeps } from './served-call-meter.js';
 import type { ShardReplica } from './shard-replica.js';
 
 export class ReplicaService implements ShardService {
@@ -45,9 +48,11 @@ export class ReplicaService implements ShardService {
   readonly commits: ShardCommits;
   /** The replicas that pin each version; a rebuild of the state replaces the replica. */
   readonly #held = new Map<number, ShardReplica[]>();
+  readonly #calls: ServedCallMeter;
 
   /** `generation` is the shard's generation in the callers' slot map. */
-  constructor(host: ReplicaHost, node: number, generation = 0) {
+  constructor(host: ReplicaHost, node: number, generation = 0, meter?: ServedCallMeterDeps) {
+    this.#calls = new ServedCallMeter(host.group, meter);
     this.#host = host;
     this.node = node;
     this.#generation = generation;
@@ -72,13 +77,22 @@ export class ReplicaService implements ShardService {
 
   write(write: SessionWrite): Promise<void> {
     try {
-      return this.#owning().write(write);
+      const replica = this.#owning();
+      if (isProbeKey(write.operations[0]?.key)) return replica.write(write);
+      return this.#calls.end(kinds.write, this.#calls.begin(kinds.write), replica.write(write));
     } catch (error) {
+      if (!isProbeKey(write.operations[0]?.key)) this.#calls.failed(error);
       return Promise.reject(error);
     }
   }
 
   getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
+    const isRedirected = at.kind === 'newest' && !this.#host.isServing;
+    if (isRedirected || keys.length === 0 || isProbeKey(keys[0])) return this.#getMany(keys, at);
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), this.#getMany(keys, at));
+  }
+
+  #getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
     if (at.kind !== 'held') {
       const read = (store: Store) => valuesOf(store, keys);
       if (at.kind !== 'newest') return this.#readApplied(at.from, read);
@@ -108,6 +122,10 @@ export class ReplicaService implements ShardService {
   }
 
   iterate(range: KeyRange, at: ScanPoint): StoreCursor {
+    return this.#calls.scanned(range, this.#iterate(range, at));
+  }
+
+  #iterate(range: KeyRange, at: ScanPoint): StoreCursor {
     if (at.kind === 'settled' && this.#owning().barriers.isCommittingIn(range)) throw committing();
     if (at.kind !== 'held') return this.#iterateNewest(this.#owning(), range);
     const holder = this.#holderOf(at.version);
@@ -243,7 +261,9 @@ export class ReplicaService implements ShardService {
   }
 
   transactionShard(): TransactionShard {
-    return this.#owning().store.transactionShard;
+    const { transactionShard } = this.#owning().store;
+    this.#calls.count();
+    return transactionShard;
   }
 
   get moves(): SlotMoves {
@@ -413,5 +433,6 @@ async function valuesOf(
 ): Promise<(Buffer | undefined)[]> {
   const [first, ...others] = keys;
   if (first === undefined) return [];
+  if (others.length === 0 && isProbeKey(first)) return [await store.getRecord(first)];
   return others.length === 0 ? [await store.get(first, version)] : store.getMany(keys, version);
 }

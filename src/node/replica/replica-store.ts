@@ -90,6 +90,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
       applied: () => client.whenApplied(log.committedIndex),
     }),
     observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
+    measured: null,
     metrics,
     blobs: values,
     endLog: async () => undefined,
@@ -98,9 +99,8 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
 }
 
 /** Replicas are observed through their node. */
-const unobserved: Pick<Observation, 'status' | 'metricsText'> = {
+const unobserved: Pick<Observation, 'status'> = {
   status: () => {
     throw new ThemisError('THEMIS_ASSERTION', 'A replica has no status of its own.');
   },
-  metricsText: async () => '',
 };

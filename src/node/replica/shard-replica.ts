@@ -17,7 +17,7 @@ import {
   type SessionWrite,
   type WriteOperation,
 } from '../../shard/index.js';
-import { blobOf, PendingIndex, ReadCache, VersionedReader } from '../../state/index.js';
+import { blobOf, isProbeKey, PendingIndex, ReadCache, VersionedReader } from '../../state/index.js';
 import {
   type Backend,
   BlobCatalog,
@@ -149,6 +149,10 @@ export class ShardReplica {
     const { listener } = state.client;
     state.client.listener = {
       ...listener,
+      applied: (index, position) => {
+        metrics.appliedBatches.inc();
+        listener.applied(index, position);
+      },
       failed: (error) => this.stateFailed(error),
       // After a slot move another shard may refer to them; nodes then ask all shards first.
       unreferenced: (blobs) => this.territory.isWhole && listener.unreferenced(blobs),
@@ -165,6 +169,10 @@ export class ShardReplica {
 
   get pendingOperations(): number {
     return this.#pending.size;
+  }
+
+  get cacheBytes(): number {
+    return this.#cache.bytes;
   }
 
   get appliedIndex(): number {
@@ -233,7 +241,7 @@ export class ShardReplica {
   /** See ShardService. */
   write(write: SessionWrite): Promise<void> {
     const { metrics } = this.#deps;
-    metrics.operations[kindOf(write.operations)].inc();
+    if (!isProbeKey(write.operations[0]?.key)) metrics.operations[kindOf(write.operations)].inc();
     try {
       return this.#sessions.write(write, () => this.#propose(write));
     } catch (error) {

@@ -14,6 +14,8 @@ import type { Method } from './method.js';
 
 interface MethodMetrics {
   readonly started: Counter;
+  readonly received: Counter;
+  readonly sent: Counter;
   /** By the number of the code. */
   readonly handled: readonly (Counter | undefined)[];
   readonly seconds: Histogram;
@@ -30,6 +32,7 @@ export function callMetrics(arena: MetricsArena, methods: readonly Method[]): In
   const all = new Map(methods.map((method) => [method.path, define(arena, method)]));
   return {
     begin: ({ path }) => all.get(path)?.started.inc(),
+    message: ({ path }, direction) => all.get(path)?.[direction].inc(),
     end: ({ path, tookMs }, { code }) => {
       const metrics = all.get(path);
       metrics?.handled[code]?.inc();
@@ -50,6 +53,8 @@ function define(arena: MetricsArena, { path, kind }: Method): MethodMetrics {
   }
   return {
     started: arena.counter('grpc_server_started_total', 'Calls that have begun.', labels),
+    received: arena.counter('grpc_server_msg_received_total', 'Messages of callers.', labels),
+    sent: arena.counter('grpc_server_msg_sent_total', 'Messages to callers.', labels),
     handled,
     seconds: arena.histogram(
       'grpc_server_handling_seconds',

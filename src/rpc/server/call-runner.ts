@@ -16,6 +16,8 @@ import { UnaryRun } from './unary-run.js';
 export interface Interceptor {
   /** Throws to refuse a call before anything was done for it. */
   begin?(call: ServerCall): void;
+  /** Called for each message of a call, in either direction. */
+  message?(call: ServerCall, direction: 'received' | 'sent'): void;
   /** Called for every call when it has ended, including refused ones. */
   end?(call: ServerCall, status: CallStatus, error: unknown): void;
 }
@@ -47,6 +49,9 @@ export class CallRunner {
     this.#timer = timers.every(limits.rpcDeadlineCheckMs, () => this.#expire());
     this.#deps = {
       clock,
+      message: (call, direction) => {
+        for (const interceptor of this.#interceptors) interceptor.message?.(call, direction);
+      },
       ended: (call, status, error) => {
         this.#ending.delete(call);
         this.#open--;
@@ -118,11 +123,11 @@ function endsByItself(method: Method | undefined): boolean {
 function start(method: Method, stream: ServerStream, call: ServerCall): void {
   switch (method.kind) {
     case 'unary':
-      stream.listener = new UnaryRun(method, stream, call);
+      stream.listener = new UnaryRun(method, call);
       break;
     case 'list':
     case 'feed':
-      stream.listener = new ListRun(method, stream, call);
+      stream.listener = new ListRun(method, call);
       break;
     case 'port': {
       stream.messageBytesMax = method.messageBytesMax;

@@ -1,26 +1,25 @@
 /** A call with one request and many answers, made only as fast as the client reads them. */
 import { Waiters } from '../../base/index.js';
-import type { ServerStream, ServerStreamListener } from '../server-stream.js';
+import type { ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
 import { wrongCount } from './unary-run.js';
 
 export class ListRun implements ServerStreamListener {
   readonly #method: MethodOf<'list' | 'feed'>;
-  readonly #stream: ServerStream;
   readonly #call: ServerCall;
   #request: Buffer | null = null;
   /** For the next answer. */
   readonly #room = new Waiters();
 
-  constructor(method: MethodOf<'list' | 'feed'>, stream: ServerStream, call: ServerCall) {
+  constructor(method: MethodOf<'list' | 'feed'>, call: ServerCall) {
     this.#method = method;
-    this.#stream = stream;
     this.#call = call;
     call.onEnd = () => this.#room.wake();
   }
 
   message(bytes: Buffer): void {
+    this.#call.received();
     if (this.#request !== null) this.#call.fail(wrongCount('two'));
     this.#request = bytes;
   }
@@ -41,7 +40,7 @@ export class ListRun implements ServerStreamListener {
   async #run(request: Buffer): Promise<void> {
     for await (const response of this.#method.run(request, this.#call)) {
       if (this.#call.hasEnded) return;
-      if (!this.#stream.send(response)) await this.#room.wait();
+      if (!this.#call.send(response)) await this.#room.wait();
     }
     this.#call.succeed();
   }

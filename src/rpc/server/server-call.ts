@@ -11,6 +11,7 @@ import {
 
 export interface ServerCallDeps {
   readonly clock: Clock;
+  readonly message: (call: ServerCall, direction: 'received' | 'sent') => void;
   /** Called once for every call. */
   readonly ended: (call: ServerCall, status: CallStatus, error: unknown) => void;
 }
@@ -63,6 +64,17 @@ export class ServerCall {
   /** The start of the calling node, if it sent one. */
   get start(): string | undefined {
     return this.#stream.headers[startHeader];
+  }
+
+  /** Sends a message; false when the caller should wait for `drained`. */
+  send(message: Uint8Array): boolean {
+    this.#deps.message(this, 'sent');
+    return this.#stream.send(message);
+  }
+
+  /** Counts a message that has arrived. */
+  received(): void {
+    this.#deps.message(this, 'received');
   }
 
   /** Ends the call; nothing happens if it has ended. */

@@ -16,7 +16,7 @@ export class StreamPort implements FramePort, ServerStreamListener {
   }
 
   send(frame: Uint8Array): boolean {
-    return this.#stream.send(frame);
+    return this.#call.send(frame);
   }
 
   pause(): void {
@@ -32,6 +32,7 @@ export class StreamPort implements FramePort, ServerStreamListener {
   }
 
   message(bytes: Buffer): void {
+    this.#call.received();
     this.listener.received(bytes);
   }
 

@@ -1,23 +1,22 @@
 /** A call with one request and one answer. */
 import { isThemisError, messageOf, ThemisError } from '../../base/index.js';
-import type { ServerStream, ServerStreamListener } from '../server-stream.js';
+import type { ServerStreamListener } from '../server-stream.js';
 import type { MethodOf } from './method.js';
 import type { ServerCall } from './server-call.js';
 
 export class UnaryRun implements ServerStreamListener {
   readonly #method: MethodOf<'unary'>;
-  readonly #stream: ServerStream;
   readonly #call: ServerCall;
   #request: Buffer | null = null;
   #isRunning = false;
 
-  constructor(method: MethodOf<'unary'>, stream: ServerStream, call: ServerCall) {
+  constructor(method: MethodOf<'unary'>, call: ServerCall) {
     this.#method = method;
-    this.#stream = stream;
     this.#call = call;
   }
 
   message(bytes: Buffer): void {
+    this.#call.received();
     if (this.#request !== null) this.#call.fail(wrongCount('two'));
     this.#request = bytes;
   }
@@ -46,7 +45,7 @@ export class UnaryRun implements ServerStreamListener {
 
   #answer(response: Uint8Array): void {
     if (this.#call.hasEnded) return;
-    this.#stream.send(response);
+    this.#call.send(response);
     this.#call.succeed();
   }
 }

@@ -12,6 +12,7 @@ import {
   type Network,
   nodeBackgroundFiles,
   nodeClock,
+  nodeHostMeter,
   nodeTimers,
   setImmediate,
   systemRandom,
@@ -100,6 +101,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     defer: setImmediate,
     endOfTurn: atEndOfTick,
     hold: holdProcess,
+    host: nodeHostMeter(),
     eventLoopDelay: () => new EventLoopDelay(monitorEventLoop()),
     lock: async (directory) => {
       const lock = await acquireFolderLock(directory, kernel);

@@ -7,7 +7,7 @@ import type { ThemisError } from '../../base/index.js';
 import type { BlobCompute } from '../../blob/index.js';
 import type { DeviceThreads } from '../../device/index.js';
 import type { EventLog } from '../../events/index.js';
-import type { Clock, FileSystem, Random, Timers } from '../../io/index.js';
+import type { Clock, FileSystem, HostMeter, Random, Timers } from '../../io/index.js';
 import type { FragmentReads, LoadedCodingKernel, LoadedKernel } from '../../kernel/index.js';
 import type { KeyValueStore, LiveSnapshots, StateControl } from '../../state/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
@@ -51,6 +51,8 @@ export interface Backend {
   hold(): () => void;
   /** Measures the delay of the event loop until it is stopped. */
   eventLoopDelay(): EventLoopDelay;
+  /** Measures the machine, and keeps the history of objectives. Absent in simulations. */
+  readonly host?: HostMeter;
   /** Recovers the log and starts its loop. */
   startLog(
     start: LogStart,

@@ -74,7 +74,11 @@ const batchBytes = [4, 8, 16, 32, 64, 128, 256, 512, 1024, 2048, 4096, 32768].ma
 );
 const batchRecords = Array.from({ length: 14 }, (_, power) => 2 ** power);
 
-export function defineMetrics(arena: MetricsArena): EngineMetrics {
+/** `failed` receives every error that `countFailure` does. */
+export function defineMetrics(
+  arena: MetricsArena,
+  failed?: (error: unknown) => void,
+): EngineMetrics {
   const gauge = (name: string, help: string): Gauge => arena.gauge(name, help);
   const counter = (name: string, help: string): Counter => arena.counter(name, help);
   return {
@@ -133,12 +137,13 @@ export function defineMetrics(arena: MetricsArena): EngineMetrics {
     repair: defineRepairMetrics(arena, shardId),
     sagas: defineSagaMetrics(arena),
     transactions: defineTransactionMetrics(arena),
-    ...defineFailures(arena),
+    ...defineFailures(arena, failed),
   };
 }
 
 function defineFailures(
   arena: MetricsArena,
+  failed: ((error: unknown) => void) | undefined,
 ): Pick<EngineMetrics, 'checksumFailures' | 'countError' | 'countFailure'> {
   const checksumFailures = arena.counter(
     'themis_state_checksum_failures_total',
@@ -148,6 +153,7 @@ function defineFailures(
   const countFailure = (error: unknown): void => {
     const code = codeOf(error) ?? 'other';
     countError(code);
+    failed?.(error);
     if (code === 'THEMIS_STATE_CORRUPT') checksumFailures.inc();
   };
   return { checksumFailures, countError, countFailure };

@@ -1,4 +1,4 @@
-/** The optional port of a store for Prometheus and probes: GET /metrics, /livez, /readyz. */
+/** The optional port of a store for Prometheus and probes: GET /metrics, /slo, /livez, /readyz. */
 import { type HttpServer, serveHttpPages } from '../../io/index.js';
 
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
@@ -8,6 +8,7 @@ export interface MetricsServerOptions {
   readonly port: number;
   readonly host: string;
   readonly metricsText: () => Promise<string>;
+  readonly slo: () => Promise<object>;
   /** Returns the reason why requests cannot be served, or null. */
   readonly notReadyBecause: () => string | null;
 }
@@ -16,9 +17,14 @@ export interface MetricsServerOptions {
  * Rejects with THEMIS_PORT_UNAVAILABLE if the port is taken or forbidden, or the host is not local.
  */
 export function startMetricsServer(options: MetricsServerOptions): Promise<HttpServer> {
-  const { host, port, metricsText, notReadyBecause } = options;
+  const { host, port, metricsText, slo, notReadyBecause } = options;
   return serveHttpPages(host, port, {
     '/metrics': async () => ({ status: 200, type: metricsType, body: await metricsText() }),
+    '/slo': async () => ({
+      status: 200,
+      type: 'application/json',
+      body: JSON.stringify(await slo()),
+    }),
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
     '/readyz': async () => {
       const reason = notReadyBecause();

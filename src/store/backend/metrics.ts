@@ -1,67 +1,72 @@
 /**
- * Renders the arena as Prometheus text, only on request.
- *
- * prom-client's Registry writes the text; its metrics are objects that read the arena in `get()`.
- * Values that the engine keeps anyway (room in the ring, lag) are sampled at the same time. The
- * first call loads prom-client, which would add a third of the package's load time.
+ * The metrics of a store or node, read only on request: the arena, the values that the engine keeps
+ * anyway (room in the ring, lag), the objectives, and the process.
  */
-import type { Metric, Registry } from 'prom-client';
+
 import type { ValidatedOptions } from '../../config/index.js';
-import { packageVersion } from '../../io/index.js';
+import { type ProcessUse, packageVersion } from '../../io/index.js';
 import type { ArchiveSlot } from '../../shard/index.js';
-import type { MetricFamily, MetricSeries, MetricsArena } from '../../telemetry/index.js';
+import { monitorFamilies, type SloMonitor, sloOf } from '../../slo/index.js';
+import {
+  type Collected,
+  familyOf,
+  gaugeOf,
+  type MetricFamily,
+  type MetricsArena,
+  type Scrape,
+} from '../../telemetry/index.js';
 import type { Backend } from './backend.js';
 import type { DelaySample, EventLoopDelay } from './event-loop-delay.js';
+import { scrapeOf, scrapeText } from './metric-export.js';
 import { startMetricsServer } from './metrics-server.js';
 
 export interface MetricsOptions {
   readonly arena: MetricsArena;
-  readonly backend: Pick<Backend, 'kernel' | 'eventLoopDelay'>;
+  readonly backend: Pick<Backend, 'kernel' | 'eventLoopDelay' | 'host'>;
+  readonly monitor: SloMonitor;
   /** Called before each scrape: sets the gauges of numbers that are kept elsewhere. */
   readonly sample: () => void;
   /** Its metrics follow those of the arena. */
-  readonly archive?: ArchiveSlot;
-}
-
-interface SampleValue {
-  readonly metricName?: string;
-  readonly labels: Readonly<Record<string, string | number>>;
-  readonly value: number;
-}
-
-/** The interface that Registry needs of a metric. */
-interface Collected {
-  readonly name: string;
-  readonly help: string;
-  readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
-  readonly values: readonly SampleValue[];
-}
-
-interface Collector {
-  get(): Promise<object>;
+  readonly archive?: ArchiveSlot | undefined;
+  /** Families whose series come and go. */
+  readonly families?: () => readonly MetricFamily[];
 }
 
 export class Metrics {
+  readonly monitor: SloMonitor;
   readonly #options: MetricsOptions;
   /** Created at the first scrape: measuring the event loop wakes it 200 times a second. */
   #eventLoop: EventLoopDelay | null = null;
-  #delay: DelaySample = { quantiles: [], maxSeconds: 0, count: 0, sumSeconds: 0 };
-  #registry: Promise<Registry> | null = null;
   #closeServer: () => Promise<void> = async () => undefined;
 
   constructor(options: MetricsOptions) {
     this.#options = options;
+    this.monitor = options.monitor;
   }
 
   /** All metrics in the Prometheus text format, version 0.0.4. */
   async metricsText(): Promise<string> {
-    this.#eventLoop ??= this.#options.backend.eventLoopDelay();
-    this.#registry ??= this.#load();
-    const registry = await this.#registry;
-    this.#options.sample();
-    this.#delay = this.#eventLoop.sample();
-    const text = await registry.metrics();
+    const text = await scrapeText(await this.scrape());
     return text + ((await this.#options.archive?.running?.metricsText()) ?? '');
+  }
+
+  async scrape(): Promise<Scrape> {
+    const { arena, backend, monitor, sample, families } = this.#options;
+    this.#eventLoop ??= backend.eventLoopDelay();
+    sample();
+    const delay = this.#eventLoop.sample();
+    const sampled = families?.() ?? [];
+    const [measured, use] = await Promise.all([monitorFamilies(monitor), backend.host?.process()]);
+    const build = { kernel: backend.kernel.kernel.name, version: packageVersion() };
+    const longest = 'Longest delay of the main event loop since the last scrape.';
+    const scrape = scrapeOf(arena, [
+      ...sampled,
+      ...measured,
+      ...(use === undefined ? [] : processFamilies(use)),
+      familyOf('themis_build_info', 'Version and kernel in use; always 1.', [[build, 1]]),
+      gaugeOf('themis_eventloop_delay_max_seconds', longest, delay.maxSeconds),
+    ]);
+    return scrape.set('themis_eventloop_delay_seconds', () => collectedDelay(delay));
   }
 
   /**
@@ -73,91 +78,43 @@ export class Metrics {
     notReadyBecause: () => string | null,
   ): Promise<void> {
     if (port === undefined) return;
-    const metricsText = () => this.metricsText();
-    const server = await startMetricsServer({ port, host, metricsText, notReadyBecause });
+    const pages = { metricsText: () => this.metricsText(), slo: () => sloOf(this.monitor) };
+    const server = await startMetricsServer({ port, host, ...pages, notReadyBecause });
     this.#closeServer = () => server.close();
   }
 
-  /** Stops the measurement of the event loop, and closes the port. */
+  /** Stops the measurements, saves the windows of the objectives, and closes the port. */
   async close(): Promise<void> {
     this.#eventLoop?.stop();
-    await this.#closeServer();
-  }
-
-  async #load(): Promise<Registry> {
-    const { Registry } = await import('prom-client');
-    const registry = new Registry();
-    const { arena, backend } = this.#options;
-    const kernel = backend.kernel.kernel.name;
-    const version = packageVersion();
-    const register = (name: string, collect: () => Collected): void => {
-      registerIn(registry, name, collect);
-    };
-    const registerGauge = (name: string, help: string, values: () => SampleValue[]): void => {
-      register(name, () => ({ name, help, type: 'gauge', values: values() }));
-    };
-    registerArena(registry, arena);
-    registerGauge('themis_build_info', 'Version and kernel in use; always 1.', () => [
-      { labels: { kernel, version }, value: 1 },
-    ]);
-    registerGauge(
-      'themis_eventloop_delay_max_seconds',
-      'Longest delay of the main event loop since the last scrape.',
-      () => [{ labels: {}, value: this.#delay.maxSeconds }],
-    );
-    register('themis_eventloop_delay_seconds', () => collectedDelay(this.#delay));
-    return registry;
+    await Promise.all([this.monitor.close(), this.#closeServer()]);
   }
 }
 
-/** The series of an arena alone, in the same format. */
-export async function arenaText(arena: MetricsArena): Promise<string> {
-  const { Registry } = await import('prom-client');
-  const registry = new Registry();
-  registerArena(registry, arena);
-  return registry.metrics();
-}
-
-function registerArena(registry: Registry, arena: MetricsArena): void {
-  for (const name of arena.names()) registerIn(registry, name, () => collectedOf(arena.read(name)));
-}
-
-function registerIn(registry: Registry, name: string, collect: () => Collected): void {
-  const named = { name, get: async () => collect() };
-  const collector: Collector = named;
-  registry.registerMetric(collector as Metric);
-}
-
-function collectedOf({ name, help, kind, series }: MetricFamily): Collected {
-  if (kind !== 'histogram') return { name, help, type: kind, values: series.map(plain) };
-  return { name, help, type: kind, values: series.flatMap((one) => buckets(name, one)) };
-}
-
-function plain({ labels, value }: MetricSeries): SampleValue {
-  return { labels, value };
-}
-
-/** Counts become cumulative here; the count is the last bucket, so the two always agree. */
-function buckets(name: string, { labels, bounds, counts, value }: MetricSeries): SampleValue[] {
-  let total = 0;
-  const values: SampleValue[] = counts.map((count, bucket) => {
-    total += count;
-    const le = bounds[bucket] ?? '+Inf';
-    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: total };
-  });
-  values.push({ metricName: `${name}_sum`, labels, value });
-  values.push({ metricName: `${name}_count`, labels, value: total });
-  return values;
+/** The names that Prometheus' client libraries use. */
+function processFamilies(use: ProcessUse): MetricFamily[] {
+  const { userSeconds: user, systemSeconds: system, descriptors } = use;
+  const processor = (name: string, help: string, seconds: number): MetricFamily => {
+    return familyOf(`process_${name}_seconds_total`, help, [[{}, seconds]]);
+  };
+  return [
+    processor('cpu', 'Processor time of all threads.', user + system),
+    processor('cpu_user', 'Processor time in user mode.', user),
+    processor('cpu_system', 'Processor time in the kernel.', system),
+    gaugeOf('process_resident_memory_bytes', 'Memory of the process in RAM.', use.residentBytes),
+    gaugeOf('process_start_time_seconds', 'Start of the process since 1970.', use.startSeconds),
+    gaugeOf('process_open_fds', 'Open file descriptors.', descriptors?.open),
+    gaugeOf('process_max_fds', 'Limit of open file descriptors.', descriptors?.max),
+    gaugeOf('nodejs_heap_size_used_bytes', 'Heap of the main thread in use.', use.heapBytes),
+  ];
 }
 
 function collectedDelay(delay: DelaySample): Collected {
   const name = 'themis_eventloop_delay_seconds';
   const help = 'Delay of the main event loop; quantiles since the last scrape.';
-  const values: SampleValue[] = delay.quantiles.map(({ quantile, seconds }) => ({
-    labels: { quantile },
-    value: seconds,
-  }));
-  values.push({ metricName: `${name}_sum`, labels: {}, value: delay.sumSeconds });
-  values.push({ metricName: `${name}_count`, labels: {}, value: delay.count });
+  const values = [
+    ...delay.quantiles.map(({ quantile, seconds }) => ({ labels: { quantile }, value: seconds })),
+    { metricName: `${name}_sum`, labels: {}, value: delay.sumSeconds },
+    { metricName: `${name}_count`, labels: {}, value: delay.count },
+  ];
   return { name, help, type: 'summary', values };
 }

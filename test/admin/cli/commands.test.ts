@@ -25,7 +25,10 @@ test('the commands of the manual are there', () => {
   const sagas = ['list', 'resume', 'show'].map((verb) => `saga ${verb}`);
   const transactions = ['list', 'resolve', 'show'].map((verb) => `transaction ${verb}`);
   const nouns = [...objects, ...devices, ...certs, ...clusters, ...sagas, ...transactions];
-  assert.equal(names, [...plain, 'status', ...copies, ...nodes, ...nouns].sort());
+  assert.equal(
+    names,
+    [...plain, 'status', 'slo', 'capacity', ...copies, ...nodes, ...nouns].sort(),
+  );
 });
 
 test('every command teaches: a paragraph, examples that call it, exit codes', async () => {

@@ -1,4 +1,5 @@
 /** The Prometheus text: its lines, and what promtool says of it. */
+
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -7,6 +8,7 @@ import { EventLoopDelay, monitorEventLoop } from '../../../src/store/backend/eve
 import { defineMetrics } from '../../../src/store/backend/metric-catalog.js';
 import { Metrics } from '../../../src/store/backend/metrics.js';
 import { MetricsArena } from '../../../src/telemetry/index.js';
+import { monitored } from '../../slo/monitored.js';
 
 const backend = {
   kernel: loadKernel({ force: 'portable' }),
@@ -16,7 +18,12 @@ const backend = {
 function engineMetrics(sample?: (metrics: ReturnType<typeof defineMetrics>) => void) {
   const arena = new MetricsArena();
   const instruments = defineMetrics(arena);
-  const metrics = new Metrics({ arena, backend, sample: () => sample?.(instruments) });
+  const metrics = new Metrics({
+    arena,
+    backend,
+    monitor: monitored().monitor,
+    sample: () => sample?.(instruments),
+  });
   return { instruments, metrics };
 }
 
@@ -24,7 +31,12 @@ test('a histogram is written cumulative, with sum and count', async () => {
   const arena = new MetricsArena();
   const histogram = arena.histogram('themis_test_size_bytes', 'Sizes.', [1, 10], { kind: 'a"b\\' });
   for (const value of [1, 2, 3, 11]) histogram.observe(value);
-  const metrics = new Metrics({ arena, backend, sample: () => undefined });
+  const metrics = new Metrics({
+    arena,
+    backend,
+    monitor: monitored().monitor,
+    sample: () => undefined,
+  });
   const text = await metrics.metricsText();
   await metrics.close();
   const lines = text.split('\n').filter((line) => line.includes('themis_test'));

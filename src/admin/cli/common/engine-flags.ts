@@ -22,6 +22,8 @@ const left: ReadonlySet<string> = new Set([
   'keyEncoding',
   'valueEncoding',
   'passive',
+  'registry',
+  'tracing',
 ]);
 
 const options = optionTable.filter(({ name }) => !left.has(name));
@@ -75,6 +77,8 @@ function flagOf({ name, range, help, default: fallback }: Option): Flag {
       return { ...base, kind: 'list', placeholder: 'folder,folder' };
     case 'redundancy':
     case 'redundancyByPrefix':
+    case 'objectives':
+    case 'registry':
     case 'text':
     case 'encoding':
       return { ...base, kind: 'text', placeholder: 'text' };

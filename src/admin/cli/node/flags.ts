@@ -19,6 +19,7 @@ const decidedByNode: ReadonlySet<string> = new Set([
   'archive',
   'archiveKeyFile',
   'archiveRetentionSeconds',
+  'slo',
 ]);
 
 export const nodeEngineFlags: readonly Flag[] = engineFlags

@@ -80,7 +80,7 @@ function remember(
   { directory, certificates, zone, listen, advertise, announce, engine }: NodeOptions,
   address: string,
 ): void {
-  const http = settings.text('http');
+  const [http, slo] = [settings.text('http'), settings.text('slo')];
   keepSettings(environment.fileSystem, directory, {
     // The address has the port that the system chose.
     listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
@@ -92,6 +92,7 @@ function remember(
     ...(zone === undefined ? {} : { zone }),
     ...(http === null ? {} : { http }),
     ...failoverOptions(settings),
+    ...(slo === null ? {} : { slo }),
   });
 }
 

@@ -1,4 +1,5 @@
 /** A node that does what the test says; stands for the process that the command line runs. */
+import { ThemisError } from '../../../../src/base/index.js';
 import type {
   NodeCheck,
   NodeFailure,
@@ -61,6 +62,10 @@ export class PlayedNode implements RunningNode {
 
   status(): never {
     throw new TypeError('not played');
+  }
+
+  async slo(): Promise<never> {
+    throw new ThemisError('THEMIS_UNAVAILABLE', 'A played node measures nothing.');
   }
 
   async metrics(): Promise<string> {

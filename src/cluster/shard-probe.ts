@@ -1,0 +1,172 @@
+/**
+ * The probe of a node: it writes and reads one reserved key in each shard, through the router that
+ * serves clients, so that an idle cluster that is down burns its error budget.
+ *
+ * The value tells when the node was away. After a start, the time in which every node was away is
+ * added as an outage: nobody was there to see it.
+ */
+
+import { must } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { type Clock, RunDeadline, type Timers } from '../io/index.js';
+import type { Kernel } from '../kernel/index.js';
+import { groupOf, type NodeMembership, type SlotMap, slotOf } from '../metadata/index.js';
+import type { NodeEngine } from '../node/index.js';
+import type { RoutedStore } from '../router/index.js';
+import type { ShardStates, SloMonitor } from '../slo/index.js';
+import { probeKeysStart } from '../state/index.js';
+import type { NodePhase } from './node.js';
+import type { NodeEnvironment } from './node-links.js';
+
+export interface ShardProbeDeps {
+  readonly kernel: Kernel;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives'>;
+  readonly membership: () => NodeMembership;
+  readonly phase: () => NodePhase;
+  readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
+}
+
+/** Wall times. The node did not probe from `awayMs` to `backMs`, nor after `lastMs`. */
+interface ProbeRecord {
+  readonly awayMs: number;
+  readonly backMs: number;
+  readonly lastMs: number;
+}
+
+/** Starts the rounds of a node's objectives, which end with its engine. */
+export function startProbe(
+  { kernel, monitor }: NodeEngine,
+  node: { readonly phase: NodePhase },
+  record: { readonly membership: NodeMembership },
+  { clock, timers, owner }: NodeEnvironment,
+  store: ShardProbeDeps['store'],
+): void {
+  // An embedded cluster measures its nodes together, and writes nothing while it is idle.
+  if (owner !== undefined) return;
+  const state = { membership: () => record.membership, phase: () => node.phase };
+  monitor.start(new ShardProbe({ kernel, clock, timers, monitor, store, ...state }).run);
+}
+
+export class ShardProbe {
+  readonly #deps: ShardProbeDeps;
+  /** Monotonic time at which the monitor began to judge. */
+  readonly #startedMs: number;
+  /** Groups whose probe has not ended; they get no second one. */
+  readonly #pending = new Set<number>();
+  #keys: { readonly slots: SlotMap; readonly byGroup: Map<number, Buffer> } | null = null;
+  #absence: Promise<Omit<ProbeRecord, 'lastMs'>> | null = null;
+
+  constructor(deps: ShardProbeDeps) {
+    this.#deps = deps;
+    this.#startedMs = deps.clock.monotonicMs();
+  }
+
+  /** See ProbeShards. */
+  readonly run = async (): Promise<ShardStates | null> => {
+    const { membership, phase, clock, timers, monitor } = this.#deps;
+    const { slots, self, phase: stage } = membership();
+    // A cluster that is being founded, and a node that joins, promise nothing yet.
+    if (stage !== 'member') return new Map();
+    // A node that has just started has no leaders, although the cluster may have.
+    const isLate = clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
+    if (phase() === 'starting' || slots === null) return isLate ? null : new Map();
+    if (phase() !== 'ready') return new Map();
+    if (this.#keys?.slots !== slots)
+      this.#keys = { slots, byGroup: this.#keysOf(self.node, slots) };
+    const keys = this.#keys.byGroup;
+    const states = new Map([...keys.keys()].map((group) => [group, false]));
+    const probes = [...keys].map(async ([group, key]) => {
+      if (!this.#pending.has(group)) states.set(group, await this.#probe(group, key, slots));
+    });
+    const waitMs = Math.min(limits.sloProbeMs, monitor.objectives.probeSeconds * 900);
+    await new Promise<void>((resolve) => {
+      const deadline = new RunDeadline(timers, waitMs, resolve);
+      void Promise.all(probes).then(() => {
+        deadline.cancel();
+        resolve();
+      });
+    });
+    return new Map(states);
+  };
+
+  async #probe(group: number, key: Buffer, slots: SlotMap): Promise<boolean> {
+    const { store, clock } = this.#deps;
+    this.#pending.add(group);
+    try {
+      const absence = await this.#absenceOnce(group, slots);
+      const value = Buffer.from(JSON.stringify({ ...absence, lastMs: Math.round(clock.wallMs()) }));
+      await store().put(key, value);
+      return (await store().get(key))?.equals(value) === true;
+    } catch {
+      return false; // Every error is a failed probe.
+    } finally {
+      this.#pending.delete(group);
+    }
+  }
+
+  /** The records of the first shard tell of absences; the others do not wait for that shard. */
+  async #absenceOnce(group: number, slots: SlotMap): Promise<Partial<ProbeRecord>> {
+    if (group !== 1) return {};
+    this.#absence ??= this.#readAbsences(slots);
+    return this.#absence.catch((error: unknown) => {
+      this.#absence = null;
+      throw error;
+    });
+  }
+
+  async #readAbsences(slots: SlotMap): Promise<Omit<ProbeRecord, 'lastMs'>> {
+    const { membership, store, clock, monitor } = this.#deps;
+    const { self, nodes } = membership();
+    const read = async (node: number): Promise<ProbeRecord | null> => {
+      const value = await store().get(must(this.#keysOf(node, slots).get(1), 'shard 1 has slots'));
+      return value === undefined ? null : (JSON.parse(value.toString()) as ProbeRecord);
+    };
+    const others = nodes.filter(({ node }) => node !== self.node).map(({ node }) => read(node));
+    const [own, ...records] = await Promise.all([read(self.node), ...others]);
+    const offsetMs = clock.wallMs() - clock.monotonicMs();
+    const backMs = Math.round(this.#startedMs + offsetMs);
+    const absence = { awayMs: own?.lastMs ?? 0, backMs };
+    // A node without a record does not probe, so it may have served.
+    if (own === null || records.includes(null)) return absence;
+    const intervalMs = monitor.objectives.probeSeconds * 1000;
+    const outage = commonAbsence(
+      absence,
+      records.filter((one) => one !== null),
+      intervalMs,
+    );
+    const groups = slots.shards.map(groupOf);
+    if (outage !== null) monitor.addOutage(groups, outage[0] - offsetMs, outage[1] - offsetMs);
+    return absence;
+  }
+
+  /** A key of this node in each group. Keys hash evenly, so a few hundred tries find them all. */
+  #keysOf(node: number, slots: SlotMap): Map<number, Buffer> {
+    const keys = new Map<number, Buffer>();
+    for (let n = 0; keys.size < slots.shards.length; n++) {
+      const key = Buffer.concat([probeKeysStart, Buffer.from(`${node}/${n}`)]);
+      const group = groupOf(slots.ownerOf(slotOf(key, this.#deps.kernel)));
+      if (!keys.has(group)) keys.set(group, key);
+    }
+    return keys;
+  }
+}
+
+/** The part of this node's absence in which all others were away, too; null for none. */
+export function commonAbsence(
+  own: Omit<ProbeRecord, 'lastMs'>,
+  others: readonly ProbeRecord[],
+  intervalMs: number,
+): readonly [fromMs: number, toMs: number] | null {
+  let [fromMs, toMs] = [own.awayMs, own.backMs];
+  for (const { awayMs, backMs, lastMs } of others) {
+    // A node that has not probed since may still be away.
+    const isAway = lastMs < own.backMs;
+    fromMs = Math.max(fromMs, isAway ? lastMs : awayMs);
+    if (!isAway) toMs = Math.min(toMs, backMs);
+  }
+  // The last node served until some time before its next probe.
+  fromMs = Math.max(fromMs + intervalMs, toMs - limits.sloWindowSecondsMax * 1000);
+  return fromMs < toMs ? [fromMs, toMs] : null;
+}

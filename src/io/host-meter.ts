@@ -1,0 +1,67 @@
+/** The machine as objectives and metrics measure it: disk, event loop, process. */
+import { readdir, readFile, statfs } from 'node:fs/promises';
+import { performance } from 'node:perf_hooks';
+import type { BackgroundFiles } from './background-files.js';
+import { nodeBackgroundFiles } from './background-files-node.js';
+import { folderBytes } from './folder-size.js';
+
+export interface DiskSpace {
+  readonly freeBytes: number;
+  readonly totalBytes: number;
+}
+
+export interface ProcessUse {
+  readonly userSeconds: number;
+  readonly systemSeconds: number;
+  readonly residentBytes: number;
+  readonly heapBytes: number;
+  /** Since 1970. */
+  readonly startSeconds: number;
+  /** Null where the system does not show them. */
+  readonly descriptors: { readonly open: number; readonly max: number } | null;
+}
+
+/** No method blocks the event loop; they reject with the system's errors. */
+export interface HostMeter {
+  readonly files: Pick<BackgroundFiles, 'read' | 'append' | 'replace'>;
+  space(path: string): Promise<DiskSpace>;
+  /** Disk usage of a folder without its logs, whose size follows snapshots and not the data. */
+  dataBytes(path: string): Promise<number>;
+  /** Time in which the event loop has not waited, in milliseconds. */
+  busyMs(): number;
+  process(): Promise<ProcessUse>;
+}
+
+export function nodeHostMeter(): HostMeter {
+  return {
+    files: nodeBackgroundFiles(),
+    space: async (path) => {
+      const { bavail, blocks, bsize } = await statfs(path);
+      return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
+    },
+    dataBytes: (path) => folderBytes(path, 'log'),
+    busyMs: () => performance.eventLoopUtilization().active,
+    process: processUse,
+  };
+}
+
+async function processUse(): Promise<ProcessUse> {
+  const { user, system } = process.cpuUsage();
+  const { rss, heapUsed } = process.memoryUsage();
+  return {
+    userSeconds: user / 1e6,
+    systemSeconds: system / 1e6,
+    residentBytes: rss,
+    heapBytes: heapUsed,
+    startSeconds: Math.round(performance.timeOrigin / 1000),
+    // Only Linux has these files, and reading them takes a descriptor.
+    descriptors: await descriptors().catch(() => null),
+  };
+}
+
+async function descriptors(): Promise<ProcessUse['descriptors']> {
+  const max = /^Max open files\s+(\d+)/m.exec(await readFile('/proc/self/limits', 'utf8'))?.[1];
+  // The listing includes its own descriptor.
+  const open = (await readdir('/proc/self/fd')).length - 1;
+  return { open, max: Number(max ?? Number.POSITIVE_INFINITY) };
+}

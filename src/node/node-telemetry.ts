@@ -1,0 +1,27 @@
+/** The instruments of one node, or of all nodes of an embedded cluster. */
+import { type ConsensusMetrics, defineConsensusMetrics } from '../consensus/index.js';
+import type { Clock } from '../io/index.js';
+import { CallMeter } from '../slo/index.js';
+import { defineMetrics, type EngineMetrics } from '../store/index.js';
+import { MetricsArena } from '../telemetry/index.js';
+
+export interface NodeTelemetry {
+  readonly arena: MetricsArena;
+  readonly metrics: EngineMetrics;
+  readonly consensus: ConsensusMetrics;
+  readonly calls: CallMeter;
+  /** Where calls are timed: at the replicas of a node, or at the database of an embedded cluster. */
+  readonly timedAt: 'replicas' | 'database';
+}
+
+export function nodeTelemetry(
+  groups: number,
+  clock: Clock,
+  timedAt: NodeTelemetry['timedAt'],
+): NodeTelemetry {
+  const arena = new MetricsArena();
+  const metrics = defineMetrics(arena);
+  const numbers = Array.from({ length: groups }, (_, group) => group);
+  const consensus = defineConsensusMetrics(arena, numbers);
+  return { arena, metrics, consensus, calls: new CallMeter(clock, 'followed'), timedAt };
+}

@@ -1,0 +1,65 @@
+/** Calls about the measurements of a node: both ends. */
+import { isThemisError, must, ThemisError } from '../base/index.js';
+import { type Caller, type Handlers, jsonBody } from '../frames/index.js';
+import { addSagaCounts, type SagaCount, type SagaMeter } from '../saga/index.js';
+import {
+  checkedQuestion,
+  type Measurements,
+  type Observable,
+  type SloQuestion,
+} from '../slo/index.js';
+import { methods } from './calls.js';
+import type { RemoteNode } from './remote-node.js';
+
+export interface MeasuredEngine {
+  readonly monitor: Observable;
+  readonly sagaMeter: SagaMeter;
+}
+
+export function observeHandlers(engine: () => MeasuredEngine): Handlers {
+  return {
+    [methods.observe]: async (body) => {
+      const question = checkedQuestion(body.json());
+      return jsonBody(await engine().monitor.observe(question));
+    },
+    [methods.countSagas]: async (body) => addSagaCounts(engine().sagaMeter, body.json()),
+  };
+}
+
+/** Merges the answers of the nodes that give one. Throws the first error if none does. */
+export async function askNodes(
+  nodes: readonly RemoteNode[],
+  question: SloQuestion,
+): Promise<Measurements> {
+  const asked = nodes.map(async (node): Promise<Measurements> => {
+    try {
+      return (await callJson(node.caller(), methods.observe, question)) as Measurements;
+    } catch (error) {
+      if (!isThemisError(error)) throw error;
+      // Released nodes have no right for a call that they lack.
+      const isOld = ['THEMIS_CALL_UNKNOWN', 'THEMIS_PERMISSION_DENIED'].includes(error.code);
+      const code = isOld ? 'THEMIS_CALL_UNKNOWN' : error.code;
+      const why = isOld ? 'its version of Themis has none; upgrade it.' : error.message;
+      const message = `Its measurements are missing: ${why}`;
+      return { answers: [], silent: [{ node: node.number, code, message }] };
+    }
+  });
+  const all = await Promise.all(asked);
+  const answers = all.flatMap((one) => one.answers).sort((a, b) => a.node - b.node);
+  const silent = all.flatMap((one) => one.silent);
+  if (answers.length > 0) return { answers, silent };
+  const { node, code, message } = must(silent[0], 'a cluster has a node');
+  throw new ThemisError(code, `No node gave measurements. Node ${node}: ${message}`);
+}
+
+export async function sendSagaCounts(
+  node: RemoteNode,
+  events: readonly SagaCount[],
+): Promise<void> {
+  await callJson(node.caller(), methods.countSagas, events);
+}
+
+function callJson(caller: Caller, method: number, argument: unknown): Promise<unknown> {
+  caller.begin(method).rest(Buffer.from(JSON.stringify(argument)));
+  return caller.read((answer) => answer?.json());
+}

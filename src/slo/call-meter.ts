@@ -1,0 +1,144 @@
+/**
+ * Counts and times calls on the hot path. Every call is counted. Reading the clock and following a
+ * promise would cost a cached read a tenth of its time, so above about 1,000 calls a second only
+ * some are timed, and each stands for those that were left out.
+ */
+import { codeOf } from '../base/index.js';
+import type { Clock } from '../io/index.js';
+import { columns, type KindNumber, kinds, shardAt, shardColumns, Tally } from './tally.js';
+
+/** Errors that are the store's fault. Conflicts, bad input and errors that routers retry are not. */
+const faults: ReadonlySet<string | undefined> = new Set([
+  'THEMIS_ASSERTION',
+  'THEMIS_BLOB_LOST',
+  'THEMIS_DEVICES_TOO_FEW',
+  'THEMIS_DEVICE_FAILED',
+  'THEMIS_DEVICE_FULL',
+  'THEMIS_DISK_FULL',
+  'THEMIS_IO',
+  'THEMIS_LOG_CORRUPT',
+  'THEMIS_LOG_FAILED',
+  'THEMIS_OVERLOADED',
+  'THEMIS_RESOURCES_EXHAUSTED',
+  'THEMIS_SHARDS_MISSING',
+  'THEMIS_STATE_CORRUPT',
+  'THEMIS_TASK_FAILED',
+  'THEMIS_UNAVAILABLE',
+]);
+
+/** Odd, like all strides, so that samples do not fall in step with batches of 2^n calls. */
+const strideMax = 255;
+const sampleGapMs = 1;
+const kindCount = Object.keys(kinds).length;
+
+/** The result of `begin` for a call that is not timed. */
+const untimed = -1;
+
+export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended'>;
+
+/** For calls that another process measures. */
+export const unmeasured: CallTimer = {
+  begin: () => untimed,
+  end: (_kind, _beganMs, call) => call,
+  ended: () => undefined,
+};
+
+export class CallMeter {
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #followsAll: boolean;
+  /** Cumulative, without the calls in `#skipped`. */
+  readonly #tally = new Tally();
+  /** By kind: calls since the last timed one, how many to skip, and when that one began. */
+  readonly #skipped = new Int32Array(kindCount);
+  readonly #strides = new Int32Array(kindCount);
+  readonly #sampledMs = new Float64Array(kindCount).fill(Number.NEGATIVE_INFINITY);
+  readonly #sumsMs = new Float64Array(kindCount);
+  /** Calls that the last timed one stands for. */
+  readonly #weights = new Int32Array(kindCount);
+
+  /** `failures`: `reported` where the store calls `failed` itself, which costs successes nothing. */
+  constructor(clock: Pick<Clock, 'monotonicMs'>, failures: 'followed' | 'reported') {
+    this.#clock = clock;
+    this.#followsAll = failures === 'followed';
+  }
+
+  /** Counts a call. Pass the result to `end` before the next call of its kind begins. */
+  begin(kind: KindNumber): number {
+    if (++(this.#skipped[kind] as number) < (this.#strides[kind] as number)) return untimed;
+    return this.#sample(kind);
+  }
+
+  /** Returns the call. */
+  end<T>(kind: KindNumber, beganMs: number, call: Promise<T>): Promise<T> {
+    if (beganMs !== untimed) this.#time(kind, beganMs, call);
+    else if (this.#followsAll) call.then(undefined, this.failed);
+    return call;
+  }
+
+  /** `end` for a synchronous call. */
+  ended(kind: KindNumber, beganMs: number): void {
+    if (beganMs !== untimed)
+      this.#observe(kind, this.#clock.monotonicMs() - beganMs, this.#weights[kind] as number);
+  }
+
+  /** Counts an error if it is the store's fault. */
+  readonly failed = (error: unknown): void => {
+    if (faults.has(codeOf(error))) this.#tally.add(columns.failedCalls, 1);
+  };
+
+  countShard(shard: number): void {
+    this.#tally.add(shardAt(shard) + shardColumns.calls, 1);
+  }
+
+  elected(ms: number): void {
+    this.#tally.add(kinds.election, 1);
+    this.#observe(kinds.election, ms, 1);
+  }
+
+  /** A copy of everything since the start. */
+  total(): Tally {
+    const total = new Tally().include(this.#tally);
+    for (const [kind, calls] of this.#skipped.entries()) total.add(kind, calls);
+    return total;
+  }
+
+  /** The sum of a kind's durations. */
+  sumMs(kind: KindNumber): number {
+    return this.#sumsMs[kind] as number;
+  }
+
+  /** Times the next call of every kind; call it now and then, since a burst may have ended. */
+  resample(): void {
+    for (const [kind, calls] of this.#skipped.entries()) this.#tally.add(kind, calls);
+    this.#skipped.fill(0);
+    this.#strides.fill(0);
+  }
+
+  #sample(kind: KindNumber): number {
+    const nowMs = this.#clock.monotonicMs();
+    const calls = this.#skipped[kind] as number;
+    const gapMs = nowMs - (this.#sampledMs[kind] as number);
+    if (gapMs < sampleGapMs) this.#strides[kind] = Math.min(strideMax, 2 * calls + 1);
+    else if (gapMs > 4 * sampleGapMs) this.#strides[kind] = (calls >> 1) | 1;
+    this.#sampledMs[kind] = nowMs;
+    this.#skipped[kind] = 0;
+    this.#tally.add(kind, calls);
+    this.#weights[kind] = calls;
+    return nowMs;
+  }
+
+  #time(kind: KindNumber, beganMs: number, call: Promise<unknown>): void {
+    const weight = this.#weights[kind] as number;
+    call.then(
+      () => this.#observe(kind, this.#clock.monotonicMs() - beganMs, weight),
+      (error: unknown) => {
+        if (this.#followsAll) this.failed(error);
+      },
+    );
+  }
+
+  #observe(kind: KindNumber, ms: number, weight: number): void {
+    this.#tally.observe(kind, ms, weight);
+    (this.#sumsMs[kind] as number) += ms * weight;
+  }
+}

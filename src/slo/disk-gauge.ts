@@ -1,0 +1,48 @@
+/** The disk space and the data of one folder. A disk that hangs delays a caller briefly at most. */
+import { limits } from '../config/index.js';
+import type { Clock, DiskSpace, HostMeter, Timers } from '../io/index.js';
+
+export interface DiskGaugeDeps {
+  readonly host: Pick<HostMeter, 'space' | 'dataBytes'>;
+  readonly directory: string;
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+export class DiskGauge {
+  /** The last results; null until there is one. */
+  space: DiskSpace | null = null;
+  dataBytes: number | null = null;
+  readonly #deps: DiskGaugeDeps;
+  #measuring: Promise<void> | null = null;
+  #walkedMs = Number.NEGATIVE_INFINITY;
+
+  constructor(deps: DiskGaugeDeps) {
+    this.#deps = deps;
+  }
+
+  /** The folder is walked once a minute, unless `isThorough`. Never rejects. */
+  async measure(isThorough = false): Promise<void> {
+    const isFirst = this.space === null && this.#measuring === null;
+    const waitMs = isThorough || isFirst ? limits.sloDiskWaitMs : limits.sloScrapeWaitMs;
+    if (isThorough) this.#walkedMs = Number.NEGATIVE_INFINITY;
+    this.#measuring ??= this.#measure()
+      .catch(() => undefined) // The last results stay; health reports a disk that fails.
+      .finally(() => {
+        this.#measuring = null;
+      });
+    const measuring = this.#measuring;
+    await new Promise<void>((resolve) => {
+      const timer = this.#deps.timers.after(waitMs, resolve);
+      void measuring.then(resolve).then(() => timer.cancel());
+    });
+  }
+
+  async #measure(): Promise<void> {
+    const { host, directory, clock } = this.#deps;
+    this.space = await host.space(directory);
+    if (clock.monotonicMs() - this.#walkedMs < limits.sloSaveMs) return;
+    this.#walkedMs = clock.monotonicMs();
+    this.dataBytes = await host.dataBytes(directory);
+  }
+}

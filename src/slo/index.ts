@@ -1,0 +1,27 @@
+/**
+ * slo: service level objectives, usage and capacity, from sliding windows of measurements.
+ *
+ * Invariants:
+ * - Memory is bounded: three tiers of slots, whatever the load and the uptime.
+ * - Windows follow a monotonic clock. Reports are pure functions of observations.
+ * - Clocks, timers and files are injected; a failure of the history file never fails a call.
+ *
+ * May import: base, config, io, telemetry.
+ */
+export { CallMeter, type CallTimer, unmeasured } from './call-meter.js';
+export type { CapacityReport, StatedLoad } from './capacity.js';
+export { monitorFamilies } from './families.js';
+export { historyName } from './history-file.js';
+export { type MonitoredStore, type ShardStates, SloMonitor } from './monitor.js';
+export type { Durability, Measurements, Observable, SloQuestion } from './observation.js';
+export {
+  capacityOf,
+  checkedQuestion,
+  type SloOptions,
+  sloOf,
+  type UsageOptions,
+  usageOf,
+} from './questions.js';
+export type { SloReport } from './report.js';
+export { type KindNumber, kinds } from './tally.js';
+export type { UsageHistory, UsagePoint } from './usage.js';

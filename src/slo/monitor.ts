@@ -1,0 +1,212 @@
+/**
+ * Measures one node or embedded store in rounds: probes its shards, and adds what happened since
+ * the last round to the windows.
+ *
+ * Availability is a share of time. A shard whose probe failed was down for the whole round;
+ * otherwise it was down for the share of the round's calls that failed. Counting calls alone would
+ * hide an outage, in which few of them arrive.
+ */
+import { defaultObjectives, limits, type Objectives } from '../config/index.js';
+import type { Clock, HostMeter, TimerHandle, Timers } from '../io/index.js';
+import type { CallMeter } from './call-meter.js';
+import { DiskGauge } from './disk-gauge.js';
+import { HistoryFile, historyName } from './history-file.js';
+import { KeptWindows } from './kept-windows.js';
+import type { Durability, Measurements, NodeObservation, SloQuestion } from './observation.js';
+import { columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.js';
+import { type TallySpan, tierFor } from './windows.js';
+
+/** Whether each shard works, by number. A shard that is left out is not judged. */
+export type ShardStates = ReadonlyMap<number, boolean>;
+
+export interface MonitoredStore {
+  /** 0 for an embedded store. */
+  readonly node: number;
+  readonly calls: CallMeter;
+  /** All calls go to shard 1, and no replica counts them. */
+  readonly isOneShard?: boolean;
+  /** The states that are known without a call. */
+  states(): ShardStates;
+  /** The lag of the slowest reachable replica of each shard that is led here, in milliseconds. */
+  lags(): ReadonlyMap<number, number>;
+  durability(): Durability;
+}
+
+export interface SloMonitorDeps {
+  readonly store: MonitoredStore;
+  readonly objectives: Objectives | undefined;
+  readonly directory: string;
+  /** Which minutes are saved: an idle embedded store writes nothing. */
+  readonly saves: 'all' | 'used' | 'none';
+  readonly clock: Clock;
+  readonly timers: Timers;
+  /** Absent in simulations: no rounds run, and the disk is not measured. */
+  readonly host?: HostMeter | undefined;
+}
+
+/** Resolves within an interval, and never rejects; null while the node cannot probe. */
+export type ProbeShards = () => Promise<ShardStates | null>;
+
+export class SloMonitor {
+  readonly objectives: Objectives;
+  readonly calls: CallMeter;
+  readonly disk: DiskGauge | null;
+  readonly probes = { success: 0, failure: 0 };
+  readonly #deps: SloMonitorDeps;
+  readonly #history: KeptWindows;
+  /** The results of the last probe. */
+  #probed: ShardStates | null = null;
+  /** The cumulative tally at the end of the last round, and that time. */
+  #counted: Tally;
+  #countedMs: number;
+  #savedMs: number;
+  #timer: TimerHandle | null = null;
+  #isProbing = false;
+
+  constructor(deps: SloMonitorDeps) {
+    const { host, directory, clock, timers } = deps;
+    this.#deps = deps;
+    this.objectives = deps.objectives ?? defaultObjectives;
+    this.calls = deps.store.calls;
+    this.disk = host === undefined ? null : new DiskGauge({ host, directory, clock, timers });
+    const breathe = () => new Promise<void>((resolve) => timers.defer(resolve));
+    const path = `${directory}/${historyName}`;
+    const file = host && new HistoryFile({ path, files: host.files, clock, breathe });
+    this.#history = new KeptWindows(file ?? null, clock);
+    this.#countedMs = clock.monotonicMs();
+    this.#savedMs = this.#countedMs;
+    this.#counted = this.#total();
+  }
+
+  /** Without a probe, rounds judge by the store's own states. Timers keep no process alive. */
+  start(probe?: ProbeShards): void {
+    const { host, timers, saves } = this.#deps;
+    if (host === undefined) return;
+    const used = this.objectives.probeSeconds === 0 ? undefined : probe;
+    // A node that starts has no leaders yet; its first round judges it.
+    if (probe !== undefined) this.#probed = new Map();
+    this.#timer = timers.every(this.#roundMs, () => void this.#round(used));
+    // A node answers its first scrape as fast as later ones.
+    if (saves === 'all') void Promise.all([this.#history.windows(), this.disk?.measure()]);
+  }
+
+  /** Adds a past outage of a shard, in which this process did not run. Times are monotonic. */
+  addOutage(shards: readonly number[], fromMs: number, toMs: number): void {
+    const tally = new Tally();
+    for (const shard of shards) {
+      tally.add(shardAt(shard) + shardColumns.observedMs, toMs - fromMs);
+      tally.add(shardAt(shard) + shardColumns.downMs, toMs - fromMs);
+    }
+    this.#history.add({ fromMs, toMs, tally });
+  }
+
+  async observe({ sums, slotSeconds, measuresData }: SloQuestion): Promise<Measurements> {
+    const { store, clock } = this.#deps;
+    const { objectives, disk } = this;
+    if (measuresData === true) await disk?.measure(true);
+    const windows = await this.#history.windows();
+    const open = this.#open(this.#total());
+    const lengthsMs = sums.map((seconds) => (seconds || objectives.windowSeconds) * 1000);
+    const slotsMs = slotSeconds * 1000;
+    const spans = slotsMs === 0 ? [] : windows.spans(tierFor(slotsMs), open.toMs - slotsMs);
+    const answer: NodeObservation = {
+      node: store.node,
+      wallMs: clock.wallMs(),
+      objectives,
+      sums: lengthsMs.map((ms) => windows.sum(ms, open.toMs).include(open.tally).cells()),
+      slots: [...spans, ...(slotsMs === 0 ? [] : [open])].map((span) => slotOf(span, open.toMs)),
+      durability: store.durability(),
+      disk: disk?.space ?? null,
+      dataBytes: disk?.dataBytes ?? null,
+      warnings: this.#history.warnings(lengthsMs[0] ?? slotsMs),
+    };
+    return { answers: [answer], silent: [] };
+  }
+
+  /** Saves the last minute, unless an embedded store was only read in it. Never rejects. */
+  async close(): Promise<void> {
+    if (this.#timer === null) return;
+    this.#timer.cancel();
+    this.#timer = null;
+    this.#endRound();
+    await this.#save((tally) => tally.get(kinds.write) + tally.get(kinds.transaction) > 0);
+  }
+
+  get #roundMs(): number {
+    return (this.objectives.probeSeconds || defaultObjectives.probeSeconds) * 1000;
+  }
+
+  async #round(probe: ProbeShards | undefined): Promise<void> {
+    if (this.#isProbing) return;
+    // Sampled before the probe, whose own write would be the lag.
+    const lags = this.#deps.store.lags();
+    if (probe === undefined) this.#probed = null;
+    else {
+      this.#isProbing = true;
+      this.#probed = await probe();
+      this.#isProbing = false;
+      if (this.#timer === null) return;
+      for (const isUp of this.#probed?.values() ?? []) this.probes[isUp ? 'success' : 'failure']++;
+    }
+    const isUsed = this.#endRound(lags).calls > 0;
+    if (isUsed || this.#deps.saves === 'all') void this.disk?.measure();
+    if (this.#countedMs - this.#savedMs >= limits.sloSaveMs)
+      await this.#save(({ calls }) => calls > 0);
+  }
+
+  #endRound(lags: ReadonlyMap<number, number> = new Map()): Tally {
+    const total = this.#total();
+    const span = this.#open(total);
+    for (const [shard, ms] of lags) {
+      span.tally.add(shardAt(shard) + shardColumns.lagSamples, 1);
+      span.tally.add(shardAt(shard) + shardColumns.lagMs, ms);
+    }
+    [this.#counted, this.#countedMs] = [total, span.toMs];
+    this.calls.resample();
+    this.#history.add(span);
+    return span.tally;
+  }
+
+  #save(isUsed: (tally: Tally) => boolean): Promise<void> {
+    const { saves } = this.#deps;
+    this.#savedMs = this.#countedMs;
+    return this.#history.save((tally) => saves === 'all' || (saves === 'used' && isUsed(tally)));
+  }
+
+  #total(): Tally {
+    const total = this.calls.total();
+    total.add(columns.busyMs, this.#deps.host?.busyMs() ?? 0);
+    return total;
+  }
+
+  /** The round that has not ended. */
+  #open(total: Tally): TallySpan {
+    const { store, clock } = this.#deps;
+    const [fromMs, toMs] = [this.#countedMs, clock.monotonicMs()];
+    const tally = new Tally().include(total).include(this.#counted, -1);
+    tally.add(columns.elapsedMs, toMs - fromMs);
+    const dataBytes = this.disk?.dataBytes ?? null;
+    if (dataBytes !== null) {
+      tally.add(columns.diskSamples, 1);
+      tally.add(columns.dataBytes, dataBytes);
+    }
+    if (store.isOneShard === true) tally.add(shardAt(1) + shardColumns.calls, tally.calls);
+    const failed = tally.get(columns.failedCalls);
+    const failedShare = failed === 0 ? 0 : failed / Math.max(failed, tally.calls);
+    // A process that was suspended has observed nothing meanwhile.
+    const observedMs = Math.min(toMs - fromMs, 3 * this.#roundMs);
+    for (const [shard, isUp] of this.#probed ?? store.states()) {
+      tally.add(shardAt(shard) + shardColumns.observedMs, observedMs);
+      tally.add(shardAt(shard) + shardColumns.downMs, observedMs * (isUp ? failedShare : 1));
+    }
+    return { fromMs, toMs, tally };
+  }
+}
+
+function slotOf({ fromMs, toMs, tally }: TallySpan, nowMs: number): NodeObservation['slots'][0] {
+  const cells = tally.cells(shardsAt);
+  for (const column of [shardColumns.observedMs, shardColumns.downMs]) {
+    cells.push(shardAt(0) + column, Math.round(tally.ofShards(column)));
+  }
+  return { ageMs: Math.round(nowMs - (fromMs + toMs) / 2), cells };
+}

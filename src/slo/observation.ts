@@ -1,0 +1,55 @@
+/** The plain data that a node or an embedded store gives for reports. It crosses connections. */
+import type { ErrorCode } from '../base/index.js';
+import type { Objectives } from '../config/index.js';
+import type { DiskSpace } from '../io/index.js';
+import type { Cells } from './tally.js';
+
+export interface SloWarning {
+  readonly code: ErrorCode;
+  readonly message: string;
+}
+
+export interface SloQuestion {
+  /** Lengths of windows to sum up, in seconds; 0 is the window of the objectives. */
+  readonly sums: readonly number[];
+  /** How far back single slots are wanted, in seconds; 0 for none. */
+  readonly slotSeconds: number;
+  /** Measures the folder now, however recently that was done. */
+  readonly measuresData?: boolean;
+}
+
+export interface Durability {
+  /** Large values that cannot be read. */
+  readonly lostValues: number;
+  /** Working replicas of the shard with the fewest; null before the first verdict. */
+  readonly replicas: number | null;
+  /** Replicas that a shard is meant to have. */
+  readonly voters: number;
+}
+
+export interface NodeObservation {
+  /** 0 for an embedded store. */
+  readonly node: number;
+  readonly wallMs: number;
+  readonly objectives: Objectives;
+  /** In the order of the question. */
+  readonly sums: readonly Cells[];
+  /** Oldest first. `ageMs` is that of a slot's middle; the shards are added up as shard 0. */
+  readonly slots: readonly { readonly ageMs: number; readonly cells: Cells }[];
+  readonly durability: Durability;
+  readonly disk: DiskSpace | null;
+  readonly dataBytes: number | null;
+  readonly warnings: readonly SloWarning[];
+}
+
+export interface Measurements {
+  /** At least one. */
+  readonly answers: readonly NodeObservation[];
+  /** Nodes that gave none. */
+  readonly silent: readonly (SloWarning & { readonly node: number })[];
+}
+
+/** A store, or anything else that reaches the nodes. */
+export interface Observable {
+  observe(question: SloQuestion): Promise<Measurements>;
+}
