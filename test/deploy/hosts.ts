@@ -18,6 +18,7 @@ export class Hosts {
 
   constructor() {
     process.prependOnceListener('exit', () => this.remove());
+    process.once('SIGINT', () => process.exit(1)).once('SIGTERM', () => process.exit(1));
     writeFileSync(this.namesPath, '127.0.0.1 localhost\n', { mode: 0o644 });
     this.#add('bridge', 'link add br0 type bridge', 'link set br0 up');
   }
@@ -47,13 +48,19 @@ export class Hosts {
   /** Starts a program, whose output is appended to `<folder>/<log>.log`. */
   start(host: string, words: readonly string[], log: string): ChildProcess {
     const output = openSync(join(this.folder, `${log}.log`), 'a');
-    const child = spawn('ip', at(host, words), { stdio: ['ignore', output, output] });
+    const child = spawn('ip', at(host, words), {
+      stdio: ['ignore', output, output],
+      detached: true,
+    });
     this.#children.push(child);
     return child;
   }
 
   remove(): void {
-    for (const child of this.#children.splice(0)) child.kill('SIGKILL');
+    for (const { pid, exitCode, signalCode } of this.#children.splice(0)) {
+      // Each leads a group of processes: a sandbox has children.
+      if (pid !== undefined && (exitCode ?? signalCode) === null) process.kill(-pid, 'SIGKILL');
+    }
     for (const name of this.#namespaces.splice(0)) execFileSync('ip', ['netns', 'del', name]);
   }
 

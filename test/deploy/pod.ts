@@ -154,13 +154,13 @@ export class Pod {
       ...[mount.readOnly ? '--ro-bind' : '--bind', this.#folderOf(mount.name), mount.mountPath],
     ]);
     return [
-      ...['bwrap', '--die-with-parent', '--clearenv', '--proc', '/proc', '--dev', '/dev'],
+      ...['bwrap', '--clearenv', '--proc', '/proc', '--dev', '/dev'],
       ...image.flatMap((path) => ['--ro-bind-try', path, path]),
       ...['--ro-bind', this.#hosts.namesPath, '/etc/hosts', '--ro-bind', checkout, '/themis'],
       ...[...mounts, '--remount-ro', '/', '--chdir', '/'],
       ...Object.entries(this.#variables()).flatMap((pair) => ['--setenv', ...pair]),
       ...['/usr/bin/setpriv', `--reuid=${runAsUser}`, `--regid=${fsGroup}`, '--clear-groups'],
-      ...['--pdeathsig=KILL', process.execPath, '/themis/dist/bundle/admin/cli/main.js', ...args],
+      ...[process.execPath, '/themis/dist/bundle/admin/cli/main.js', ...args],
     ];
   }
 }
