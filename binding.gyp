@@ -34,6 +34,7 @@
         "native/kernel/fragment.cc",
         "native/kernel/tiers.cc",
         "native/leveldb/environment.cc",
+        "native/leveldb/peek.cc",
         "native/leveldb/store.cc"
       ],
       "include_dirs": [

@@ -65,6 +65,7 @@ if(CMAKE_JS_VERSION)
     binding/state.cc
     binding/tiers.cc
     leveldb/environment.cc
+    leveldb/peek.cc
     leveldb/store.cc
     ${KERNEL_SOURCES})
   set_target_properties(themis PROPERTIES PREFIX "" SUFFIX ".node")
@@ -78,7 +79,7 @@ if(CMAKE_JS_VERSION)
     # Parsing napi.h takes most of the time of each file of the glue.
     target_precompile_headers(themis PRIVATE <napi.h>)
     set_source_files_properties(${KERNEL_SOURCES} leveldb/database.cc leveldb/environment.cc
-      leveldb/store.cc prebuild/runtime.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
+      leveldb/peek.cc leveldb/store.cc prebuild/runtime.cc PROPERTIES SKIP_PRECOMPILE_HEADERS ON)
   endif()
   if(NOT APPLE)
     # LevelDB's own thread outlives the thread that loaded the addon.

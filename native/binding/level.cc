@@ -2,6 +2,7 @@
 // that runs in a thread holds references to its resources, so the environment may end meanwhile.
 #include "level.h"
 
+#include "../leveldb/peek.h"
 #include "../leveldb/store.h"
 #include "arguments.h"
 #include "state.h"
@@ -287,6 +288,24 @@ napi_value get(napi_env env, napi_callback_info info) {
   return nullptr;
 }
 
+napi_value peek(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  View<const char> memory;
+  uint64_t key_bytes = 0;
+  if (call.level == nullptr || !call.bytes(1, memory) || !call.integer(2, key_bytes) ||
+      key_bytes > memory.length) {
+    return call.refuse("peek takes (level, memory, keyBytes)");
+  }
+  size_t length = key_bytes;
+  const store::Peeked peeked =
+      store::peek_value(*call.level->store, const_cast<char*>(memory.data), memory.length, length);
+  const int32_t missing = peeked == store::Peeked::kAbsent ? -1 : -2;
+  napi_value result = nullptr;
+  napi_create_int32(env, peeked == store::Peeked::kFound ? static_cast<int32_t>(length) : missing,
+                    &result);
+  return result;
+}
+
 napi_value read(napi_env env, napi_callback_info info) {
   const Call call(env, info);
   std::string keys;
@@ -369,6 +388,19 @@ napi_value next(napi_env env, napi_callback_info info) {
   return call.start(run, *found);
 }
 
+napi_value peek_next(napi_env env, napi_callback_info info) {
+  const Call call(env, info);
+  uint64_t number = 0, count = 0, bytes = 0;
+  if (call.level == nullptr || !call.integer(1, number) || !call.integer(2, count) ||
+      !call.integer(3, bytes)) {
+    return call.refuse("peekNext takes (level, scan, count, bytes)");
+  }
+  const std::shared_ptr<OpenScan>* found = call.level->scans.find(number);
+  if (found == nullptr || (*found)->is_read) return nullptr;
+  std::string answer;
+  return (*found)->scan.peek(count, bytes, answer) ? buffer_of(env, answer) : nullptr;
+}
+
 napi_value end(napi_env env, napi_callback_info info) {
   const Call call(env, info);
   uint64_t number = 0;
@@ -414,6 +446,7 @@ void add_level(Napi::Env env, Napi::Object exports) {
       {"open", open}, {"close", close},       {"get", get},         {"read", read},
       {"scan", scan}, {"next", next},         {"end", end},         {"write", write},
       {"size", size}, {"snapshot", snapshot}, {"release", release}, {"compact", compact},
+      {"peek", peek}, {"peekNext", peek_next},
   };
   Napi::Object level = Napi::Object::New(env);
   for (const auto& [name, callback] : functions) {

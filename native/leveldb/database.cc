@@ -3,6 +3,7 @@
 
 #ifdef THEMIS_LEVELDB
 #include "../kernel/kernel.h"
+#include "peek.h"
 
 #pragma GCC diagnostic ignored "-Wsign-compare"
 #pragma GCC diagnostic ignored "-Wunused-parameter"
@@ -10,6 +11,10 @@
 // clang-format off
 #include "db/builder.cc"
 #include "db/version_set.h"
+#include "table/two_level_iterator.h"
+// See stopping_index in peek.h.
+#define NewTwoLevelIterator(index, ...) \
+  NewTwoLevelIterator(themis::store::stopping_index(index), __VA_ARGS__)
 // Disables seek compaction: LevelDB would merge a table with those below it after one missed lookup
 // per 16 KiB of it. With more data than memory, that took most of the disk's time.
 #define UpdateStats(stats) NumFiles(0) < 0
@@ -35,6 +40,7 @@
 #include "table/merger.cc"
 #include "table/table.cc"
 #include "table/table_builder.cc"
+#undef NewTwoLevelIterator
 #include "table/two_level_iterator.cc"
 #include "util/arena.cc"
 #include "util/bloom.cc"

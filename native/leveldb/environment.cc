@@ -3,6 +3,9 @@
 #include "environment.h"
 
 #ifdef THEMIS_LEVELDB
+#include <sys/syscall.h>
+#include <sys/uio.h>
+
 #include <memory>
 #include <mutex>
 #include <string>
@@ -27,6 +30,26 @@ leveldb::Status failure(const std::string& name) {
   return leveldb::Status::IOError(name, strerror(errno));
 }
 
+thread_local bool may_wait = true;
+thread_local bool has_failed = false;
+
+leveldb::Status would_wait() {
+  has_failed = true;
+  return leveldb::Status::IOError("would wait");
+}
+
+// Whether all bytes were in the page cache. Some file systems, and other systems, cannot tell.
+bool read_cached(int descriptor, uint64_t offset, size_t length, char* target) {
+#if defined(RWF_NOWAIT) && defined(__LP64__)
+  iovec part = {target, length};
+  // Older C libraries have no preadv2.
+  const long read = syscall(SYS_preadv2, descriptor, &part, 1, offset, 0, RWF_NOWAIT);
+  return read == static_cast<long>(length);
+#else
+  return false;
+#endif
+}
+
 int open_table(const std::string& name) { return open(name.c_str(), O_RDONLY | O_CLOEXEC); }
 
 // Reads a table with system calls. LevelDB maps tables into memory: a sector that cannot be read
@@ -45,6 +68,12 @@ class TableFile : public leveldb::RandomAccessFile {
 
   leveldb::Status Read(uint64_t offset, size_t length, leveldb::Slice* result,
                        char* scratch) const override {
+    if (!may_wait) {
+      if (has_failed || descriptor_ < 0 || length > kPeekedBytesMax) return would_wait();
+      if (!read_cached(descriptor_, offset, length, scratch)) return would_wait();
+      *result = leveldb::Slice(scratch, length);
+      return leveldb::Status::OK();
+    }
     if (descriptor_ >= 0) return read(descriptor_, offset, length, result, scratch);
     const int descriptor = open_table(name_);
     if (descriptor < 0) return failure(name_);
@@ -139,7 +168,8 @@ class Environment : public leveldb::EnvWrapper {
 
   leveldb::Status NewRandomAccessFile(const std::string& name,
                                       leveldb::RandomAccessFile** file) override {
-    const int descriptor = open(name.c_str(), O_RDONLY | O_CLOEXEC);
+    if (!may_wait) return would_wait();
+    const int descriptor = open_table(name);
     if (descriptor < 0) return failure(name);
     *file = new TableFile(name, descriptor);
     return leveldb::Status::OK();
@@ -174,6 +204,11 @@ class Environment : public leveldb::EnvWrapper {
 };
 
 }  // namespace
+
+WithoutWaiting::WithoutWaiting() { may_wait = has_failed = false; }
+WithoutWaiting::~WithoutWaiting() { may_wait = true; }
+bool WithoutWaiting::is_on() { return !may_wait; }
+bool WithoutWaiting::has_given_up() { return has_failed; }
 
 void end_deletions() { deletions().end(); }
 

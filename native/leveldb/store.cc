@@ -2,8 +2,10 @@
 #include "store.h"
 
 #include "environment.h"
+#include "peek.h"
 
 #ifdef THEMIS_LEVELDB
+#include <atomic>
 #include <cstdlib>
 #include <cstring>
 #include <map>
@@ -63,6 +65,14 @@ class Entries {
 
 }  // namespace
 
+void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value) {
+  append_header(bytes, static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()));
+  bytes.append(key.data(), key.size());
+  bytes.append(value.data(), value.size());
+}
+
+void append_end(std::string& bytes) { append_header(bytes, kNone, kNone); }
+
 // The state of the database after a write.
 struct View {
   explicit View(leveldb::DB& database) : db(database), at(db.GetSnapshot()) {}
@@ -76,8 +86,9 @@ struct View {
 // event loop takes this lock, so nothing is destroyed under it.
 class Left {
  public:
-  void add(std::shared_ptr<const void> what) {
+  void add(std::shared_ptr<const void> what, bool are_parts) {
     const std::lock_guard<std::mutex> lock(mutex_);
+    if (are_parts) has_parts = true;
     all_.push_back(std::move(what));
   }
 
@@ -85,7 +96,10 @@ class Left {
     std::vector<std::shared_ptr<const void>> ended;
     const std::lock_guard<std::mutex> lock(mutex_);
     ended.swap(all_);
+    has_parts = false;
   }
+
+  std::atomic<bool> has_parts{false};
 
  private:
   std::mutex mutex_;
@@ -203,7 +217,17 @@ void Store::compact(const leveldb::Slice& from, const leveldb::Slice& to) const 
   db().CompactRange(&from, &to);
 }
 
-void Store::leave(std::shared_ptr<const void> what) const { folder_->left.add(std::move(what)); }
+void Store::leave(std::shared_ptr<const void> what) const {
+  folder_->left.add(std::move(what), false);
+}
+
+void Store::leave_parts(std::shared_ptr<const void> parts) const {
+  folder_->left.add(std::move(parts), true);
+}
+
+bool Store::has_parts_left() const { return folder_->left.has_parts; }
+
+void Store::end_left() const { folder_->left.end(); }
 
 leveldb::DB& Store::db() const { return *folder_->db; }
 
@@ -270,7 +294,15 @@ leveldb::Status Store::read(const leveldb::Snapshot* at, const std::string& keys
 Snapshot::Snapshot(std::shared_ptr<Store> store)
     : store_(std::move(store)), view_(store_->folder_->view()) {}
 
-Snapshot::~Snapshot() { store_->leave(std::move(view_)); }
+Snapshot::~Snapshot() {
+  Folder& folder = *store_->folder_;
+  {
+    // The folder holds its newest view, too. Reads on the event loop would fill `left` with it.
+    const std::lock_guard<std::mutex> lock(folder.view_mutex);
+    if (view_ == folder.newest) view_.reset();
+  }
+  if (view_ != nullptr) store_->leave(std::move(view_));
+}
 
 const leveldb::Snapshot* Snapshot::at() const { return view_->at; }
 
@@ -291,17 +323,19 @@ leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::str
       break;
     }
     count -= 1;
-    const leveldb::Slice key = iterator_->key();
-    const leveldb::Slice value = has_values ? iterator_->value() : leveldb::Slice();
-    append_header(answer, static_cast<uint32_t>(key.size()), static_cast<uint32_t>(value.size()));
-    answer.append(key.data(), key.size());
-    answer.append(value.data(), value.size());
+    append_entry(answer, iterator_->key(), has_values ? iterator_->value() : leveldb::Slice());
   }
-  append_header(answer, kNone, kNone);
+  append_end(answer);
   return leveldb::Status::OK();
 }
 
+bool Scan::peek(size_t count, size_t bytes, std::string& answer) {
+  if (range_.is_reverse || has_ended_ || iterator_ != nullptr) return false;
+  return peek_entries(*snapshot_, range_, count, bytes, answer);
+}
+
 void Scan::seek() {
+  snapshot_->store().end_left();
   iterator_.reset(snapshot_->store().db().NewIterator(Store::options(snapshot_->at())));
   if (!range_.is_reverse) {
     iterator_->Seek(range_.from);

@@ -15,6 +15,10 @@ namespace themis::store {
 
 inline constexpr uint32_t kNone = UINT32_MAX;
 
+void append_entry(std::string& bytes, leveldb::Slice key, leveldb::Slice value);
+// After the last entry of a range: kNone twice.
+void append_end(std::string& bytes);
+
 struct Sizes {
   size_t cache;  // shared by all folders; the first one's value applies
   size_t write_buffer;
@@ -45,6 +49,12 @@ class Store {
   // Defers the destruction to the next thread that reads or writes here: it may take LevelDB's
   // lock.
   void leave(std::shared_ptr<const void> what) const;
+  // The same for memtables and tables of peek.h, which keep files in place. Until a thread
+  // has released them, all reads go to threads.
+  void leave_parts(std::shared_ptr<const void> parts) const;
+  bool has_parts_left() const;
+  // Destroys what was left; not on the event loop.
+  void end_left() const;
   // `keys` are entries without values; the answer has an entry with an empty key for each.
   leveldb::Status read(const leveldb::Snapshot* at, const std::string& keys,
                        std::string& answer) const;
@@ -86,16 +96,17 @@ class Scan {
       : snapshot_(std::move(snapshot)), range_(std::move(range)) {}
   ~Scan();
 
-  // Appends entries until there are `count` or `bytes` are exceeded; after the last one of the
-  // range, kNone twice.
+  // Appends entries until there are `count` or `bytes` are exceeded, and the end of the range.
   leveldb::Status next(size_t count, size_t bytes, bool has_values, std::string& answer);
+  // The same on the event loop; false if `next` must read them.
+  bool peek(size_t count, size_t bytes, std::string& answer);
 
  private:
   void seek();
   bool is_inside() const;
 
   const std::shared_ptr<Snapshot> snapshot_;
-  const Range range_;
+  Range range_;
   std::shared_ptr<leveldb::Iterator> iterator_;
   bool has_ended_ = false;
 };

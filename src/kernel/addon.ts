@@ -65,6 +65,11 @@ export interface LevelCalls {
   /** Waits for running calls, and closes the handle's open snapshots and scans. */
   close(level: number): Promise<unknown>;
   get(level: number, key: Uint8Array): Buffer | undefined;
+  /**
+   * Waits for no disk and no lock. Replaces the key at the start of `memory` by its value and
+   * returns that length; -1 if there is none, -2 if `read` is needed.
+   */
+  peek(level: number, memory: Uint8Array, keyBytes: number): number;
   /** An entry without a key for each of the keys. */
   read(level: number, keys: Uint8Array): Promise<Buffer>;
   /**
@@ -91,6 +96,8 @@ export interface LevelCalls {
     bytes: number,
     hasValues: boolean,
   ): Promise<Buffer>;
+  /** Like `next` with values, without waiting; undefined if `next` is needed. */
+  peekNext(level: number, scan: number, count: number, bytes: number): Buffer | undefined;
   end(level: number, scan: number): void;
   /** A u64. */
   size(level: number, from: Uint8Array, to: Uint8Array): Promise<Buffer>;
@@ -179,12 +186,14 @@ const levelFunctions = [
   'open',
   'close',
   'get',
+  'peek',
   'read',
   'write',
   'snapshot',
   'release',
   'scan',
   'next',
+  'peekNext',
   'end',
   'size',
   'compact',

@@ -16,9 +16,12 @@ import type {
   KeyValueStore,
 } from './key-value-store.js';
 import { PackedEntries, readEntries, readValues } from './packed-entries.js';
+import { copyBytes } from './scratch-bytes.js';
 
 /** Keys that are fetched in one call when they are counted or removed. */
 const keysAtOnce = 1_000;
+/** Carries a key to `peek` and its record back; longer records are read by a thread. */
+const peeked = Buffer.allocUnsafeSlow(limits.stateFetchBytes);
 
 export class AddonStore implements KeyValueStore {
   readonly #calls: LevelCalls;
@@ -46,6 +49,16 @@ export class AddonStore implements KeyValueStore {
 
   getSync(key: Uint8Array): Buffer | undefined {
     return this.#calls.get(this.#level, key);
+  }
+
+  peek(key: Uint8Array): Buffer | undefined | null {
+    if (key.length > peeked.length) return null;
+    copyBytes(peeked, 0, key, 0, key.length);
+    const length = this.#calls.peek(this.#level, peeked, key.length);
+    if (length < 0) return length === -1 ? undefined : null;
+    const record = Buffer.allocUnsafe(length);
+    peeked.copy(record, 0, 0, length);
+    return record;
   }
 
   async getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
@@ -122,13 +135,20 @@ export class AddonStore implements KeyValueStore {
     const [calls, level] = [this.#calls, this.#level];
     const scan = calls.scan(level, snapshot, from, to ?? undefined, range.reverse === true);
     let isEnd = false;
+    const entriesOf = (bytes: Buffer): KeyValueEntry[] => {
+      const read = readEntries(bytes);
+      isEnd = read.isEnd;
+      return read.entries;
+    };
     return {
       nextv: async (count) => {
         if (isEnd) return [];
-        const bytes = await calls.next(level, scan, count, limits.stateFetchBytes, hasValues);
-        const read = readEntries(bytes);
-        isEnd = read.isEnd;
-        return read.entries;
+        return entriesOf(await calls.next(level, scan, count, limits.stateFetchBytes, hasValues));
+      },
+      peek: (count) => {
+        if (isEnd) return [];
+        const bytes = calls.peekNext(level, scan, count, limits.stateFetchBytes);
+        return bytes === undefined ? null : entriesOf(bytes);
       },
       close: async () => calls.end(level, scan),
     };

@@ -125,6 +125,10 @@ class LevelStore implements KeyValueStore {
     }
   }
 
+  peek(key: Uint8Array): Buffer | undefined | null {
+    return this.#isOpen && this.#store.peek !== undefined ? this.#store.peek(key) : null;
+  }
+
   getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
     return this.#ask((store) => store.getMany(keys));
   }
@@ -196,6 +200,7 @@ class LevelStore implements KeyValueStore {
       const iterator = from.iterate(range);
       return {
         nextv: (count) => this.#ask(() => iterator.nextv(count)),
+        peek: (count) => (this.#isOpen ? (iterator.peek?.(count) ?? null) : null),
         close: () => iterator.close(),
       };
     } catch (error) {

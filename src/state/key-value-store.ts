@@ -19,6 +19,8 @@ export interface KeyValueStore {
   write(batch: KeyValueBatch, options: { readonly sync: boolean }): Promise<void>;
   get(key: Uint8Array): Promise<Buffer | undefined>;
   getSync(key: Uint8Array): Buffer | undefined;
+  /** Like `getSync` if that needs no disk and no lock; otherwise null, also instead of an error. */
+  peek?(key: Uint8Array): Buffer | undefined | null;
   getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]>;
   iterate(range: KeyRange): KeyValueIterator;
   /** The store as it is at the call, for iterators that are created later. */
@@ -62,6 +64,8 @@ export type KeyValueEntry = [key: Buffer, value: Buffer];
 export interface KeyValueIterator {
   /** Up to `count` further entries, perhaps fewer; none only at the end. One call at a time. */
   nextv(count: number): Promise<KeyValueEntry[]>;
+  /** Like `nextv` if that needs no disk and no lock; otherwise null, also instead of an error. */
+  peek?(count: number): KeyValueEntry[] | null;
   close(): Promise<void>;
 }
 

@@ -18,13 +18,6 @@ import { type CacheMeter, valueKindOf } from './record-cache.js';
 const pageShare = 1 / 16;
 const longPageShare = 1 / 8;
 /**
- * Cached entries (about 4 ms) after which a scan reads the state instead: a loop of scans that
- * never yields would starve the event loop.
- */
-const yieldEntriesMax = 10_000;
-/** The fixed cost of a read, in entries. */
-const readEntries = 50;
-/**
  * Adding costs a third of reading the state. So each read of the cache pays for an add, and the
  * first ones are free; without credit one of several ranges is added, to see whether it is read
  * again.
@@ -43,8 +36,6 @@ export class RangeCache {
   /** Counts changes of the state under the pages. */
   #mark = 0;
   #isPaused = false;
-  /** Entries read since the last read of the state, which yielded to the event loop. */
-  #sinceYield = 0;
   /** Where the search for pages to evict resumes. */
   #hand = 0;
   #credit = creditMax;
@@ -66,21 +57,18 @@ export class RangeCache {
 
   /**
    * Up to `count` entries from the start of an interval (in reverse, its end), perhaps none, and
-   * the rest of the interval; null on a miss, and periodically to yield to the event loop.
+   * the rest of the interval; null on a miss.
    */
   read(interval: KeyInterval, isReverse: boolean, version: number, count: number): PageRead | null {
     const page = isReverse ? this.#pageBelow(interval.to) : this.#pageOf(interval.from);
-    const isDue = this.#sinceYield >= yieldEntriesMax;
-    if (isDue || page === undefined || page.version > version) {
+    if (page === undefined || page.version > version) {
       this.#meter?.misses.inc();
       return null;
     }
     this.#meter?.hits.inc();
     page.isUsed = true;
     this.#credit = Math.min(creditMax, this.#credit + 1);
-    const read = page.read(interval, isReverse, count);
-    this.#sinceYield += readEntries + read.entries.length;
-    return read;
+    return page.read(interval, isReverse, count);
   }
 
   /**
@@ -94,7 +82,6 @@ export class RangeCache {
     version: number,
     mark: number,
   ): void {
-    this.#sinceYield = 0;
     if (this.#isPaused || mark !== this.#mark) return;
     this.#credit += addedWithoutCredit;
     if (this.#credit < 1) return;

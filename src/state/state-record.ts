@@ -101,6 +101,11 @@ export function checkCurrent(kernel: Kernel, key: Uint8Array, record: Uint8Array
   check(kernel, key, record, currentHeaderBytes);
 }
 
+/** Whether `checkCurrent` would pass. */
+export function isCurrent(kernel: Kernel, key: Uint8Array, record: Uint8Array): boolean {
+  return isValid(kernel, key, record, currentHeaderBytes);
+}
+
 /** The value of a current record that was checked, without a copy. */
 export function currentValue(record: Buffer): StoredValue {
   return storedValue(kindOfRecord(record), valueBytes(record));
@@ -310,11 +315,13 @@ function versionIn(bytes: Uint8Array, offset: number): number {
 }
 
 function check(kernel: Kernel, key: Uint8Array, record: Uint8Array, headerBytes: number): void {
-  if (record.length >= headerBytes) {
-    const keyCrc = kernel.crc32c(key, 0, key.length, 0);
-    if (hasValidCrc(kernel, record, keyCrc)) return;
-  }
-  throw corrupt('a record', key);
+  if (!isValid(kernel, key, record, headerBytes)) throw corrupt('a record', key);
+}
+
+function isValid(kernel: Kernel, key: Uint8Array, record: Uint8Array, least: number): boolean {
+  return (
+    record.length >= least && hasValidCrc(kernel, record, kernel.crc32c(key, 0, key.length, 0))
+  );
 }
 
 function hasValidCrc(kernel: Kernel, record: Uint8Array, seed: number): boolean {

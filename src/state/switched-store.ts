@@ -75,6 +75,11 @@ export class SwitchedStore implements KeyValueStore {
     return this.#current.store.getSync(key);
   }
 
+  peek(key: Uint8Array): Buffer | undefined | null {
+    const { store } = this.#current;
+    return store.peek === undefined ? null : store.peek(key);
+  }
+
   getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {
     return this.#ask((store) => store.getMany(keys));
   }
@@ -130,7 +135,7 @@ export class SwitchedStore implements KeyValueStore {
     }
   }
 
-  #reading(at: CountedStore, iterator: KeyValueIterator): Pick<KeyValueIterator, 'nextv'> {
+  #reading(at: CountedStore, iterator: KeyValueIterator): Omit<KeyValueIterator, 'close'> {
     const nextv = async (count: number) => {
       try {
         return await iterator.nextv(count);
@@ -140,6 +145,6 @@ export class SwitchedStore implements KeyValueStore {
         throw new ThemisError('THEMIS_SNAPSHOT_EXPIRED', message, error);
       }
     };
-    return { nextv };
+    return { nextv, peek: (count) => iterator.peek?.(count) ?? null };
   }
 }

@@ -18,6 +18,7 @@ import type {
   KeyValueStore,
 } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
+import { costs, type LoopBudget } from './loop-budget.js';
 import type { RangeCache } from './range-cache.js';
 import type { VersionedEntry } from './stored-value.js';
 import { type HasExpired, VersionedRecords } from './versioned-records.js';
@@ -33,6 +34,7 @@ export interface VersionedCursorDeps {
   readonly version: number;
   /** Absent where every read asks the store. */
   readonly cache: RangeCache | null;
+  readonly budget: LoopBudget;
   /** Nothing in the store is newer when the cursor is created. */
   readonly newest: number;
   /** Called with the error of a failed read. */
@@ -112,18 +114,20 @@ export class VersionedCursor {
   }
 
   #cached(interval: KeyInterval, count: number): VersionedEntry[] | null {
-    const { cache, version, hasExpired } = this.#deps;
-    if (cache === null || this.#cacheable <= 0) return null;
+    const { cache, version, hasExpired, budget } = this.#deps;
+    if (cache === null || this.#cacheable <= 0 || budget.turn !== null) return null;
     const read = cache.read(interval, this.#isReverse, version, count);
     if (read === null) return null;
+    budget.spend(costs.scan + costs.entry * read.entries.length);
     this.#rest = read.rest;
     this.#cacheable -= Math.max(1, read.entries.length);
     return read.entries.filter(([key, , expiresMs = 0]) => !hasExpired(expiresMs, key));
   }
 
   #open(interval: KeyInterval): VersionedRecords {
-    const { kernel, version, hasExpired } = this.#deps;
+    const { kernel, version, hasExpired, budget } = this.#deps;
     return new VersionedRecords({
+      budget,
       snapshot: this.#snapshot,
       kernel,
       interval,

@@ -17,12 +17,13 @@ import type { Kernel } from '../kernel/index.js';
 import { operationExpiry, operationKind, operationKinds, operationValue } from './command.js';
 import type { KeyRange, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
+import { costs, LoopBudget } from './loop-budget.js';
 import { hashBytes, type PendingIndex } from './pending-index.js';
 import type { RangeCache } from './range-cache.js';
 import { ReadBatch } from './read-batch.js';
 import type { ReadCache } from './read-cache.js';
 import type { RecordCache } from './record-cache.js';
-import { historyKey, toStoredKey, versionsKey } from './state-key.js';
+import { historyKey, metaKey, toStoredKey, versionsKey } from './state-key.js';
 import {
   checkCurrent,
   corrupt,
@@ -30,6 +31,7 @@ import {
   currentValue,
   decodeHistory,
   decodeVersions,
+  isCurrent,
   recordVersion,
 } from './state-record.js';
 import { BlobReference, type StoredValue } from './stored-value.js';
@@ -54,11 +56,6 @@ export interface VersionedReaderDeps {
   readonly clock?: Clock;
 }
 
-/**
- * Values served from memory (about 3 ms) after which a read uses the store instead: a loop of reads
- * that never yields would starve the event loop.
- */
-const yieldValuesMax = 1_000;
 /** Stands for a value that has to be read from the store. */
 export const far = Symbol('far');
 
@@ -73,9 +70,7 @@ export class VersionedReader {
   readonly #ranges: RangeCache | null;
   readonly #failed: (error: unknown) => void;
   readonly #wallMs: () => number;
-  #sinceYield = 0;
-  /** Forces the next asynchronous read to use the store. */
-  #isYieldOwed = false;
+  readonly #budget = new LoopBudget(() => this.#batch.get(metaKey));
 
   constructor(deps: VersionedReaderDeps) {
     this.#store = deps.store;
@@ -109,12 +104,9 @@ export class VersionedReader {
     version: number,
     hasExpired: HasExpired,
   ): StoredValue | undefined | typeof far {
-    if (++this.#sinceYield >= yieldValuesMax) {
-      this.#sinceYield = 0;
-      this.#isYieldOwed = true;
-      return far;
-    }
-    return this.#near(key, hashBytes(key, 0, key.length), version, hasExpired);
+    if (this.#budget.turn !== null) return far;
+    this.#budget.spend(costs.cachedValue);
+    return this.#nearOrPeeked(key, hashBytes(key, 0, key.length), version, hasExpired);
   }
 
   async get(
@@ -124,9 +116,10 @@ export class VersionedReader {
   ): Promise<StoredValue | undefined> {
     try {
       const hash = hashBytes(key, 0, key.length);
-      const near = this.#near(key, hash, version, hasExpired);
+      const near = this.#nearOrPeeked(key, hash, version, hasExpired);
       if (near !== far) {
-        if (this.#isYieldDue(1)) await this.#batch.get(toStoredKey(key));
+        this.#budget.spend(costs.cachedValue);
+        if (this.#budget.turn !== null) await this.#budget.turn;
         return near;
       }
       if (this.#live.holds(version)) {
@@ -150,6 +143,8 @@ export class VersionedReader {
     version: number,
     hasExpired: HasExpired = this.#atOneTime(),
   ): Promise<(StoredValue | undefined)[]> {
+    // Several keys are not peeked at: the state could change between two of them.
+    if (keys.length === 1) return [await this.get(keys[0] as Uint8Array, version, hasExpired)];
     try {
       if (this.#live.holds(version)) return await this.#getManyHeld(keys, version, hasExpired);
       return await this.#getManyLatest(keys, version, hasExpired);
@@ -194,6 +189,7 @@ export class VersionedReader {
       range,
       version,
       cache: this.#ranges,
+      budget: this.#budget,
       newest: Math.max(version, this.#pending.newest),
       failed: this.#failed,
       hasExpired,
@@ -220,15 +216,29 @@ export class VersionedReader {
     };
   }
 
-  #isYieldDue(values: number): boolean {
-    this.#sinceYield += values;
-    if (this.#sinceYield < yieldValuesMax && !this.#isYieldOwed) return false;
-    this.#sinceYield = 0;
-    this.#isYieldOwed = false;
-    return true;
+  #nearOrPeeked(
+    key: Uint8Array,
+    hash: number,
+    version: number,
+    hasExpired?: HasExpired,
+  ): StoredValue | undefined | typeof far {
+    const near = this.#near(key, hash, version, hasExpired);
+    if (near !== far || this.#budget.turn !== null) return near;
+    const record = this.#peek(key);
+    if (record === null) return far;
+    this.#budget.spend(costs.peekedValue);
+    if (record === undefined) return this.#live.holds(version) ? far : undefined;
+    // The read by a thread reports the damage.
+    if (!isCurrent(this.#kernel, key, record)) return far;
+    this.#cache?.add(key, hash, record, this.#cache.begin());
+    return recordVersion(record) > version ? far : this.#valueOf(key, record, hasExpired);
   }
 
-  /** The value if neither disk nor thread is needed, or `far`. */
+  #peek(key: Uint8Array): Buffer | undefined | null {
+    return this.#store.peek === undefined ? null : this.#store.peek(toStoredKey(key));
+  }
+
+  /** The value if it is pending or cached, or `far`. */
   #near(
     key: Uint8Array,
     hash: number,
@@ -255,7 +265,8 @@ export class VersionedReader {
     const hash = hashBytes(key, 0, key.length);
     const near = this.#near(key, hash, version);
     if (near !== far) return near;
-    const record = this.#store.getSync(toStoredKey(key));
+    const peeked = this.#peek(key);
+    const record = peeked === null ? this.#store.getSync(toStoredKey(key)) : peeked;
     if (record !== undefined) {
       checkCurrent(this.#kernel, key, record);
       // Nothing leaves the pending index meanwhile; but this may be ahead of it.
@@ -288,10 +299,9 @@ export class VersionedReader {
         stored.push(toStoredKey(key));
       }
     }
-    const [first] = keys;
-    if (first === undefined) return values;
     if (places.length === 0) {
-      if (this.#isYieldDue(keys.length)) await this.#batch.get(toStoredKey(first));
+      this.#budget.spend(costs.cachedValue * keys.length);
+      if (this.#budget.turn !== null) await this.#budget.turn;
       return values;
     }
     const begun = this.#cache?.begin() ?? 0;

@@ -8,6 +8,7 @@ import { compareBytes } from '../base/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { KeyInterval } from './key-interval.js';
 import type { KeyValueEntry, KeyValueIterator, KeyValueSnapshot } from './key-value-store.js';
+import { costs, type LoopBudget } from './loop-budget.js';
 import {
   historyBound,
   historyRange,
@@ -35,6 +36,7 @@ export type HasExpired = (expiresMs: number, key: Uint8Array) => boolean;
 export interface VersionedRecordsDeps {
   readonly snapshot: KeyValueSnapshot;
   readonly kernel: Kernel;
+  readonly budget: LoopBudget;
   readonly interval: KeyInterval;
   readonly isReverse: boolean;
   readonly version: number;
@@ -78,7 +80,7 @@ export class VersionedRecords {
   async nextv(count: number): Promise<VersionedEntry[]> {
     if (this.#history !== null) return this.#merge(this.#history, count);
     for (;;) {
-      const read = await this.#current.nextv(count);
+      const read = await this.#read(this.#current, count);
       const isEnd = read.length === 0;
       const entries = this.#decodeCurrent(read);
       if (isEnd || entries.length > 0) return entries;
@@ -88,6 +90,14 @@ export class VersionedRecords {
   async close(): Promise<void> {
     await this.#current.close();
     await this.#history?.close();
+  }
+
+  #read(iterator: KeyValueIterator, count: number): KeyValueEntry[] | Promise<KeyValueEntry[]> {
+    const { budget } = this.#deps;
+    const entries = budget.turn === null ? (iterator.peek?.(count) ?? null) : null;
+    if (entries === null) return iterator.nextv(count);
+    budget.spend(costs.scan + costs.entry * entries.length);
+    return entries;
   }
 
   async #merge(history: KeyValueIterator, count: number): Promise<VersionedEntry[]> {
@@ -103,12 +113,12 @@ export class VersionedRecords {
   /** Reads until each side has something ahead or is at its end. */
   async #fill(history: KeyValueIterator, count: number): Promise<void> {
     while (this.#currentAhead.length === 0 && !this.#currentDone) {
-      const read = await this.#current.nextv(count);
+      const read = await this.#read(this.#current, count);
       this.#currentDone = read.length === 0;
       this.#currentAhead = this.#decodeCurrent(read);
     }
     while (this.#historyAhead.length === 0 && !this.#historyDone) {
-      const read = await history.nextv(historyChunk);
+      const read = await this.#read(history, historyChunk);
       this.#historyDone = read.length === 0;
       this.#historyAhead = this.#decodeHistory(read);
     }

@@ -137,18 +137,6 @@ test('a version before a page was written is not read from it', () => {
   assert.is(tested.cache.read(interval, false, 2, 9)?.entries.length, 1);
 });
 
-test('scans that never wait have to ask the state in the end, once', () => {
-  const tested = new CacheUnderTest(1 << 15);
-  const interval = { from: Buffer.alloc(0), to: null };
-  const isFound = (): boolean => tested.cache.read(interval, false, 1, 9) !== null;
-  tested.cache.add(interval, [], 1, tested.cache.mark);
-  let found = 0;
-  while (isFound()) found++;
-  assert.is(found, 200);
-  tested.cache.add(interval, [], 1, tested.cache.mark);
-  assert.ok(isFound());
-});
-
 test('ranges that nobody reads again are added now and then, and all once they are read', () => {
   const cache = new RangeCache(1 << 24);
   const value = Buffer.from(

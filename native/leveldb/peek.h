@@ -1,0 +1,28 @@
+// Reads for the event loop. They answer from memory (memtables, the cache of blocks, the system's
+// cache of files) or give up: they wait for no disk and not for LevelDB's lock, which its threads
+// hold while they list and create files. Blocks are verified as in every other read.
+#pragma once
+
+#include "store.h"
+
+#ifdef THEMIS_LEVELDB
+
+namespace themis::store {
+
+enum class Peeked { kFound, kAbsent, kFar };
+
+// Overwrites the key in `memory` with its value, if that fits into `capacity`. `length` is that of
+// the key before the call, and that of the value after it.
+Peeked peek_value(const Store& store, char* memory, size_t capacity, size_t& length);
+
+// Appends entries of a forward range as Scan::next does, and moves the range's start behind them.
+// False if a thread must read them; the range is unchanged then.
+bool peek_entries(const Snapshot& snapshot, Range& range, size_t count, size_t bytes,
+                  std::string& answer);
+
+// LevelDB's scans skip a block that they cannot read and try the next one, to the end of the store.
+// During a peek, the index that this returns in place of `index` ends at the first such block.
+leveldb::Iterator* stopping_index(leveldb::Iterator* index);
+
+}  // namespace themis::store
+#endif

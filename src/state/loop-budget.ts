@@ -1,0 +1,32 @@
+/**
+ * Bounds how long reads from memory keep the event loop. Their promises settle without a turn of
+ * the loop, so callers that read in a circle would starve timers and sockets.
+ */
+
+/** About 2 ms, in the units of `costs`. */
+const budget = 10_000;
+
+/** Rough times, in units of 0.2 us. */
+export const costs = { cachedValue: 10, peekedValue: 15, scan: 100, entry: 3 } as const;
+
+export class LoopBudget {
+  readonly #wait: () => Promise<unknown>;
+  #spent = 0;
+  /** Set while the budget is spent: it resolves after a turn of the event loop, for all readers. */
+  turn: Promise<void> | null = null;
+
+  /** `wait` settles in a later turn of the event loop. */
+  constructor(wait: () => Promise<unknown>) {
+    this.#wait = wait;
+  }
+
+  spend(cost: number): void {
+    this.#spent += cost;
+    if (this.#spent >= budget) this.turn ??= this.#wait().then(this.#renew, this.#renew);
+  }
+
+  readonly #renew = (): void => {
+    this.#spent = 0;
+    this.turn = null;
+  };
+}
