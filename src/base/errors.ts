@@ -72,6 +72,7 @@ const registry = {
   THEMIS_IO: { retryable: false, status: 'INTERNAL' }, // A system call failed; `cause` has the system's error.
   THEMIS_KERNEL_ARGUMENT: { retryable: false, status: 'INTERNAL' }, // A range outside the buffer, or a wrong type, given to a kernel.
   THEMIS_KERNEL_UNAVAILABLE: { retryable: false, status: 'INTERNAL' }, // The kernel tier that was forced cannot run here.
+  THEMIS_JOB_UNKNOWN: { retryable: false, status: 'NOT_FOUND' }, // The node has no repair job with this id.
   THEMIS_KEY_NOT_FOUND: { retryable: false, status: 'NOT_FOUND' }, // A command asked for a key that does not exist.
   THEMIS_KEY_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A key longer than keyBytesMax.
   THEMIS_LEASE_HELD: { retryable: true, status: 'ABORTED' }, // Others held the lease, or were ahead in its queue, for all of waitMs.
@@ -86,6 +87,7 @@ const registry = {
   THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is in use, or listening on it is not permitted.
   THEMIS_POSITION_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The position of a watch is of another store or cluster; start over from a snapshot.
   THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.
+  THEMIS_REQUEST_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // The body of a call to the admin API is too long.
   THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.
   THEMIS_RESTORE_RUNNING: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another restore is writing to the same store.
   THEMIS_RESTORE_UNFINISHED: { retryable: true, status: 'FAILED_PRECONDITION' }, // A restore into the cluster is running or was interrupted, so entries are missing.

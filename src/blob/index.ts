@@ -82,3 +82,4 @@ export {
 export { SyncReader } from './sync-reader.js';
 export { TaskContext } from './task-context.js';
 export { asThemisError } from './task-error.js';
+export { type RepairCounts, repairCountsOf } from './repair-metrics.js';

@@ -5,7 +5,8 @@ import type { Clock } from '../io/index.js';
 import { asThemisError } from './task-error.js';
 
 export type RepairRequest =
-  | { readonly kind: 'survey' | 'scrub' }
+  /** `shard`: only this one of a cluster. */
+  | { readonly kind: 'survey' | 'scrub'; readonly shard?: number | undefined }
   | { readonly kind: 'key'; readonly key: Uint8Array };
 
 export interface RepairJob {

@@ -101,3 +101,17 @@ export function defineRepairMetrics(arena: MetricsArena, shardId: string): Repai
     },
   };
 }
+
+export type RepairCounts = Readonly<Record<'scans' | 'attempts' | 'successes' | 'failures' | 'seconds', number>>;
+
+/** `seconds`: the time that all successes took. */
+export function repairCountsOf(arena: MetricsArena | undefined): RepairCounts {
+  const sum = (name: string) => arena?.read(`themis_shard_repair_${name}`).series[0]?.value ?? 0;
+  return {
+    scans: sum('scans_total'),
+    attempts: sum('attempts_total'),
+    successes: sum('successes_total'),
+    failures: sum('failures_total'),
+    seconds: sum('duration_seconds'),
+  };
+}

@@ -191,7 +191,7 @@ export class ClientStore extends RoutedStore {
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {
     await this.#deps.view.update();
-    return (await askEvents(this.#nodes.all(), query)).events;
+    return (await askEvents(this.#nodes.all(), { query, timers: this.#deps.timers })).events;
   }
 
   metrics(): Promise<string> {

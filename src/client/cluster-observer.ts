@@ -5,7 +5,7 @@ import { type FramePort, holdProcess, type Timers } from '../io/index.js';
 import {
   askEvents,
   askNodes,
-  askReportInTime,
+  askReport,
   type GatheredEvents,
   NodeSessions,
   peerPort,
@@ -34,12 +34,12 @@ export class ClusterObserver {
 
   /** `cluster`: the directory, as any node has it. */
   async report(cluster: ClusterDescription): Promise<ClusterReport> {
-    const asked = this.#nodesOf(cluster).map((node) => askReportInTime(node, this.#timers));
+    const asked = this.#nodesOf(cluster).map((node) => askReport(node, this.#timers));
     return reportOf(cluster, await Promise.all(asked));
   }
 
   events(cluster: ClusterDescription, query: EventQuery): Promise<GatheredEvents> {
-    return askEvents(this.#nodesOf(cluster), query);
+    return askEvents(this.#nodesOf(cluster), { query, timers: this.#timers });
   }
 
   #nodesOf({ clusterId, nodes }: ClusterDescription): RemoteNode[] {

@@ -1,9 +1,10 @@
 /** The verdict as one node sees it: it collects the reports of the others, and judges them. */
+import { otherNodes } from './known-nodes.js';
 import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
 import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
-import { askReportInTime, NodeSessions } from '../session/index.js';
+import { askReport, NodeSessions, type RemoteNode } from '../session/index.js';
 import { type Health, judge, type NodeReport, type PlacedShard } from '../shard/index.js';
 import { heldByServer } from './node-links.js';
 
@@ -22,7 +23,7 @@ const levels = { healthy: 'info', degraded: 'warn', failed: 'error' } as const;
 
 export class HealthWatch {
   readonly #deps: HealthWatchDeps;
-  readonly sessions: NodeSessions;
+  readonly #sessions: NodeSessions;
   /** Null before the first collection. */
   latest: Health | null = null;
   #running: Promise<Health | null> | null = null;
@@ -33,7 +34,7 @@ export class HealthWatch {
 
   constructor(deps: HealthWatchDeps) {
     this.#deps = deps;
-    this.sessions = new NodeSessions({ ...deps, hold: heldByServer });
+    this.#sessions = new NodeSessions({ ...deps, hold: heldByServer });
   }
 
   /** Collects now, and again after each pause. */
@@ -62,10 +63,16 @@ export class HealthWatch {
     return this.#next;
   }
 
+  /** A session with each other node. */
+  others(): RemoteNode[] {
+    const known = this.#isClosed ? null : this.#deps.directory();
+    return this.#sessions.to(otherNodes(known).filter(({ state }) => state !== 'LEFT'));
+  }
+
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
-    this.sessions.close();
+    this.#sessions.close();
   }
 
   async #collect(): Promise<Health | null> {
@@ -74,11 +81,11 @@ export class HealthWatch {
     if (known === null || this.#isClosed) return null;
     const self = known.self.node;
     const records = known.nodes.filter(({ state }) => state !== 'LEFT');
-    const others = this.sessions.to(records.filter(({ node }) => node !== self));
+    const others = this.others();
     received(report());
     const answers = await Promise.all(
       others.map(async (node) => {
-        const answer = await askReportInTime(node, timers);
+        const answer = await askReport(node, timers);
         if (answer.report !== null) received(answer.report);
         return answer;
       }),

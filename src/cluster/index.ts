@@ -33,3 +33,4 @@ export { startNodeOn } from './start-node-on.js';
 export { readSurvivors } from './survivors/read-survivors.js';
 export { planRecovery, type RecoveryPlan, recoverCluster } from './survivors/recover-cluster.js';
 export { isNodeFolder } from './survivors/surviving-folders.js';
+export type { NodeProcess } from './node-process.js';

@@ -1,4 +1,7 @@
 /** A node as operators see it: its status, checks, report, verdict and events. */
+import { type RepairCounts, repairCountsOf } from '../blob/index.js';
+import type { EventQuery } from '../events/index.js';
+import { askEvents, type GatheredEvents } from '../session/index.js';
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { packageVersion } from '../io/index.js';
@@ -83,6 +86,16 @@ export class NodeObserver {
     const { phase, waitsFor } = this.#state;
     const why = phase === 'starting' ? waitsFor : 'it is stopping';
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
+  }
+
+  /** Of all nodes that answer in time. */
+  events(query: EventQuery): Promise<GatheredEvents> {
+    const { events, timers } = this.#deps.environment;
+    return askEvents(this.#watch.others(), { query, timers, own: events.all });
+  }
+
+  repairCounts(): RepairCounts {
+    return repairCountsOf(this.#state.engine?.arena);
   }
 
   async metricsText(): Promise<string> {

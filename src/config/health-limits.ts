@@ -31,3 +31,14 @@ export const lagEntriesIgnored = 8;
 export const lagEntriesOfUnmeasured = 1_000;
 /** Problems that the sentence of a verdict names; its findings have all. */
 export const problemsInSentenceMax = 3;
+
+/** Longest body of a call to the admin API. */
+export const adminBodyBytesMax = 4_096;
+/** Its calls fail after this time, before the HTTP server closes an idle connection. */
+export const adminCallMs = 4_500;
+/** Sagas in one answer. */
+export const adminSagasMax = 1_000;
+/** Finished repair jobs that a node can still be asked about. */
+export const adminJobsKeptMax = 100;
+/** Refusals of unidentified callers that are audited in a minute; more could rotate the log. */
+export const adminStrangersAuditedMax = 60;

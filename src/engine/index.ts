@@ -19,3 +19,4 @@ export type { ThemisSnapshot } from './snapshot.js';
 export type { SublevelMethods } from './sublevel.js';
 export { Themis } from './themis.js';
 export type { Transaction, TransactionBatch } from './transaction.js';
+export { listSagas } from './saga-records.js';

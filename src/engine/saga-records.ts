@@ -1,6 +1,6 @@
 /** Stores the records of sagas under reserved keys, also atomically with the user's keys. */
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../io/index.js';
-import { type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../saga/index.js';
+import { openSagas, type SagaStatus, type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../saga/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
@@ -12,6 +12,8 @@ import type { Transaction } from './transaction.js';
 const pageRecords = 256;
 
 const keyOf = (name: string): Buffer => Buffer.concat([sagaKeysStart, Buffer.from(name)]);
+
+type ListedStore = Pick<PublicStore, 'iterate' | 'whole'>;
 
 export interface SagaHome {
   readonly clock: Clock;
@@ -71,6 +73,11 @@ export function sagaDatabase<K, V>(
   };
 }
 
+/** The unfinished sagas of a store, up to `limit`. */
+export function listSagas(store: ListedStore, limit: number): Promise<SagaStatus[]> {
+  return openSagas({ list: (prefix) => listed(async () => store, keyOf(prefix)) }, limit);
+}
+
 class RecordsOfAttempt implements SagaRecords {
   readonly #attempt: Attempt;
   readonly operations: TransactionOperation[] = [];
@@ -93,7 +100,7 @@ class RecordsOfAttempt implements SagaRecords {
 }
 
 async function* listed(
-  opened: () => Promise<PublicStore>,
+  opened: () => Promise<ListedStore>,
   start: Buffer,
 ): AsyncGenerator<Uint8Array> {
   const store = await opened();

@@ -1,6 +1,7 @@
 /**
  * A small HTTP server for operators: a few pages that programs poll with GET, without
- * authentication. Connections, headers and waiting are bounded; it keeps no process alive.
+ * authentication, and an optional API that may use TLS on the same port. Connections, headers and
+ * waiting are bounded; it keeps no process alive.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
@@ -12,28 +13,46 @@ export interface HttpReply {
   readonly body: string;
   /** Default: plain text. */
   readonly type?: string;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** Pages by path. */
 export type HttpPages = Readonly<Record<string, (query: URLSearchParams) => Promise<HttpReply>>>;
 
+export interface HttpApi {
+  answer(request: IncomingMessage): Promise<HttpReply>;
+  /** Returns a function that ends TLS for a connection, and calls `secured`. Null: no TLS. */
+  readonly secure: ((secured: (socket: Socket) => void) => (socket: Socket) => void) | null;
+}
+
 export interface HttpServer {
   readonly host: string;
   readonly port: number;
+  /** From now on, the API answers the paths under /admin. */
+  mount(api: HttpApi): void;
   /** Answers the pending requests, and resolves when the port is free again. */
   close(): Promise<void>;
 }
 
+/** The type of a TLS record that carries a handshake; no HTTP method begins with it. */
+const tlsHandshake = 22;
 const plainText = 'text/plain; charset=utf-8';
+
+const notYet: HttpReply = {
+  status: 503,
+  type: 'application/json',
+  body: '{"success":false,"error":{"code":"THEMIS_UNAVAILABLE","message":"The node is starting."}}\n',
+};
 
 /**
  * Port 0 lets the system choose. Throws THEMIS_PORT_UNAVAILABLE when the port is taken, not
- * permitted, or the host is not ours.
+ * permitted, or the host is not ours. `awaitsApi`: paths under /admin answer 503 until `mount`.
  */
 export async function serveHttpPages(
   host: string,
   port: number,
   pages: HttpPages,
+  { awaitsApi = false } = {},
 ): Promise<HttpServer> {
   const server = createServer({
     headersTimeout: limits.metricClientMs,
@@ -43,24 +62,67 @@ export async function serveHttpPages(
   });
   server.maxConnections = limits.metricConnectionsMax;
   server.setTimeout(limits.metricClientMs);
-  const silent = new Set<Socket>();
-  server.on('connection', (socket) => {
-    silent.add(socket);
-    socket.once('close', () => silent.delete(socket));
-  });
+  let api: HttpApi | null = null;
+  const connections = new Connections(server);
+  const mount = (mounted: HttpApi): void => {
+    api = mounted;
+    connections.secure = mounted.secure?.((socket) => connections.serve(socket)) ?? null;
+  };
   server.on('request', (request, response) => {
-    silent.delete(request.socket);
-    void answer(pages, request, response);
+    connections.asked(request.socket);
+    const isOfApi = /^\/admin(?:[/?]|$)/.test(request.url ?? '');
+    void answer(() => (isOfApi && api ? api.answer(request) : reply(pages, request, isOfApi && awaitsApi)), request, response);
   });
   await listen(server, host, port);
   server.unref();
   const address = must(server.address(), 'a listening server has an address');
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => {
-    closing ??= closed(server, silent);
+    closing ??= closed(server, connections.silent.values());
     return closing;
   };
-  return { host, port: typeof address === 'string' ? port : address.port, close };
+  return { host, port: typeof address === 'string' ? port : address.port, mount, close };
+}
+
+/** Hands each connection to HTTP, at once or after its TLS handshake. */
+class Connections {
+  /** Those without a request, by the address of the peer, which a TLS socket shares. */
+  readonly silent = new Map<string, Socket>();
+  secure: ((socket: Socket) => void) | null = null;
+  readonly serve: (socket: Socket) => void;
+
+  constructor(server: Server) {
+    const listeners = server.listeners('connection');
+    this.serve = (socket) => {
+      for (const listener of listeners) listener.call(server, socket);
+    };
+    server.removeAllListeners('connection');
+    server.on('connection', (socket) => this.#accept(socket));
+  }
+
+  asked(socket: Socket): void {
+    this.silent.delete(peerOf(socket));
+  }
+
+  #accept(socket: Socket): void {
+    const [peer, secure] = [peerOf(socket), this.secure];
+    this.silent.set(peer, socket);
+    socket.once('close', () => this.silent.get(peer) === socket && this.silent.delete(peer));
+    if (secure === null) return this.serve(socket);
+    const drop = (): void => void socket.destroy();
+    socket.on('error', drop).setTimeout(limits.metricClientMs, drop);
+    socket.once('readable', () => {
+      const bytes: Buffer | null = socket.read();
+      if (bytes === null) return drop();
+      socket.setTimeout(0, drop).unshift(bytes);
+      if (bytes[0] === tlsHandshake) secure(socket);
+      else this.serve(socket);
+    });
+  }
+}
+
+function peerOf({ remoteAddress, remotePort }: Socket): string {
+  return `${remoteAddress} ${remotePort}`;
 }
 
 function listen(server: Server, host: string, port: number): Promise<void> {
@@ -89,16 +151,15 @@ function closed(server: Server, silent: Iterable<Socket>): Promise<void> {
 }
 
 async function answer(
-  pages: HttpPages,
+  make: () => Promise<HttpReply>,
   request: IncomingMessage,
   response: ServerResponse,
 ): Promise<void> {
   // One answer a connection: polls are seconds apart, and closing has nothing to wait for.
   response.shouldKeepAlive = false;
   try {
-    const { status, type = plainText, body } = await reply(pages, request);
-    if (status === 405) response.setHeader('Allow', 'GET, HEAD');
-    response.writeHead(status, { 'Content-Type': type, 'Content-Length': Buffer.byteLength(body) });
+    const { status, type = plainText, body, headers } = await make();
+    response.writeHead(status, { ...headers, 'Content-Type': type, 'Content-Length': Buffer.byteLength(body) });
     response.end(request.method === 'HEAD' ? undefined : body);
   } catch (error) {
     const body = `This page could not be made: ${messageOf(error)}\n`;
@@ -106,8 +167,9 @@ async function answer(
   }
 }
 
-async function reply(pages: HttpPages, { method, url = '' }: IncomingMessage): Promise<HttpReply> {
-  if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'Use GET.\n' };
+async function reply(pages: HttpPages, { method, url = '' }: IncomingMessage, isEarly: boolean): Promise<HttpReply> {
+  if (isEarly) return notYet;
+  if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'Use GET.\n', headers: { Allow: 'GET, HEAD' } };
   const [path = '', query = ''] = url.split('?', 2);
   if (Object.hasOwn(pages, path)) {
     return must(pages[path], 'an own page')(new URLSearchParams(query));

@@ -83,6 +83,7 @@ export class NodeEngine {
   readonly leases: SnapshotLeases;
   /** The last verdict, for metrics and objectives; set by the node. */
   health: () => Health | null = () => null;
+  readonly arena: NodeTelemetry['arena'];
   /** Counts the sagas that clients report. */
   readonly sagaMeter: EngineMetrics['sagas'];
   readonly #reconciler: MembershipReconciler;
@@ -140,6 +141,7 @@ export class NodeEngine {
     this.node = node;
     this.#membership = membership;
     this.#machine = machine;
+    this.arena = telemetry.arena;
     const { timers } = machine.own;
     this.leases = createLeases(machine.own, machine.options, telemetry.metrics);
     this.sagaMeter = telemetry.metrics.sagas;

@@ -1,4 +1,5 @@
 /** Repairs and scrubs of a cluster's large values, step by step at the leaders of its shards. */
+import { groupOf } from '../metadata/index.js';
 import { type JobProgress, type RepairJob, RepairJobs } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -44,16 +45,16 @@ export class RoutedRepair {
       };
       if (request.kind === 'key') await this.#repairKey(request.key, onStep);
       else {
-        progress(await this.#count(request.kind));
-        await this.#runOnAll(request.kind, onStep);
+        progress(await this.#count(request));
+        await this.#runOnAll(request.kind, request.shard, onStep);
       }
       return why;
     });
   }
 
-  async #count(step: RepairStep): Promise<JobProgress> {
+  async #count({ kind: step, shard }: Exclude<RepairRequest, { kind: 'key' }>): Promise<JobProgress> {
     let [documentsTotal, bytes] = [0, 0];
-    await this.#runOnAll('count', (counted) => {
+    await this.#runOnAll('count', shard, (counted) => {
       documentsTotal += counted.values;
       bytes += counted.bytes;
     });
@@ -69,10 +70,9 @@ export class RoutedRepair {
     while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, onStep);
   }
 
-  /** Runs a step on all shards, some at a time. */
-  /** Runs a step on all shards, some at a time. */
-  async #runOnAll(step: RepairStep, onStep: StepListener): Promise<void> {
-    const waiting = [...this.#deps.leaders()];
+  /** Runs a step on one shard, or on all, some at a time. */
+  async #runOnAll(step: RepairStep, shard: number | undefined, onStep: StepListener): Promise<void> {
+    const waiting = this.#deps.leaders().filter(({ group }) => groupOf(group) === (shard ?? groupOf(group)));
     let hasFailed = false;
     const work = async (): Promise<void> => {
       for (let leader = waiting.shift(); leader !== undefined; leader = waiting.shift()) {

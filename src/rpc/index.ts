@@ -36,3 +36,4 @@ export {
   shardingService,
 } from './services/sharding-service.js';
 export { type TransactionHandlers, transactionService } from './services/transaction-service.js';
+export { certifiedPeer, followCertificates, serverTls } from './credentials.js';

@@ -20,5 +20,5 @@ export type {
 export { addSagaCounts, ReportedSagas, type SagaCount } from './saga-counts.js';
 export type { SagaDatabase, SagaRecords } from './saga-database.js';
 export { defineSagaMetrics, type SagaMeter, silentSagaMeter } from './saga-metrics.js';
-export type { SagaStatus } from './saga-status.js';
+export { openSagas, type SagaStatus } from './saga-status.js';
 export { Sagas } from './sagas.js';

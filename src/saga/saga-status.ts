@@ -1,7 +1,8 @@
 /** The public status of a saga. */
+import type { SagaDatabase } from './saga-database.js';
 import { ThemisError } from '../base/index.js';
 import { isCalled } from './protocol.js';
-import type { SagaRecord, SagaState } from './saga-record.js';
+import { decodeRecord, openPrefix, type SagaRecord, type SagaState } from './saga-record.js';
 import { RestoredError } from './step-failure.js';
 
 export interface SagaStatus {
@@ -22,6 +23,15 @@ export interface SagaStatus {
   readonly results: Readonly<Record<string, unknown>>;
   /** When it began, in milliseconds since 1970. */
   readonly begunMs: number;
+}
+
+/** The unfinished sagas, up to `limit`. */
+export async function openSagas(database: Pick<SagaDatabase<never>, 'list'>, limit = Number.POSITIVE_INFINITY): Promise<SagaStatus[]> {
+  const found: SagaStatus[] = [];
+  for await (const bytes of database.list(openPrefix)) {
+    if (found.push(statusOf(decodeRecord(bytes))) >= limit) break;
+  }
+  return found;
 }
 
 export function statusOf(record: SagaRecord): SagaStatus {

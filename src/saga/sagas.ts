@@ -28,7 +28,7 @@ import {
   openPrefix,
   type SagaRecord,
 } from './saga-record.js';
-import { errorOf, type SagaStatus, statusOf } from './saga-status.js';
+import { errorOf, openSagas, type SagaStatus, statusOf } from './saga-status.js';
 
 export interface SagasDeps<Tx> extends Omit<CoordinatorDeps<Tx>, 'closing'> {
   /** Names this process among those that use the database. */
@@ -115,12 +115,8 @@ export class Sagas<Tx> {
   }
 
   /** Those that have not ended, in the order of their ids. */
-  async list(): Promise<SagaStatus[]> {
-    const found: SagaStatus[] = [];
-    for await (const bytes of this.#deps.database.list(openPrefix)) {
-      found.push(statusOf(decodeRecord(bytes)));
-    }
-    return found;
+  list(): Promise<SagaStatus[]> {
+    return openSagas(this.#deps.database);
   }
 
   /** Undefined for an unknown saga, or one that ended long ago. */

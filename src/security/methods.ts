@@ -38,6 +38,13 @@ const methodRights: ReadonlyMap<string, Right> = new Map<string, Right>([
   ['/themis.v1.TransactionService/Read', ['read']],
   ['/themis.v1.TransactionService/Resolve', ['read', 'write']],
   ['/themis.v1.TransactionService/Write', ['read', 'write']],
+  // The admin API. Its other calls change nothing and show no keys, and are open like the probes.
+  ['GET /admin/events', ['read']],
+  ['GET /admin/sagas', ['read']],
+  ['GET /admin/transactions', ['read']],
+  ['GET /admin/repair/{id}', ['admin']],
+  ['POST /admin/repair', ['admin']],
+  ['POST /admin/repair/scan', ['admin']],
   ['/grpc.health.v1.Health/Check', 'peer'],
   ['/grpc.health.v1.Health/List', 'peer'],
   ['/grpc.health.v1.Health/Watch', 'peer'],

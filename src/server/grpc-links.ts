@@ -1,5 +1,6 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
 
+import type { NodeAdminDeps } from './node-admin.js';
 import { hostPortOf, must } from '../base/index.js';
 import type { NodeHandlers, NodeLinks } from '../cluster/index.js';
 import type { EventRecorder } from '../events/index.js';
@@ -66,6 +67,7 @@ export class GrpcLinks implements NodeLinks {
   readonly #expiry: Gauge | null;
   readonly #refused: Counter;
   #server: RpcServer | null = null;
+  #handlers: NodeHandlers | null = null;
   #places: NodePlaces | null = null;
 
   static async open(options: GrpcLinksOptions): Promise<GrpcLinks> {
@@ -103,6 +105,12 @@ export class GrpcLinks implements NodeLinks {
     this.#network = new GrpcNetwork({ client, timers, places });
   }
 
+  /** The parts that the admin API shares with the gRPC server. Call it after `listen`. */
+  get forAdmin(): Pick<NodeAdminDeps, 'store' | 'certificates' | 'audit'> {
+    const { store } = must(this.#handlers, 'the node listens');
+    return { store, certificates: this.#certificates, audit: (entry) => this.audit(entry) };
+  }
+
   get numberNamed(): number | null {
     const identity = this.#certificates?.material.identity;
     if (identity?.kind !== 'node' || identity.numbers.size !== 1) return null;
@@ -112,6 +120,7 @@ export class GrpcLinks implements NodeLinks {
   async listen(address: string, handlers: NodeHandlers): Promise<string> {
     const { host, port } = must(hostPortOf(address), 'the address was checked');
     const { clock, timers, callFailed, serve } = this.#options;
+    this.#handlers = handlers;
     const methods = [
       ...metadataService(handlers),
       ...shardingService({

@@ -6,3 +6,4 @@
  */
 export { nodePages } from './node-pages.js';
 export { startNode } from './start-node.js';
+export { adminApis } from './admin-apis.js';

@@ -1,5 +1,7 @@
 /** Starts a node on real files, sockets and clocks. */
 
+import { adminApis } from './admin-apis.js';
+import { nodeAdmin } from './node-admin.js';
 import { join, resolve } from 'node:path';
 import { hostPortOf } from '../base/index.js';
 import {
@@ -67,9 +69,11 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
       power,
       isObserved: true,
     });
-    if (etcd === null) return node;
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
-    return new AnnouncedNode(node, options.zone, etcd, deps);
+    const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);
+    const admin = { ...links.forAdmin, node, events, clock, timers };
+    adminApis.set(running, (httpHost) => nodeAdmin(admin, httpHost));
+    return running;
   } catch (error) {
     await archiver?.abort();
     await links.close();

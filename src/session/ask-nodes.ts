@@ -1,6 +1,6 @@
 /** Questions to every node of a cluster. They need no quorum, and a silent node fails none. */
 
-import { isThemisError, type ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
 import { type FramePort, RunDeadline, type Timers } from '../io/index.js';
@@ -13,9 +13,10 @@ export interface GatheredEvents {
   readonly missing: readonly { readonly node: number; readonly why: string }[];
 }
 
-export async function askReport(node: RemoteNode): Promise<NodeAnswer> {
+/** With `timers`, a node that hangs counts as silent after `reportWaitMs`. */
+export async function askReport(node: RemoteNode, timers?: Timers): Promise<NodeAnswer> {
   try {
-    return { node: node.number, report: await node.report() };
+    return { node: node.number, report: await (timers ? inTime(node.report(), timers) : node.report()) };
   } catch (error) {
     if (!isThemisError(error)) throw error;
     return { node: node.number, report: null, why: error.message };
@@ -28,13 +29,12 @@ export async function askReport(node: RemoteNode): Promise<NodeAnswer> {
  */
 export async function askEvents(
   nodes: readonly RemoteNode[],
-  query: EventQuery,
-  own?: readonly ThemisEvent[],
+  { query, timers, own }: { query: EventQuery; timers: Timers; own?: readonly ThemisEvent[] },
 ): Promise<GatheredEvents> {
   const failures: { node: number; error: ThemisError }[] = [];
   // Only complete lists show which events of different nodes are the same.
   const asked = nodes.map((node) => {
-    return node.events({ level: query.level }).catch((error: unknown) => {
+    return inTime(node.events({ level: query.level }), timers).catch((error: unknown) => {
       if (!isThemisError(error)) throw error;
       failures.push({ node: node.number, error });
       return [];
@@ -48,15 +48,13 @@ export async function askEvents(
   };
 }
 
-/** A node that hangs counts as silent after `reportWaitMs`. */
-export function askReportInTime(node: RemoteNode, timers: Timers): Promise<NodeAnswer> {
+function inTime<T>(answer: Promise<T>, timers: Timers): Promise<T> {
   return new Promise((resolve, reject) => {
-    const why = `It sent no report within ${limits.reportWaitMs / 1000} s.`;
-    const silent = () => resolve({ node: node.number, report: null, why });
-    const deadline = new RunDeadline(timers, limits.reportWaitMs, silent);
-    askReport(node)
-      .then(resolve, reject)
-      .finally(() => deadline.cancel());
+    const deadline = new RunDeadline(timers, limits.reportWaitMs, () => {
+      const message = `It sent no answer within ${limits.reportWaitMs / 1000} s.`;
+      reject(new ThemisError('THEMIS_UNAVAILABLE', message));
+    });
+    answer.then(resolve, reject).finally(() => deadline.cancel());
   });
 }
 

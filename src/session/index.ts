@@ -6,7 +6,7 @@
 export {
   askEvents,
   askReport,
-  askReportInTime,
+  
   type GatheredEvents,
   NodeSessions,
 } from './ask-nodes.js';

@@ -59,6 +59,7 @@ export const layers: readonly (readonly Layer[])[] = [
       what: 'the public classes: open, Themis, sublevel, transaction, watch, restore',
     },
   ],
+  [{ folder: 'console', what: 'pages for operators: the console and the admin API' }],
   [
     { folder: 'client', what: 'connect: the store of a cluster of nodes' },
     { folder: 'server', what: 'the process of a node: sockets, certificates, handlers' },

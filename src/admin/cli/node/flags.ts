@@ -60,7 +60,7 @@ export const nodeFlags: readonly Flag[] = [
     key: 'http',
     kind: 'text',
     placeholder: '[host:]port',
-    description: 'probes and metrics for everybody who reaches it (host: 127.0.0.1)',
+    description: 'probes and metrics for everybody, and the admin API (host: 127.0.0.1)',
   },
   {
     key: 'zone',

@@ -13,7 +13,7 @@ import { archiveOptionNames, limits } from '../../../config/index.js';
 import type { ThemisEvent } from '../../../events/index.js';
 import type { CallFailure } from '../../../frames/index.js';
 import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
-import { nodePages } from '../../../server/index.js';
+import { adminApis, nodePages } from '../../../server/index.js';
 import type { CommandContext } from '../common/command.js';
 import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
@@ -49,10 +49,13 @@ export async function run(context: CommandContext): Promise<void> {
         address.host,
         address.port,
         nodePages(() => node),
+        { awaitsApi: true },
       );
     }
     const started = await environment.startNode(options);
     node = started;
+    const admin = adminApis.get(started);
+    if (admin !== undefined) http?.mount(admin(http.host));
     await introduce(options, node, http, observers);
     const stopWatching = watch(node, environment.timers, observers);
     try {
@@ -125,7 +128,7 @@ async function introduce(
   const pairs: Pair[] = [['serves', `${address}, ${encryption}`]];
   if (listen !== undefined && advertise !== undefined) pairs.push(['listens', listen]);
   const url = http === null ? null : `http://${http.host}:${http.port}`;
-  if (url !== null) pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding`]);
+  if (url !== null) pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding, /admin/health`]);
   const text = `Node in ${directory}\n${renderPairs(pairs, Infinity, '  ').trimEnd()}`;
   await report({ event: 'started', directory, address, certificates, http: url }, text);
   // Sent before the cluster is up: otherwise its first node would wait for the others forever.
