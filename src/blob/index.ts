@@ -61,7 +61,13 @@ export {
   RedundancyRules,
 } from './redundancy.js';
 export { type JobProgress, type RepairJob, RepairJobs, type RepairRequest } from './repair-jobs.js';
-export { defineRepairMetrics, type RepairMetrics, showRedundancy } from './repair-metrics.js';
+export {
+  defineRepairMetrics,
+  type RepairCounts,
+  type RepairMetrics,
+  repairCountsOf,
+  showRedundancy,
+} from './repair-metrics.js';
 export { Scrub, type ScrubStep } from './scrub.js';
 export {
   type ShardHealthReport,
@@ -82,4 +88,3 @@ export {
 export { SyncReader } from './sync-reader.js';
 export { TaskContext } from './task-context.js';
 export { asThemisError } from './task-error.js';
-export { type RepairCounts, repairCountsOf } from './repair-metrics.js';

@@ -102,7 +102,9 @@ export function defineRepairMetrics(arena: MetricsArena, shardId: string): Repai
   };
 }
 
-export type RepairCounts = Readonly<Record<'scans' | 'attempts' | 'successes' | 'failures' | 'seconds', number>>;
+export type RepairCounts = Readonly<
+  Record<'scans' | 'attempts' | 'successes' | 'failures' | 'seconds', number>
+>;
 
 /** `seconds`: the time that all successes took. */
 export function repairCountsOf(arena: MetricsArena | undefined): RepairCounts {

@@ -1,11 +1,12 @@
 /** The verdict as one node sees it: it collects the reports of the others, and judges them. */
-import { otherNodes } from './known-nodes.js';
+
 import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
 import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
 import { askReport, NodeSessions, type RemoteNode } from '../session/index.js';
 import { type Health, judge, type NodeReport, type PlacedShard } from '../shard/index.js';
+import { otherNodes } from './known-nodes.js';
 import { heldByServer } from './node-links.js';
 
 export interface HealthWatchDeps {

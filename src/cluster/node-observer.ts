@@ -1,11 +1,12 @@
 /** A node as operators see it: its status, checks, report, verdict and events. */
-import { type RepairCounts, repairCountsOf } from '../blob/index.js';
-import type { EventQuery } from '../events/index.js';
-import { askEvents, type GatheredEvents } from '../session/index.js';
+
 import { ThemisError } from '../base/index.js';
+import { type RepairCounts, repairCountsOf } from '../blob/index.js';
 import { limits } from '../config/index.js';
+import type { EventQuery } from '../events/index.js';
 import { packageVersion } from '../io/index.js';
 import type { NodeEngine } from '../node/index.js';
+import { askEvents, type GatheredEvents } from '../session/index.js';
 import type { Health, NodeReport } from '../shard/index.js';
 import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';

@@ -1,6 +1,13 @@
 /** Stores the records of sagas under reserved keys, also atomically with the user's keys. */
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../io/index.js';
-import { openSagas, type SagaStatus, type SagaDatabase, type SagaMeter, type SagaRecords, Sagas } from '../saga/index.js';
+import {
+  openSagas,
+  type SagaDatabase,
+  type SagaMeter,
+  type SagaRecords,
+  type SagaStatus,
+  Sagas,
+} from '../saga/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';

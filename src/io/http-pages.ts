@@ -71,7 +71,11 @@ export async function serveHttpPages(
   server.on('request', (request, response) => {
     connections.asked(request.socket);
     const isOfApi = /^\/admin(?:[/?]|$)/.test(request.url ?? '');
-    void answer(() => (isOfApi && api ? api.answer(request) : reply(pages, request, isOfApi && awaitsApi)), request, response);
+    void answer(
+      () => (isOfApi && api ? api.answer(request) : reply(pages, request, isOfApi && awaitsApi)),
+      request,
+      response,
+    );
   });
   await listen(server, host, port);
   server.unref();
@@ -108,7 +112,11 @@ class Connections {
     const [peer, secure] = [peerOf(socket), this.secure];
     this.silent.set(peer, socket);
     socket.once('close', () => this.silent.get(peer) === socket && this.silent.delete(peer));
-    if (secure === null) return this.serve(socket);
+    if (secure === null) this.serve(socket);
+    else this.#choose(socket, secure);
+  }
+
+  #choose(socket: Socket, secure: (socket: Socket) => void): void {
     const drop = (): void => void socket.destroy();
     socket.on('error', drop).setTimeout(limits.metricClientMs, drop);
     socket.once('readable', () => {
@@ -159,7 +167,11 @@ async function answer(
   response.shouldKeepAlive = false;
   try {
     const { status, type = plainText, body, headers } = await make();
-    response.writeHead(status, { ...headers, 'Content-Type': type, 'Content-Length': Buffer.byteLength(body) });
+    response.writeHead(status, {
+      ...headers,
+      'Content-Type': type,
+      'Content-Length': Buffer.byteLength(body),
+    });
     response.end(request.method === 'HEAD' ? undefined : body);
   } catch (error) {
     const body = `This page could not be made: ${messageOf(error)}\n`;
@@ -167,9 +179,14 @@ async function answer(
   }
 }
 
-async function reply(pages: HttpPages, { method, url = '' }: IncomingMessage, isEarly: boolean): Promise<HttpReply> {
+async function reply(
+  pages: HttpPages,
+  { method, url = '' }: IncomingMessage,
+  isEarly: boolean,
+): Promise<HttpReply> {
   if (isEarly) return notYet;
-  if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'Use GET.\n', headers: { Allow: 'GET, HEAD' } };
+  if (method !== 'GET' && method !== 'HEAD')
+    return { status: 405, body: 'Use GET.\n', headers: { Allow: 'GET, HEAD' } };
   const [path = '', query = ''] = url.split('?', 2);
   if (Object.hasOwn(pages, path)) {
     return must(pages[path], 'an own page')(new URLSearchParams(query));

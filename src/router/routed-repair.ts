@@ -1,8 +1,9 @@
 /** Repairs and scrubs of a cluster's large values, step by step at the leaders of its shards. */
-import { groupOf } from '../metadata/index.js';
+
 import { type JobProgress, type RepairJob, RepairJobs } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import { groupOf } from '../metadata/index.js';
 import {
   type RepairPlace,
   type RepairRequest,
@@ -52,7 +53,10 @@ export class RoutedRepair {
     });
   }
 
-  async #count({ kind: step, shard }: Exclude<RepairRequest, { kind: 'key' }>): Promise<JobProgress> {
+  async #count({
+    kind: step,
+    shard,
+  }: Exclude<RepairRequest, { kind: 'key' }>): Promise<JobProgress> {
     let [documentsTotal, bytes] = [0, 0];
     await this.#runOnAll('count', shard, (counted) => {
       documentsTotal += counted.values;
@@ -71,8 +75,14 @@ export class RoutedRepair {
   }
 
   /** Runs a step on one shard, or on all, some at a time. */
-  async #runOnAll(step: RepairStep, shard: number | undefined, onStep: StepListener): Promise<void> {
-    const waiting = this.#deps.leaders().filter(({ group }) => groupOf(group) === (shard ?? groupOf(group)));
+  async #runOnAll(
+    step: RepairStep,
+    shard: number | undefined,
+    onStep: StepListener,
+  ): Promise<void> {
+    const waiting = this.#deps
+      .leaders()
+      .filter(({ group }) => groupOf(group) === (shard ?? groupOf(group)));
     let hasFailed = false;
     const work = async (): Promise<void> => {
       for (let leader = waiting.shift(); leader !== undefined; leader = waiting.shift()) {

@@ -20,6 +20,7 @@ export type { Dial } from './client/dial.js';
 export { MetadataClient } from './client/metadata-client.js';
 export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
+export { certifiedPeer, followCertificates, serverTls } from './credentials.js';
 export { GrpcNetwork } from './network/grpc-network.js';
 export { auditing, sessionGuard } from './server/audit.js';
 export { callMetrics } from './server/call-metrics.js';
@@ -36,4 +37,3 @@ export {
   shardingService,
 } from './services/sharding-service.js';
 export { type TransactionHandlers, transactionService } from './services/transaction-service.js';
-export { certifiedPeer, followCertificates, serverTls } from './credentials.js';

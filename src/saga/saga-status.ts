@@ -1,7 +1,8 @@
 /** The public status of a saga. */
-import type { SagaDatabase } from './saga-database.js';
+
 import { ThemisError } from '../base/index.js';
 import { isCalled } from './protocol.js';
+import type { SagaDatabase } from './saga-database.js';
 import { decodeRecord, openPrefix, type SagaRecord, type SagaState } from './saga-record.js';
 import { RestoredError } from './step-failure.js';
 
@@ -26,7 +27,10 @@ export interface SagaStatus {
 }
 
 /** The unfinished sagas, up to `limit`. */
-export async function openSagas(database: Pick<SagaDatabase<never>, 'list'>, limit = Number.POSITIVE_INFINITY): Promise<SagaStatus[]> {
+export async function openSagas(
+  database: Pick<SagaDatabase<never>, 'list'>,
+  limit = Number.POSITIVE_INFINITY,
+): Promise<SagaStatus[]> {
   const found: SagaStatus[] = [];
   for await (const bytes of database.list(openPrefix)) {
     if (found.push(statusOf(decodeRecord(bytes))) >= limit) break;

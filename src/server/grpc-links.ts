@@ -1,6 +1,5 @@
 /** Links between nodes that are processes of their own: one gRPC server, a channel to each node. */
 
-import type { NodeAdminDeps } from './node-admin.js';
 import { hostPortOf, must } from '../base/index.js';
 import type { NodeHandlers, NodeLinks } from '../cluster/index.js';
 import type { EventRecorder } from '../events/index.js';
@@ -38,6 +37,7 @@ import { type AuditEntry, AuditLog, CertificateFolder } from '../security/index.
 import { arenaText } from '../store/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
 import { leaseHandlers } from './lease-handlers.js';
+import type { NodeAdminDeps } from './node-admin.js';
 import { dataHandlers } from './sharding-handlers.js';
 import { transactionHandlers } from './transaction-handlers.js';
 

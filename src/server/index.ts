@@ -4,6 +4,7 @@
  * Invariants: a node participates only under a name that no other node uses, and only if it holds
  * every promise that it made under that name. May import: everything below it (base to engine).
  */
+
+export { adminApis } from './admin-apis.js';
 export { nodePages } from './node-pages.js';
 export { startNode } from './start-node.js';
-export { adminApis } from './admin-apis.js';

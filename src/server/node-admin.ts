@@ -28,7 +28,8 @@ export function nodeAdmin(deps: NodeAdminDeps, httpHost: string): HttpApi {
     node: adminNodeOf(deps),
     timers,
     audit,
-    callerOf: (socket) => (certificates ? certifiedCaller(socket, certificates, timers) : localCaller(socket)),
+    callerOf: (socket) =>
+      certificates ? certifiedCaller(socket, certificates, timers) : localCaller(socket),
     isOwnName: (host) => {
       const given = [httpHost, hostPortOf(node.address)?.host];
       if (given.some((own) => own?.toLowerCase() === host)) return true;
@@ -65,7 +66,11 @@ function tlsOf(certificates: CertificateFolder): NonNullable<HttpApi['secure']> 
   };
 }
 
-function certifiedCaller(socket: Socket, certificates: CertificateFolder, timers: Timers): AdminCaller {
+function certifiedCaller(
+  socket: Socket,
+  certificates: CertificateFolder,
+  timers: Timers,
+): AdminCaller {
   if (socket instanceof TLSSocket && socket.getPeerCertificate()?.raw !== undefined) {
     return certifiedPeer(socket, certificates, timers, () => socket.destroy());
   }

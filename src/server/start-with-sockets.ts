@@ -1,7 +1,5 @@
 /** Starts a node on real files, sockets and clocks. */
 
-import { adminApis } from './admin-apis.js';
-import { nodeAdmin } from './node-admin.js';
 import { join, resolve } from 'node:path';
 import { hostPortOf } from '../base/index.js';
 import {
@@ -23,8 +21,10 @@ import {
 } from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
 import { Archiver } from '../recovery/index.js';
+import { adminApis } from './admin-apis.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
+import { nodeAdmin } from './node-admin.js';
 import { powerPolicyOf } from './power-policy.js';
 
 export async function startWithSockets(options: NodeOptions): Promise<RunningNode> {

@@ -16,7 +16,10 @@ export interface GatheredEvents {
 /** With `timers`, a node that hangs counts as silent after `reportWaitMs`. */
 export async function askReport(node: RemoteNode, timers?: Timers): Promise<NodeAnswer> {
   try {
-    return { node: node.number, report: await (timers ? inTime(node.report(), timers) : node.report()) };
+    return {
+      node: node.number,
+      report: await (timers ? inTime(node.report(), timers) : node.report()),
+    };
   } catch (error) {
     if (!isThemisError(error)) throw error;
     return { node: node.number, report: null, why: error.message };

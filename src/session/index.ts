@@ -6,7 +6,6 @@
 export {
   askEvents,
   askReport,
-  
   type GatheredEvents,
   NodeSessions,
 } from './ask-nodes.js';

@@ -69,13 +69,16 @@ export class AdminApi {
   /** Never rejects. */
   async answer(request: IncomingMessage): Promise<HttpReply> {
     const [path = '', query = ''] = (request.url ?? '').split(/\?(.*)/s);
-    const route = routes.find((one) => one.path === path) ?? routes.find((one) => idIn(path, one) !== null);
+    const route =
+      routes.find((one) => one.path === path) ?? routes.find((one) => idIn(path, one) !== null);
     if (route === undefined) {
       const message = `There is no ${path}; see ${openApiRoute.path}.`;
       return errorReply(new ThemisError('THEMIS_CALL_UNKNOWN', message));
     }
     if (request.method !== route.method && !(request.method === 'HEAD' && route.method === 'GET')) {
-      const reply = errorReply(new ThemisError('THEMIS_CALL_UNKNOWN', `${path} takes ${route.method}.`));
+      const reply = errorReply(
+        new ThemisError('THEMIS_CALL_UNKNOWN', `${path} takes ${route.method}.`),
+      );
       return { ...reply, status: 405, headers: { ...reply.headers, Allow: route.method } };
     }
     const { socket } = request;
@@ -90,8 +93,15 @@ export class AdminApi {
       checkQuery(parameters, route);
       const body = await this.#inTime(readBody(request, route));
       if (Object.keys(body).length > 0) what += ` ${JSON.stringify(body)}`;
-      const given = { id: idIn(path, route) ?? '', query: parameters, body, caller: caller?.name ?? '' };
-      const answer = await this.#inTime(route.run({ ...given, node: this.#deps.node, jobs: this.#jobs }));
+      const given = {
+        id: idIn(path, route) ?? '',
+        query: parameters,
+        body,
+        caller: caller?.name ?? '',
+      };
+      const answer = await this.#inTime(
+        route.run({ ...given, node: this.#deps.node, jobs: this.#jobs }),
+      );
       return jsonReply(route.method === 'POST' ? 202 : 200, shaped(route.answer, answer));
     } catch (error) {
       outcome = isThemisError(error) ? errorCodes[error.code].status : 'INTERNAL';

@@ -53,7 +53,9 @@ export class AdminJobs {
     const running = this.#node.repair({ kind, shard }, update);
     this.#jobs.set(jobId, queued);
     const what = `a ${kind === 'scrub' ? 'scrub' : 'repair'} of ${shard ? `shard ${shard}` : 'all shards'}`;
-    recorder.record('info', 'repair requested', `Job ${jobId}: ${caller} asked for ${what}.`, { job: jobId });
+    recorder.record('info', 'repair requested', `Job ${jobId}: ${caller} asked for ${what}.`, {
+      job: jobId,
+    });
     const failed = (error: unknown): void => {
       const end = { completedAt: Math.floor(clock.wallMs()), errorMessage: messageOf(error) };
       this.#jobs.set(jobId, { ...queued, ...end, status: 'failed', completed: true });
@@ -67,13 +69,21 @@ export class AdminJobs {
     const job = this.#jobs.get(jobId);
     if (job !== undefined) return job;
     const rule = `a node keeps the last ${limits.adminJobsKeptMax} that it started, until it stops`;
-    throw new ThemisError('THEMIS_JOB_UNKNOWN', `This node has no job ${JSON.stringify(jobId)}; ${rule}.`);
+    throw new ThemisError(
+      'THEMIS_JOB_UNKNOWN',
+      `This node has no job ${JSON.stringify(jobId)}; ${rule}.`,
+    );
   }
 
   #recordEnd({ jobId, success, documentsRepaired: repaired, errorMessage }: AdminJob): void {
     const outcome = success ? `repaired ${repaired} large values.` : `failed: ${errorMessage}`;
     const details = { job: jobId, success, repaired };
-    this.#node.recorder.record(success ? 'info' : 'warn', 'job ended', `Job ${jobId} ${outcome}`, details);
+    this.#node.recorder.record(
+      success ? 'info' : 'warn',
+      'job ended',
+      `Job ${jobId} ${outcome}`,
+      details,
+    );
   }
 
   #makeRoom(): void {
@@ -87,7 +97,9 @@ export class AdminJobs {
   }
 }
 
-function progressOf(job: RepairJob): Omit<AdminJob, 'jobId' | 'shardId' | 'isFullScan' | 'submittedAt'> {
+function progressOf(
+  job: RepairJob,
+): Omit<AdminJob, 'jobId' | 'shardId' | 'isFullScan' | 'submittedAt'> {
   const { documentsTotal, documentsScanned, documentsRepaired, documentsFailed } = job;
   const { completed, completedAt, success, errorMessage, etaSeconds } = job;
   const end = success ? 'completed' : 'failed';

@@ -9,7 +9,11 @@ import type { AdminRoute } from './routes.js';
  * Refuses calls that a web page makes through an operator's browser: from its own origin, or under
  * a name that it resolves to this node (DNS rebinding). Throws THEMIS_PERMISSION_DENIED.
  */
-export function checkSite({ headers }: IncomingMessage, scheme: string, isOwnName: (host: string) => boolean): void {
+export function checkSite(
+  { headers }: IncomingMessage,
+  scheme: string,
+  isOwnName: (host: string) => boolean,
+): void {
   const { host = '', origin, 'sec-fetch-site': site = 'none' } = headers;
   const name = (hostPortOf(host) ?? hostPortOf(`${host}:0`))?.host.toLowerCase() ?? '';
   if (isIP(name) === 0 && name !== 'localhost' && !isOwnName(name)) {
@@ -28,7 +32,10 @@ export function checkQuery(query: URLSearchParams, route: AdminRoute): void {
 }
 
 /** An empty body counts as `{}`. Throws THEMIS_REQUEST_TOO_LARGE and THEMIS_CONFIG_INVALID. */
-export async function readBody(request: IncomingMessage, route: AdminRoute): Promise<Record<string, unknown>> {
+export async function readBody(
+  request: IncomingMessage,
+  route: AdminRoute,
+): Promise<Record<string, unknown>> {
   const text = await readText(request);
   let body: unknown;
   try {
@@ -55,7 +62,9 @@ function readText(request: IncomingMessage): Promise<string> {
       reject(new ThemisError('THEMIS_REQUEST_TOO_LARGE', message));
     });
     request.on('end', () => resolve(Buffer.concat(chunks).toString()));
-    request.on('error', (error) => reject(new ThemisError('THEMIS_ABORTED', 'The caller left.', error)));
+    request.on('error', (error) =>
+      reject(new ThemisError('THEMIS_ABORTED', 'The caller left.', error)),
+    );
   });
 }
 

@@ -29,7 +29,9 @@ const json = (schema: Schema | { $ref: string }) => ({ 'application/json': { sch
 
 function operationOf({ method, path, name, summary, query = {}, body, answer }: AdminRoute) {
   const roles = rolesFor(`${method} ${path}`);
-  const inPath = path.includes('{id}') ? [{ name: 'id', in: 'path', required: true, schema: text }] : [];
+  const inPath = path.includes('{id}')
+    ? [{ name: 'id', in: 'path', required: true, schema: text }]
+    : [];
   const inQuery = Object.entries(query).map(([name, schema]) => ({ name, in: 'query', schema }));
   return {
     operationId: name,
@@ -39,7 +41,10 @@ function operationOf({ method, path, name, summary, query = {}, body, answer }: 
     ...(body !== undefined && { requestBody: { required: false, content: json(body) } }),
     responses: {
       [method === 'POST' ? 202 : 200]: { description: 'Success.', content: json(answer) },
-      default: { description: 'A typed error.', content: json({ $ref: '#/components/schemas/Error' }) },
+      default: {
+        description: 'A typed error.',
+        content: json({ $ref: '#/components/schemas/Error' }),
+      },
     },
   };
 }

@@ -47,7 +47,10 @@ export const adminRoutes: readonly AdminRoute[] = [
     answer: schemas.topologySchema,
     run: async ({ node }) => {
       const { nodes } = await node.health();
-      return { ...node.identity(), nodes: nodes.map((one) => ({ ...one, state: nodeStateText(one) })) };
+      return {
+        ...node.identity(),
+        nodes: nodes.map((one) => ({ ...one, state: nodeStateText(one) })),
+      };
     },
   },
   {

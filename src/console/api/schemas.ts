@@ -100,7 +100,16 @@ const node = object({
   zone: text,
   state: oneOf('joining', 'active', 'draining', 'lost', 'spare', 'fenced'),
   version: orNull(text),
-  condition: oneOf('ok', 'silent', 'starting', 'expired', 'not storing', 'cut off', 'behind', 'draining'),
+  condition: oneOf(
+    'ok',
+    'silent',
+    'starting',
+    'expired',
+    'not storing',
+    'cut off',
+    'behind',
+    'draining',
+  ),
   why: text,
   leads: listOf(whole),
   holds: listOf(whole),
@@ -200,7 +209,9 @@ export const jobSchema = object({
 });
 
 export const repairBodySchema: Schema = {
-  ...object({ shard_id: { type: ['string', 'integer'], description: 'Absent: all shards.' } }, ['shard_id']),
+  ...object({ shard_id: { type: ['string', 'integer'], description: 'Absent: all shards.' } }, [
+    'shard_id',
+  ]),
   additionalProperties: false,
 };
 

@@ -128,7 +128,8 @@ async function introduce(
   const pairs: Pair[] = [['serves', `${address}, ${encryption}`]];
   if (listen !== undefined && advertise !== undefined) pairs.push(['listens', listen]);
   const url = http === null ? null : `http://${http.host}:${http.port}`;
-  if (url !== null) pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding, /admin/health`]);
+  if (url !== null)
+    pairs.push(['http', `${url}/livez, /readyz, /metrics, /metrics/sharding, /admin/health`]);
   const text = `Node in ${directory}\n${renderPairs(pairs, Infinity, '  ').trimEnd()}`;
   await report({ event: 'started', directory, address, certificates, http: url }, text);
   // Sent before the cluster is up: otherwise its first node would wait for the others forever.
