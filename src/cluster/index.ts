@@ -29,8 +29,8 @@ export type {
 export { readinessOf } from './node-checks.js';
 export type { NodeData, NodeHandlers, NodeLinks } from './node-links.js';
 export { validateNodeOptions } from './node-options.js';
+export type { NodeProcess } from './node-process.js';
 export { startNodeOn } from './start-node-on.js';
 export { readSurvivors } from './survivors/read-survivors.js';
 export { planRecovery, type RecoveryPlan, recoverCluster } from './survivors/recover-cluster.js';
 export { isNodeFolder } from './survivors/surviving-folders.js';
-export type { NodeProcess } from './node-process.js';

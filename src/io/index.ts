@@ -37,7 +37,13 @@ export { type FrameListener, type FramePort, noListener } from './frame-port.js'
 export { memoryFramePorts } from './frame-port-memory.js';
 export { socketFramePort } from './frame-port-socket.js';
 export { type DiskSpace, type HostMeter, nodeHostMeter, type ProcessUse } from './host-meter.js';
-export { type HttpApi, type HttpPages, type HttpReply, type HttpServer, serveHttpPages } from './http-pages.js';
+export {
+  type HttpApi,
+  type HttpPages,
+  type HttpReply,
+  type HttpServer,
+  serveHttpPages,
+} from './http-pages.js';
 export { isIgnoredName } from './ignored-names.js';
 export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './json-calls.js';
 export { makeFolder, makeWithParents, parentOf } from './make-folder.js';
