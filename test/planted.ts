@@ -9,6 +9,7 @@
  */
 import { availableParallelism } from 'node:os';
 import { plantedBugs } from './planted/bugs.js';
+import { chaosBugs, findByChaos } from './planted/chaos-bugs.js';
 import { consensusBugs } from './planted/consensus-bugs.js';
 import { engineBugs } from './planted/engine-bugs.js';
 import { findAll, tableOf } from './planted/find-by-seeds.js';
@@ -35,13 +36,15 @@ const allTested = [
 const chosen = allTested.filter(isWanted);
 const allSimulated = [...consensusBugs, ...engineBugs, ...nodeBugs, ...valueBugs];
 const simulated = allSimulated.filter(isWanted);
-if (chosen.length + simulated.length === 0) {
-  const names = [...allTested, ...allSimulated].map(({ name }) => name);
+const byChaos = chaosBugs.filter(isWanted);
+const all = [...chosen, ...byChaos, ...simulated];
+if (all.length === 0) {
+  const names = [...allTested, ...chaosBugs, ...allSimulated].map(({ name }) => name);
   console.error(`No planted bug is named so; there are ${names.join(', ')}`);
   process.exit(2);
 }
 const plantation = new Plantation();
-const width = Math.max(...[...chosen, ...simulated].map(({ name }) => name.length));
+const width = Math.max(...all.map(({ name }) => name.length));
 let survived = 0;
 try {
   for (const bug of chosen) {
@@ -49,6 +52,14 @@ try {
     const verdict = problem === null ? `caught by "${bug.expects}"` : `SURVIVED: ${problem}`;
     say(bug.name, seconds, verdict);
     if (problem !== null) survived++;
+  }
+  // The simulator has copies of its own.
+  plantation.useBundledThreads();
+  for (const bug of byChaos) {
+    const began = performance.now();
+    const { isCaught, text } = await findByChaos(plantation, bug);
+    say(bug.name, (performance.now() - began) / 1000, isCaught ? text : `SURVIVED: ${text}`);
+    if (!isCaught) survived++;
   }
   const lanes = Math.min(2, availableParallelism());
   const findings = await findAll(simulated, lanes, ({ bug, seeds, oracle, seconds }) => {
@@ -59,8 +70,7 @@ try {
 } finally {
   plantation.remove();
 }
-const all = chosen.length + simulated.length;
-console.log(`${all - survived} of ${all} planted bugs were caught.`);
+console.log(`${all.length - survived} of ${all.length} planted bugs were caught.`);
 process.exitCode = survived === 0 ? 0 : 1;
 
 function say(name: string, seconds: number, verdict: string): void {

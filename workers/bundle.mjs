@@ -152,7 +152,7 @@ await build({
   ...shared,
   format: 'esm',
   outbase: 'dist',
-  entryPoints: threads.map((name) => `dist/workers/${name}.js`),
+  entryPoints: [...threads, 'faults'].map((name) => `dist/workers/${name}.js`),
 });
 const names = await writeSplit({
   index: 'dist/src/index.js',

@@ -4,8 +4,14 @@
  */
 export { isAbort } from './isolation/abort.js';
 export { type Anomaly, anomaly } from './isolation/anomaly.js';
-export { type CheckedIsolation, findAnomalies, mustBeClean } from './isolation/check.js';
 export {
+  type CheckedIsolation,
+  findAnomalies,
+  forbiddenOf,
+  mustBeClean,
+} from './isolation/check.js';
+export {
+  allLists,
   type FoundEntries,
   isMoving,
   keysOf,
@@ -17,10 +23,11 @@ export {
   writesOf,
 } from './isolation/stored-lists.js';
 export type { ListStep, ListSteps, RecordedTransaction } from './isolation/transactions.js';
-export { findWatchAnomalies } from './isolation/watch-anomalies.js';
+export { findWatchAnomalies, type WatchedChange } from './isolation/watch-anomalies.js';
 export { checkLinearizability, mustBeLinearizable } from './linearizability/check.js';
 export {
   type History,
+  type HistoryEvent,
   mergedOperationsOf,
   operationsOf,
   type RecordedOperation,

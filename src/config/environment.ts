@@ -15,3 +15,8 @@ export function environment(): Readonly<Record<string, string>> {
 export function searchPath(): string {
   return process.env['PATH'] ?? '';
 }
+
+/** The file of faults that `themis chaos` names to its own processes. */
+export function faultsFile(): string {
+  return process.env['CHAOS_FAULTS'] ?? '';
+}

@@ -15,3 +15,8 @@ export function nodeClock(): Clock {
     wallMs: () => Date.now(),
   };
 }
+
+/** The machine's monotonic clock, which all processes read alike, to the nanosecond. */
+export function machineMs(): number {
+  return Number(hrtime.bigint()) / 1e6;
+}

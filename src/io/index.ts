@@ -24,7 +24,7 @@ export { backgroundFilesOver } from './background-files-memory.js';
 export { nodeBackgroundFiles } from './background-files-node.js';
 export { type ByteServer, type ByteSocket, type ServeBytes, serveSockets } from './byte-socket.js';
 export { type Clock, pause, type TimerHandle, type Timers } from './clock.js';
-export { nodeClock } from './clock-node.js';
+export { machineMs, nodeClock } from './clock-node.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
 export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';
 export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
@@ -45,6 +45,7 @@ export {
   serveHttpPages,
 } from './http-pages.js';
 export { isIgnoredName } from './ignored-names.js';
+export type { InjectedDisk, InjectedFaults } from './injected-faults.js';
 export { type JsonAccess, type JsonCalls, nodeJsonCalls } from './json-calls.js';
 export { makeFolder, makeWithParents, parentOf } from './make-folder.js';
 export { claimFolder } from './name-lock.js';

@@ -19,6 +19,7 @@ function urlOf(name: string): URL {
 export const workerUrls = {
   compute: urlOf('compute'),
   device: urlOf('device'),
+  faults: urlOf('faults'),
   log: urlOf('log'),
   preparation: urlOf('preparation'),
   state: urlOf('state'),

@@ -22,7 +22,7 @@ for (const protocol of ['two-phase', 'percolator'] as const) {
     mustBeClean(judge(observations), isolationOf(protocol));
     const { done } = tallyOf(observations);
     assert.equal(
-      expectedCalls.filter((call) => !done.has(call)),
+      [...expectedCalls.lists, ...expectedCalls.bank].filter((call) => !done.has(call)),
       [],
     );
   });

@@ -3,6 +3,7 @@ import { transform } from 'esbuild';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { plantedBugs } from './bugs.js';
+import { chaosBugs } from './chaos-bugs.js';
 import { consensusBugs } from './consensus-bugs.js';
 import { engineBugs } from './engine-bugs.js';
 import { leaseBugs } from './lease-bugs.js';
@@ -41,6 +42,7 @@ test('every bug has its place in the code of today, which still parses', async (
     ...percolatorBugs,
     ...sagaBugs,
     ...leaseBugs,
+    ...chaosBugs,
     ...momentBugs,
     ...votingBugs,
   ].map((bug) => [bug]);

@@ -75,6 +75,18 @@ export class Plantation {
     return { bug, problem, seconds: (performance.now() - began) / 1000 };
   }
 
+  /** Threads start from their bundles, which is much faster; no edit reaches them any more. */
+  useBundledThreads(): void {
+    fs.mkdirSync(path.join(this.#output, 'bundle'));
+    fs.cpSync(
+      path.join(outputFolder, 'bundle/workers'),
+      path.join(this.#output, 'bundle/workers'),
+      {
+        recursive: true,
+      },
+    );
+  }
+
   /** Removes the copy. */
   remove(): void {
     fs.rmSync(this.#root, { recursive: true, force: true });

@@ -101,16 +101,12 @@ export function checkThroughIndex(tree: Tree): string[] {
  */
 export function checkDeadFiles(tree: Tree): string[] {
   const paths = typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/').map((f) => f.path);
-  const entries = ['src/index.ts', 'src/admin/cli/main.ts', 'src/chaos/workloads/api-client.ts'];
-  const product = reach(tree, [...entries, ...below('workers/')]);
+  const product = reach(tree, ['src/index.ts', 'src/admin/cli/main.ts', ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
     'bench/cluster/overload.ts',
     'test/run.ts',
     'test/bench/long-suites.ts',
-    'test/cluster.ts',
-    'test/isolation/nodes/client-child.ts',
-    'test/isolation/nodes/detours.ts',
     'test/promises/replicas-changing.ts',
     'test/promises/connect-changing.ts',
     'test/sweep.ts',

@@ -5,6 +5,7 @@ import { archiveCommands } from './archive/commands.js';
 import { backupCommands } from './backup/commands.js';
 import { benchCommand } from './bench/commands.js';
 import { certCommands } from './cert/commands.js';
+import { chaosCommands } from './chaos/commands.js';
 import { clusterCommands } from './cluster/commands.js';
 import type { Command } from './common/command.js';
 import { textEncodings } from './common/encoding.js';
@@ -257,5 +258,6 @@ export const commands: readonly Command[] = [
   benchCommand,
   ...nodeCommands,
   ...clusterCommands,
+  ...chaosCommands,
   demoWriter,
 ];

@@ -46,8 +46,8 @@ const environment: CommandEnvironment = {
     return (await import('../../engine/index.js')).open(folder, options);
   },
   startNode: async (options) => (await import('../../server/index.js')).startNode(options),
-  exitWithin(delayMs) {
-    environment.timers.after(delayMs, () => process.exit(exitCodes.failure));
+  exitWithin(delayMs, exitCode = exitCodes.failure) {
+    environment.timers.after(delayMs, () => process.exit(exitCode));
   },
   connectStore: async (endpoints, options) => {
     const { connectWithin } = await import('../../client/index.js');

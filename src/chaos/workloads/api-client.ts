@@ -20,13 +20,19 @@ import {
   readOf,
   writesOf,
 } from '../../checker/index.js';
-import type { Themis } from '../../engine/index.js';
 import type { ProtocolName } from '../../transaction/index.js';
 import type { ClientRecord } from './observations.js';
-import { type ReadDeps, readSomehow, shuffled, storeReads, type WantedKeys } from './reads.js';
+import {
+  type ReadDeps,
+  readSomehow,
+  shuffled,
+  storeReads,
+  type WantedKeys,
+  type WorkloadKeys,
+} from './reads.js';
 
 export interface ApiClientDeps extends ReadDeps {
-  readonly db: Themis;
+  readonly db: WorkloadKeys;
   /** Unique in a run, also over restarts. */
   readonly number: number;
   /** Clients 0 and 1 of a run, and their successors, each write one list without reading it. */
@@ -49,6 +55,8 @@ const accounts: WantedKeys = {
   keys: Array.from({ length: 6 }, (_, at) => `bank/${at}`),
   range: rangeOf('bank/'),
 };
+/** Weights of the two workloads in `#call`. */
+const [listCalls, bankCalls] = [13, 3];
 const valuesOfClient = 1_000_000;
 const budget = { timeoutMs: 10_000, attemptsMax: 20 };
 
@@ -67,8 +75,18 @@ export class ApiClient {
 
   /** Makes one random call. Never rejects: failures are observations. */
   step(): Promise<void> {
-    const { random } = this.#deps;
-    const kind = random.below(16);
+    return this.#call(this.#deps.random.below(listCalls + bankCalls));
+  }
+
+  callOnLists(): Promise<void> {
+    return this.#call(this.#deps.random.below(listCalls));
+  }
+
+  callOnBank(): Promise<void> {
+    return this.#call(listCalls + this.#deps.random.below(bankCalls));
+  }
+
+  #call(kind: number): Promise<void> {
     if (kind < 4) return this.#transaction();
     if (kind < 9) return this.#read(this.#pick(['getMany', 'scan', 'snapshot'] as const));
     if (kind < 10) return this.#get();
@@ -262,4 +280,22 @@ function readsOf(lists: readonly string[], entries: FoundEntries): Performed {
   const reads = lists.map((list) => readOf(list, entries));
   const torn = reads.filter(({ isTorn }) => isTorn).map(({ step }) => step.key);
   return { steps: reads.map(({ step }) => step), torn };
+}
+
+/** A transfer that writes every account. `committing` is called when the callback has ended. */
+export function transferAmongAll(
+  db: WorkloadKeys,
+  protocol: ProtocolName,
+  committing: () => void,
+): Promise<void> {
+  return db.transaction(
+    async (tx) => {
+      const balances = await tx.getMany([...accounts.keys]);
+      for (const [at, key] of accounts.keys.entries()) {
+        await tx.put(key, `${Number(balances[at] ?? 0) + (at % 2 === 0 ? -1 : 1)}`);
+      }
+      committing();
+    },
+    { ...budget, protocol },
+  );
 }

@@ -81,7 +81,10 @@ export function tallyOf(observations: readonly ClientRecord[]) {
 }
 
 /** A run in which one of these never succeeds has checked less than it claims. */
-export const expectedCalls = [
-  ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],
-  ...['conditional put', 'conditional batch', 'transfer', 'audit'],
-];
+export const expectedCalls = {
+  lists: [
+    ...['transaction', 'getMany', 'scan', 'snapshot', 'get', 'put', 'batch'],
+    ...['conditional put', 'conditional batch'],
+  ],
+  bank: ['transfer', 'audit'],
+};

@@ -1,8 +1,19 @@
 /** Every way of the public API to read several keys at one moment. */
 
-import type { FoundEntries, PrefixRange } from '../../checker/index.js';
+import type { AbstractIteratorOptions, AbstractSnapshot } from 'abstract-level';
+import type { FoundEntries, ListWrite, PrefixRange } from '../../checker/index.js';
 import type { Themis, Transaction } from '../../engine/index.js';
 import type { RandomStream } from '../../io/index.js';
+
+/** A store, or a sublevel of one. */
+export interface WorkloadKeys
+  extends Pick<Themis, 'get' | 'getMany' | 'getEntry' | 'put' | 'del' | 'transaction'> {
+  snapshot(): AbstractSnapshot;
+  batch(writes: ListWrite[]): Promise<void>;
+  iterator(
+    options: AbstractIteratorOptions<string, string>,
+  ): EntryPages & { all(): Promise<[string, string][]> };
+}
 
 /** `range` holds the `keys`, and no others. */
 export interface WantedKeys {
@@ -28,9 +39,9 @@ interface KeysReader {
 }
 
 export const storeReads = {
-  getMany: (db: Themis, wanted: WantedKeys) => atOnce(db, wanted),
-  scan: (db: Themis, wanted: WantedKeys, deps: ReadDeps) => byRange(db, wanted, deps),
-  snapshot: async (db: Themis, wanted: WantedKeys, deps: ReadDeps) => {
+  getMany: (db: WorkloadKeys, wanted: WantedKeys) => atOnce(db, wanted),
+  scan: (db: WorkloadKeys, wanted: WantedKeys, deps: ReadDeps) => byRange(db, wanted, deps),
+  snapshot: async (db: WorkloadKeys, wanted: WantedKeys, deps: ReadDeps) => {
     const snapshot = db.snapshot();
     const reader: KeysReader = {
       get: (key) => db.get(key, { snapshot }),

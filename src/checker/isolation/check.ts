@@ -1,17 +1,7 @@
 /**
  * Is a history of transactions isolated? It appends numbers to lists and reads them, and its
  * dependencies have no cycle unless it broke a rule. Linear in the length of the history.
- *
- * The workloads in this folder run on whatever has `transaction(callback)`: a database of the
- * public API as it is, or a few lines around a simulated one. Each returns the anomalies found:
- *
- *   const load = { random: seededRandom(7).stream('bank'), clients: 8, transactions: 400 };
- *   mustBeClean(await bank(db, load));
- *   mustBeClean(await listAppend(db, load));                        // strictly serializable
- *   mustBeClean(await listAppend(db, load), 'snapshot');            // allows write skew only
- *
- * api-client.ts mixes transactions with all other calls of the API; observations.ts judges that.
- * Histories that were recorded elsewhere: `findAnomalies(transactionsOf(history))`.
+ * `findAnomalies(transactionsOf(history))` judges a recorded history.
  */
 import { assert } from '../../base/index.js';
 import { type Anomaly, anomaly } from './anomaly.js';
@@ -59,9 +49,12 @@ export function mustBeClean(
   anomalies: readonly Anomaly[],
   isolation: CheckedIsolation = 'serializable',
 ): void {
-  const bad = anomalies.filter(
-    ({ name }) => isolation === 'serializable' || !name.startsWith('G2'),
-  );
+  const bad = forbiddenOf(anomalies, isolation);
   const shown = bad.slice(0, shownMax).map(({ text }) => text);
   assert(bad.length === 0, `${bad.length} anomalies\n${shown.join('\n')}`);
+}
+
+/** Snapshot isolation allows write skew. */
+export function forbiddenOf(anomalies: readonly Anomaly[], isolation: CheckedIsolation): Anomaly[] {
+  return anomalies.filter(({ name }) => isolation === 'serializable' || !name.startsWith('G2'));
 }

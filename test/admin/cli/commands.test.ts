@@ -24,7 +24,16 @@ test('the commands of the manual are there', () => {
   );
   const sagas = ['list', 'resume', 'show'].map((verb) => `saga ${verb}`);
   const transactions = ['list', 'resolve', 'show'].map((verb) => `transaction ${verb}`);
-  const nouns = [...objects, ...devices, ...certs, ...clusters, ...sagas, ...transactions];
+  const chaos = ['chaos list', 'chaos run'];
+  const nouns = [
+    ...chaos,
+    ...objects,
+    ...devices,
+    ...certs,
+    ...clusters,
+    ...sagas,
+    ...transactions,
+  ];
   assert.equal(
     names,
     [...plain, 'status', 'slo', 'capacity', ...copies, ...nodes, ...nouns].sort(),

@@ -97,7 +97,7 @@ export interface CommandEnvironment {
   readonly attachStore: (folder: string) => Promise<Themis | Unattached>;
   readonly startNode: (options: NodeOptions) => Promise<RunningNode>;
   /** Forces the process to exit after this delay, if it has not exited by then. */
-  readonly exitWithin: (delayMs: number) => void;
+  readonly exitWithin: (delayMs: number, exitCode?: ExitCode) => void;
   /** For blocking work: a signal exits the process instead of aborting the command. */
   readonly exitOnSignal: () => void;
   readonly workingFolder: string;

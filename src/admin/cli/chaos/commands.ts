@@ -1,0 +1,112 @@
+/** The commands `themis chaos`, as data. */
+import type { Command } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
+import type { Flag } from '../common/flag.js';
+import { connectionFlags } from '../common/shared-flags.js';
+
+const { ok, failure, usage, unhealthy } = exitCodes;
+
+const runFlags: readonly Flag[] = [
+  { key: 'all', kind: 'switch', description: 'every scenario, each on a new cluster' },
+  {
+    key: 'seconds',
+    kind: 'number',
+    placeholder: 'n',
+    isWhole: false,
+    min: 1,
+    // The checkers hold the whole history in memory.
+    max: 1_800,
+    description: 'how long clients work, at least (default: 10, with --endpoints 60)',
+  },
+  {
+    key: 'seed',
+    kind: 'number',
+    placeholder: 'n',
+    isWhole: true,
+    min: 0,
+    max: Number.MAX_SAFE_INTEGER,
+    description: 'repeats the faults of the run that printed it (default: a new one)',
+  },
+  {
+    key: 'workloads',
+    kind: 'list',
+    placeholder: 'names',
+    description: 'only these of registers, lists, bank, watch, sagas and leases, beside writes',
+  },
+  {
+    key: 'protocol',
+    kind: 'choice',
+    choices: ['two-phase', 'three-phase', 'percolator'],
+    description: 'how transactions commit (default: by the seed)',
+  },
+  {
+    key: 'report',
+    kind: 'text',
+    placeholder: 'file.html',
+    default: 'themis-chaos.html',
+    description: 'the page with the timeline',
+  },
+  {
+    key: 'from',
+    kind: 'text',
+    placeholder: 'folder',
+    description: 'for rolling-upgrade: the package that the nodes start with',
+  },
+  { key: 'keep', kind: 'switch', description: 'leave histories and folders of nodes behind' },
+  ...connectionFlags.map((flag): Flag => {
+    const description = 'nodes of your cluster, in place of a scenario: you cause the faults';
+    return flag.key === 'endpoints' ? { ...flag, description } : flag;
+  }),
+];
+
+const list: Command = {
+  path: ['chaos', 'list'],
+  summary: 'list the scenarios of faults',
+  about:
+    'Prints the name of each scenario that themis chaos run plays, and its faults. Each ' +
+    'is judged by the same checkers; some also demand that no put fails.',
+  arguments: [],
+  flags: [],
+  examples: [
+    { line: 'themis chaos list', what: 'for people' },
+    { line: 'themis chaos list -o json', what: 'for programs' },
+  ],
+  exits: [ok, failure, usage],
+  load: async () => (await import('./run.js')).list,
+};
+
+const run: Command = {
+  path: ['chaos', 'run'],
+  summary: 'inject faults into a cluster under load, and check what its clients saw',
+  about:
+    'Starts three nodes and three client processes in a temporary folder (below --dir, if it is ' +
+    'given), injects the faults of a scenario, and checks the history of every call. Prints ' +
+    'availability, the longest gap and the verdict, and writes a page with the timeline. Ends ' +
+    'with 3 when a check fails, and with 1 when one could not be made. Needs no root. With ' +
+    '--endpoints the clients work on your cluster, in keys that they delete again, and inject ' +
+    'nothing.',
+  arguments: [{ name: 'scenario', description: 'see themis chaos list', isOptional: true }],
+  flags: runFlags,
+  examples: [
+    { line: 'themis chaos run leader-kill', what: 'one scenario' },
+    { line: 'themis chaos run --all', what: 'about a quarter of an hour' },
+    { line: 'themis chaos run mixed --seconds 600 --seed 7', what: 'the same faults again' },
+    { line: 'themis chaos run --endpoints a:7101 --certs ./certs', what: 'while you pull cables' },
+  ],
+  exits: [ok, failure, usage, unhealthy],
+  load: async () => (await import('./run.js')).run,
+};
+
+const client: Command = {
+  path: ['chaos-client'],
+  summary: 'make calls as ordered on stdin',
+  about: 'Started by themis chaos run: a client process that records its calls.',
+  arguments: [{ name: 'job', description: 'JSON', isOptional: false }],
+  flags: [],
+  examples: [],
+  exits: [ok, failure, usage],
+  isHidden: true,
+  load: async () => (await import('./run.js')).runClient,
+};
+
+export const chaosCommands: readonly Command[] = [list, run, client];

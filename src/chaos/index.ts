@@ -1,0 +1,22 @@
+/**
+ * chaos: workloads and faults on a cluster of processes, judged by the checkers.
+ * Invariants: it uses a store as a client and an operator do, by the public API and the command
+ * line; nodes have no switch for it; a run ends its processes and removes its folder.
+ */
+export { type ChaosResult, chaosPage } from './report/page.js';
+export {
+  headlineOf,
+  nameOfRun,
+  overviewOf,
+  problemsOf,
+  tablesOf,
+} from './report/report-text.js';
+export { type ChaosReport, type ChaosVerdict, worstOf } from './report/run-report.js';
+export { type ChaosDeps, replaceFile, type ThemisProgram } from './rig/site.js';
+export { runAgainst } from './run-against.js';
+export { runScenario } from './run-scenario.js';
+export type { ChaosSettings } from './run-settings.js';
+export { chaosScenarios } from './scenarios/all-scenarios.js';
+export type { ChaosScenario } from './scenarios/stage.js';
+export { runChaosClient } from './workloads/client.js';
+export { type WorkloadName, workloadNames } from './workloads/workload-names.js';

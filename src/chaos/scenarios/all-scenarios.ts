@@ -1,0 +1,51 @@
+/** Every scenario, in the order of `themis chaos list`. */
+import { disasterScenarios } from './disasters.js';
+import { hangDisk, machineScenarios } from './machine-faults.js';
+import {
+  delayClient,
+  isolateLeader,
+  networkScenarios,
+  partitionClient,
+  partitionLeader,
+} from './network-faults.js';
+import { operationScenarios, restartNode, splitShard, splitsMax } from './operations.js';
+import { killClient, killNode, processScenarios, stopClient, stopNode } from './process-faults.js';
+import type { ChaosScenario, Stage } from './stage.js';
+
+const nodeFaults: readonly ((stage: Stage) => Promise<void>)[] = [
+  async (stage) => killNode(stage, await stage.leader()),
+  async (stage) => stopNode(stage, await stage.leader()),
+  (stage) => restartNode(stage, stage.node().host),
+  ...[isolateLeader, partitionLeader, hangDisk],
+];
+const clientFaults = [killClient, stopClient, partitionClient, delayClient];
+
+/** A fault of a node beside one of a client; in every second round they meet a split. */
+async function mix(stage: Stage): Promise<void> {
+  const [ofNode, ofClient] = [stage.pick(nodeFaults), stage.pick(clientFaults)];
+  const both = async (): Promise<void> => {
+    await Promise.all([ofNode(stage), ofClient(stage.fork('clients'))]);
+  };
+  const isSplit = stage.round % 2 === 1 && stage.round < 2 * splitsMax;
+  await (isSplit ? splitShard(stage, both) : both());
+}
+
+export const chaosScenarios: readonly ChaosScenario[] = [
+  {
+    name: 'no-faults',
+    summary: 'nothing fails: the figures to compare others with',
+    round: async () => undefined,
+    roundsMax: 1,
+    isSmooth: true,
+  },
+  ...processScenarios,
+  ...networkScenarios,
+  ...machineScenarios,
+  ...operationScenarios,
+  ...disasterScenarios,
+  {
+    name: 'mixed',
+    summary: 'faults of nodes beside faults of clients, and splits; meant for long runs',
+    round: mix,
+  },
+];

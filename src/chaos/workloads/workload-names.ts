@@ -1,0 +1,12 @@
+/** The workloads of a run, in the order of its report. */
+export const workloadNames = [
+  'writes',
+  'registers',
+  'lists',
+  'bank',
+  'watch',
+  'sagas',
+  'leases',
+] as const;
+
+export type WorkloadName = (typeof workloadNames)[number];

@@ -1,0 +1,81 @@
+/** Bugs that `themis chaos` must find in a cluster of processes, each by a scenario of its own. */
+import type { ChaosReport } from '../../src/chaos/index.js';
+import type { Edit, Plantation } from './run-planted.js';
+
+export interface ChaosBug extends Edit {
+  readonly name: string;
+  /** The words after `themis chaos run`. */
+  readonly words: string;
+  /** One of these checks must fail. */
+  readonly checks: readonly string[];
+}
+
+export const chaosBugs: readonly ChaosBug[] = [
+  {
+    name: 'chaos: a leader commits alone',
+    file: 'src/consensus/leadership.js',
+    find: 'reachedBy(quorumsOf(membership).phaseTwo,',
+    replace: 'reachedBy(quorumsOf(membership).phaseTwo - 1,',
+    words: 'leader-partitioned --workloads registers',
+    checks: ['writes', 'registers'],
+  },
+  {
+    name: 'chaos: a client takes a write for done that the next leader lacks',
+    file: 'src/router/session-writer.js',
+    find: 'if (write.sequence !== 0 && write.sequence <= newest)',
+    replace: 'if (write.sequence !== 0 && write.sequence <= newest + 1)',
+    words: 'leader-isolated --workloads registers',
+    checks: ['writes', 'registers'],
+  },
+  {
+    name: 'chaos: a split leaves the last writes behind',
+    file: 'src/cluster/slot-mover.js',
+    find: 'await this.#copyRest(from, to, slots, { upTo, last });',
+    replace: '',
+    words: 'shard-split --workloads registers',
+    checks: ['writes', 'registers'],
+  },
+  {
+    name: 'chaos: a scan reads each shard at another moment',
+    file: 'src/router/cut-taker.js',
+    find: `this.#form === 'embedded'`,
+    replace: 'true',
+    words: 'client-delay --workloads lists,bank',
+    checks: ['lists', 'bank'],
+  },
+  {
+    name: 'chaos: a holder counts on its lease for too long',
+    file: 'src/fencing/held-lease.js',
+    find: 'ttlMs * (1 - limits.leaseMarginShare)',
+    replace: 'ttlMs * 10',
+    words: 'lease-holder-stop --workloads leases',
+    checks: ['leases'],
+  },
+];
+
+/** A seed does not repeat the timing of a run, so a bug gets several. */
+const seeds = [1, 2, 3];
+
+/** The violation that showed the bug, or why there was none. */
+export async function findByChaos(
+  plantation: Plantation,
+  bug: ChaosBug,
+): Promise<{ readonly isCaught: boolean; readonly text: string }> {
+  let text = '';
+  for (const seed of seeds) {
+    const words = ['chaos', 'run', ...bug.words.split(' '), '--seed', `${seed}`, '--json'];
+    const run = await plantation.runWith([bug], 'src/admin/cli/main.js', words);
+    if (typeof run === 'string') return { isCaught: false, text: run };
+    const { checks = [] }: Partial<ChaosReport> = JSON.parse(run.output);
+    const failed = checks.filter(({ verdict }) => verdict === 'failed');
+    const found = failed.find(({ name }) => bug.checks.includes(name));
+    if (found !== undefined && run.failed) {
+      return {
+        isCaught: true,
+        text: `seed ${seed}, ${found.name}: ${found.texts[0]?.split('\n')[0]}`,
+      };
+    }
+    text = checks.length === 0 ? run.output : `failed checks: ${JSON.stringify(failed)}`;
+  }
+  return { isCaught: false, text };
+}
