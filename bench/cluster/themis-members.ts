@@ -29,7 +29,7 @@ export async function startNodes(
   count: number,
   options: { readonly shards?: number | undefined; readonly certificates?: string },
 ): Promise<Nodes> {
-  fs.mkdirSync(folder);
+  fs.mkdirSync(folder, { recursive: true });
   const addresses = await freeAddresses(count);
   const processes: ChildProcess[] = [];
   const start = (at: number): Promise<void> => {

@@ -40,7 +40,9 @@ export const unbudgetedRetryMs = 1_000;
 export const fruitlessAttachmentsMax = 32;
 /** A leader that answers nothing for this long, and for four usual answers, is suspected. */
 export const leaderSilenceMs = 100;
-/** Longest interval at which its replicas are then asked for another leader. */
+/** Its replicas are asked for another leader at that interval for as long as an election takes. */
+export const leaderElectionMs = 1_000;
+/** Longest interval at which they are asked afterwards. */
 export const leaderSilenceMsMax = 1_600;
 /** Interval in which the calls to a shard are counted. */
 export const loadIntervalMs = 100;

@@ -9,14 +9,14 @@ const usualAnswers = 4;
 export class SilenceWatch {
   readonly #timers: Timers;
   readonly #queues: readonly LoadLimit[];
-  readonly #silent: () => void;
+  readonly #silent: (silentMs: number) => void;
   #looks: TimerHandle | null = null;
   #answers = 0;
   #silentMs = 0;
   #reportedMs = 0;
 
-  /** `silent` is called again at growing intervals while the silence lasts. */
-  constructor(timers: Timers, queues: readonly LoadLimit[], silent: () => void) {
+  /** `silent` is called again while the silence lasts, after an election's time ever more rarely. */
+  constructor(timers: Timers, queues: readonly LoadLimit[], silent: (silentMs: number) => void) {
     this.#timers = timers;
     this.#queues = queues;
     this.#silent = silent;
@@ -40,10 +40,11 @@ export class SilenceWatch {
     else {
       this.#silentMs += limits.leaderSilenceMs;
       const usualMs = Math.max(...this.#queues.map((queue) => queue.usualMs));
-      const gapMs = Math.min(this.#reportedMs, limits.leaderSilenceMsMax);
+      const lateMs = this.#reportedMs - limits.leaderElectionMs;
+      const gapMs = Math.min(lateMs, limits.leaderSilenceMsMax);
       if (this.#silentMs < Math.max(usualAnswers * usualMs, this.#reportedMs + gapMs)) return;
       this.#reportedMs = this.#silentMs;
-      this.#silent();
+      this.#silent(this.#silentMs);
     }
   }
 

@@ -11,6 +11,7 @@
  *   overload  reads and writes are refused while they arrive faster than the leader answers
  */
 import { assert, isThemisError, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
 import { foreignCause, type ShardService } from '../shard/index.js';
@@ -354,15 +355,17 @@ export class ShardLeader {
     const busy = (): void => silence.start();
     const reads = policy.newLimit(`Reads of shard ${this.group}`, busy);
     const writes = policy.newLimit(`Writes to shard ${this.group}`, busy);
-    const silence = new SilenceWatch(policy.timers, [reads, writes], () => {
-      void this.#hedge(policy);
+    const silence = new SilenceWatch(policy.timers, [reads, writes], (silentMs) => {
+      void this.#hedge(policy, silentMs);
     });
     return { reads: new OpenReads(reads), writes, silence };
   }
 
-  async #hedge(policy: CallPolicy): Promise<void> {
+  /** During an election probes are free: the budget of a quiet client would not outlast it. */
+  async #hedge(policy: CallPolicy, silentMs: number): Promise<void> {
     const others = this.services.filter((service) => service !== this.#leader);
-    if (this.#isSearching || others.length === 0 || !policy.takeBudget()) return;
+    if (this.#isSearching || others.length === 0) return;
+    if (silentMs > limits.leaderElectionMs && !policy.takeBudget()) return;
     const leads = await Promise.all(others.map((one) => this.#probe(one, this.#hedged)));
     policy.metrics.hedges[leads.includes(true) ? 'won' : 'lost'].inc();
   }

@@ -1,0 +1,17 @@
+/** When a silent leader's replicas are asked for another one. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { type LoadLimit, SilenceWatch } from '../../src/resilience/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
+
+test('silence is reported every 100 ms for as long as an election takes, then rarely', () => {
+  const clock = new ManualClock();
+  const queue = { open: 1, answers: 0, usualMs: 1 } as LoadLimit;
+  const reports: number[] = [];
+  new SilenceWatch(memoryTimers(clock), [queue], (silentMs) => reports.push(silentMs)).start();
+  clock.advance(6_000);
+  assert.equal(reports.splice(0, 10), [100, 200, 300, 400, 500, 600, 700, 800, 900, 1_000]);
+  assert.equal(reports, [1_100, 1_200, 1_400, 1_800, 2_600, 4_200, 5_800]);
+});
+
+test.run();
