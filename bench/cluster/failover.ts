@@ -136,7 +136,9 @@ try {
   const nodes = await startNodes(folder, 3, {});
   const waits = (await measure(nodes, disks).finally(nodes.close)).sort((a, b) => a - b);
   const at = (share: number): number => waits[Math.ceil(share * waits.length) - 1] ?? Number.NaN;
-  console.log(`${waits.length} faults: p50 ${at(0.5).toFixed(0)} ms, p99 ${at(0.99).toFixed(0)} ms`);
+  console.log(
+    `${waits.length} faults: p50 ${at(0.5).toFixed(0)} ms, p99 ${at(0.99).toFixed(0)} ms`,
+  );
   if (!(at(0.99) <= targetMs)) process.exitCode = 1;
 } finally {
   for (const disk of disks) disk.unmount();

@@ -62,12 +62,9 @@ export class Failover {
 
   constructor(deps: FailoverDeps) {
     const { environment, directory, introductions: answers, failed } = deps;
-    const { power: policy, clock, events, links } = environment;
+    const { power: policy, clock, events } = environment;
     const counters = definePowerCounters(this.#arena);
-    const audit = (what: string, outcome: string): void => {
-      const who = `node ${deps.record.membership.self.node}`;
-      links.audit({ who, from: this.#own.address, what, outcome });
-    };
+    const audit = (what: string, outcome: string): void => this.#audit(what, outcome);
     const shared = { clock, directory, answers, events, audit, counters, failed };
     this.#deps = deps;
     this.#power = policy
@@ -145,6 +142,7 @@ export class Failover {
       return fenceUpdate(must(known.nodes.find(isTarget), 'it is listed'), known, answers);
     });
     this.#fences.inc();
+    this.#audit(`fence incarnation ${request.incarnation} of node ${node}`, 'OK');
     void this.#ask(before.nodes.filter(isTarget));
     await this.#ask(others);
   }
@@ -164,6 +162,12 @@ export class Failover {
 
   get #own(): Introduction {
     return must(this.#deps.introductions()[0], 'a node has an introduction');
+  }
+
+  #audit(what: string, outcome: string): void {
+    const { environment, record } = this.#deps;
+    const who = `node ${record.membership.self.node}`;
+    environment.links.audit({ who, from: this.#own.address, what, outcome });
   }
 
   /** A leader that fenced itself would exit before it could answer or notify the others. */

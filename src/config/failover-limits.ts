@@ -9,7 +9,7 @@ export const slowWritesMs = 2_000;
 /** A disk counts as slow for this long after its last such write, so that leaders do not flap. */
 export const slowDiskMs = 10_000;
 /** How long a fence waits for the answers of other nodes, before and after it is stored. */
-export const fenceAnswersMs = 500;
+export const fenceAnswersMs = 1_000;
 /** Timeout of a call that fences a node; it may include a transfer of leadership. */
 export const fenceCallMs = 5_000;
 /** Defaults of the options `fenceAfterSeconds` and `fenceTimeoutSeconds`. */

@@ -63,6 +63,7 @@ export class Fitness {
 
   /** A timer fired `byMs` milliseconds late. */
   late(byMs: number, nowMs: number): void {
+    if (this.#waitingSinceMs !== null && byMs > 0) this.#disk.loopWasLate(byMs);
     if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
   }
 

@@ -86,12 +86,13 @@ test('one spare replaces one lost node: one that answers, from its zone if possi
 });
 
 test('a disk is slow when all its writes are, and its node passes the lead to faster ones', () => {
-  const stateAfter = (waitsMs: readonly number[], isBusy: boolean, laterMs = 0) => {
+  const stateAfter = (waitsMs: readonly number[], isBusy: boolean, laterMs = 0, lateMs = 0) => {
     const fitness = new Fitness(fitnessBounds);
     let nowMs = 0;
     for (const waitMs of waitsMs) {
       fitness.appended(nowMs);
       nowMs += waitMs;
+      fitness.late(lateMs, nowMs);
       // Two groups had records in the write.
       fitness.durable(nowMs, true);
       fitness.durable(nowMs, isBusy);
@@ -106,6 +107,7 @@ test('a disk is slow when all its writes are, and its node passes the lead to fa
     assert.is(stateAfter(repeated(20, [400, ...repeated(60, [2])]), isBusy), 'ok');
   }
   assert.is(stateAfter(repeated(14, [150]), false, 10_000), 'ok');
+  assert.is(stateAfter(repeated(14, [150]), true, 0, 100), 'ok', 'the processor is busy');
   assert.is(stateAfter([1], true, 1_000), 'hung');
   const slow = { isSlow: true };
   const targets = (vitals: Record<number, Partial<NodeVitals>>) => {
