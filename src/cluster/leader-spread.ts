@@ -19,9 +19,9 @@ export interface HandOver {
   readonly to: readonly number[];
 }
 
-/** Whether the node's disk would hold up the groups that it leads. */
+/** Whether the node would hold up the groups that it leads: it starts, stops, or has a bad disk. */
 export function isImpaired({ vitals }: Introduction): boolean {
-  return vitals !== undefined && (vitals.isSlow || vitals.isStalled);
+  return vitals !== undefined && (!vitals.isServing || vitals.isSlow || vitals.isStalled);
 }
 
 /** Transfers of all groups that a slow node leads, each to the faster voter that leads least. */
@@ -31,8 +31,8 @@ export function reliefOf(
 ): { readonly group: number; readonly to: number }[] {
   const loads = new Map<number, number>();
   for (const one of introductions) {
-    const isAble = !isImpaired(one) && one.vitals?.isServing !== false;
-    if (isAble && one.membership !== null) loads.set(one.membership.self.node, one.led.length);
+    if (isImpaired(one) || one.membership === null) continue;
+    loads.set(one.membership.self.node, one.led.length);
   }
   const loadOf = (node: number): number => loads.get(node) ?? 0;
   const own = introductions.find(({ membership }) => membership?.self.node === self);

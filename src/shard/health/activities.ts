@@ -62,7 +62,8 @@ function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
   const { group: shard, replicas, committed, isReadable } = health;
   return replicas.flatMap(({ node, problem, isVoter, applied }) => {
     const isNew = health.nodes.includes(node) && (!isVoter || problem === 'copying');
-    if (!isNew && problem !== 'behind') return [];
+    const isLost = nodes.some((one) => one.node === node && one.state === 'LOST');
+    if (isLost || (!isNew && problem !== 'behind')) return [];
     const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
     const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
     return activity(subject, {
