@@ -18,7 +18,15 @@ test('the commands of the manual are there', () => {
   const objects = ['get', 'list', 'put', 'stat'].map((verb) => `object ${verb}`);
   const devices = ['add', 'list', 'remove', 'replace'].map((verb) => `device ${verb}`);
   const certs = ['init', 'issue', 'revoke', 'show'].map((verb) => `cert ${verb}`);
-  const nodes = ['config', 'node', 'node drain', 'shard list', 'shard move', 'shard split'];
+  const nodes = [
+    'config',
+    'node',
+    'node drain',
+    'node fence',
+    'shard list',
+    'shard move',
+    'shard split',
+  ];
   const clusters = ['events', 'leave', 'recover', 'status', 'stay'].map(
     (verb) => `cluster ${verb}`,
   );
