@@ -104,6 +104,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   const product = reach(tree, ['src/index.ts', 'src/admin/cli/main.ts', ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
+    'bench/cluster/failover.ts',
     'bench/cluster/overload.ts',
     'test/run.ts',
     'test/bench/long-suites.ts',
