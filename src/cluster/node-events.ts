@@ -32,7 +32,7 @@ export class NodeEvents {
       if (role === 'none' || leader === before) continue;
       const name = groupName(shard);
       if (leader === null) {
-        const message = `Node ${before} no longer leads ${name}.`;
+        const message = `Node ${before} is no longer known to lead ${name}.`;
         this.#events.record('info', 'leader lost', message, { shard, leader: before });
       } else {
         const message = `Node ${leader} leads ${name}.`;

@@ -20,6 +20,7 @@ import { awayNodes, nodeChecks, readinessOf, whyCatchingUp, whyNotStoring } from
 import { NodeEvents } from './node-events.js';
 import type { NodeData, NodeEnvironment } from './node-links.js';
 import type { NodeSlots } from './node-slots.js';
+import { RestoreWatch } from './restore-watch.js';
 
 export interface NodeObserverDeps {
   readonly environment: NodeEnvironment;
@@ -39,6 +40,7 @@ export class NodeObserver {
   readonly #deps: NodeObserverDeps;
   readonly #events: NodeEvents;
   readonly #watch: HealthWatch;
+  readonly #restore = new RestoreWatch();
   readonly #catchUps = new Map<number, CatchUp>();
   readonly #arena = new MetricsArena();
   readonly #ready = this.#arena.gauge('themis_node_ready', '1 while /readyz answers 200.');
@@ -159,6 +161,7 @@ export class NodeObserver {
         : [
             ...(engine?.findings() ?? []),
             ...slots.findings(),
+            ...this.#restore.findings,
             ...links.findings().map((one) => `${subject}: ${one}`),
             ...(archive?.problem ? [`${subject}: ${archive.problem}`] : []),
           ],
@@ -199,8 +202,11 @@ export class NodeObserver {
   poll(): void {
     const peers = this.#peers();
     this.groupsChanged();
+    const { environment, record } = this.#deps;
+    if (environment.isObserved)
+      void this.#restore.poll(this.#state.engine, record.current?.slots ?? null);
     this.#events.peers(awayNodes(peers), peers.nodes);
-    this.#events.security(this.#deps.environment.links.findings());
+    this.#events.security(environment.links.findings());
   }
 
   /** `why`: null when the node was asked to stop. */

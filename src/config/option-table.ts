@@ -21,7 +21,7 @@ export type OptionRange =
   | { readonly kind: 'redundancy' | 'redundancyByPrefix' }
   /** See objectives-option.ts. */
   | { readonly kind: 'objectives' }
-  | { readonly kind: 'registry' }
+  | { readonly kind: 'registry' | 'function' }
   | { readonly kind: 'choice'; readonly choices: readonly string[] }
   | {
       readonly kind: 'integer' | 'bytes';
@@ -242,6 +242,11 @@ const rows = {
     default: null,
     help: 'registry of the application that gets the metrics while the store is open',
   },
+  onEvent: {
+    range: { kind: 'function' },
+    default: null,
+    help: 'called with each event: elections, clears, repairs',
+  },
   tracing: {
     range: { kind: 'boolean' },
     default: false,
@@ -287,6 +292,8 @@ export function rangeText(range: OptionRange): string {
       return prefixesText;
     case 'objectives':
       return objectivesText;
+    case 'function':
+      return 'a function';
     case 'registry':
       return 'a Registry of prom-client';
     case 'choice':

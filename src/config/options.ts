@@ -3,7 +3,9 @@
  * unknown, of the wrong type or out of range throws THEMIS_CONFIG_INVALID, which names option,
  * value and range.
  */
+
 import type { Transcoder } from 'abstract-level';
+import type { ThemisEvent } from '../base/index.js';
 import { GiB, KiB, MiB, must, ThemisError } from '../base/index.js';
 import { nearestWord } from './nearest.js';
 import { type Objectives, type ObjectivesInput, objectivesOf } from './objectives-option.js';
@@ -129,6 +131,8 @@ export interface ThemisOptions {
   readonly metricsHost?: string | undefined;
   /** A prom-client Registry that has the store's metrics while it is open. */
   readonly registry?: MetricsRegistry | undefined;
+  /** Called with each event of the store, for the application's log. */
+  readonly onEvent?: ((event: ThemisEvent) => void) | undefined;
   /** Makes a span for each call, through @opentelemetry/api. Default false. */
   readonly tracing?: boolean | undefined;
   /** Objectives that differ from the defaults. */
@@ -150,6 +154,7 @@ type Optional =
   | 'archiveKeyFile'
   | 'archiveRetentionSeconds'
   | 'registry'
+  | 'onEvent'
   | 'metricsPort';
 
 /** Options whose values are normalized. */
@@ -262,6 +267,8 @@ function converted({ range }: Option, raw: unknown): OptionValue | null {
       return redundancyByPrefixOf(raw);
     case 'objectives':
       return objectivesOf(raw);
+    case 'function':
+      return typeof raw === 'function' ? raw : null;
     case 'registry':
       return isRegistry(raw) ? raw : null;
   }
@@ -297,6 +304,7 @@ function inRange({ range }: Option, value: OptionValue): boolean {
     case 'redundancy':
     case 'redundancyByPrefix':
     case 'objectives':
+    case 'function':
     case 'registry':
       return true;
     case 'paths':

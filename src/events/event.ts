@@ -1,24 +1,12 @@
-/** An event, and the one way to record it. */
+/** The one way to record an event, and queries for events. */
+import { type EventDetails, type EventLevel, eventLevels } from '../base/index.js';
 
-export const eventLevels = ['debug', 'info', 'warn', 'error'] as const;
-
-export type EventLevel = (typeof eventLevels)[number];
-
-/** A JSON log has them beside `time`, `level`, `event`, `node` and `message`. */
-export type EventDetails = Readonly<Record<string, string | number | boolean | null>>;
-
-export interface ThemisEvent {
-  /** Wall clock of the node that recorded it. */
-  readonly timeMs: number;
-  readonly level: EventLevel;
-  /** Stable, for programs: `leader elected`. */
-  readonly event: string;
-  /** One sentence, for people. */
-  readonly message: string;
-  /** The node that recorded it; null without replicas, and before a node has its number. */
-  readonly node: number | null;
-  readonly details: EventDetails;
-}
+export {
+  type EventDetails,
+  type EventLevel,
+  eventLevels,
+  type ThemisEvent,
+} from '../base/index.js';
 
 export interface EventRecorder {
   record(level: EventLevel, event: string, message: string, details?: EventDetails): void;

@@ -72,6 +72,7 @@ const commandOverheadBytes = 64;
 export async function openStoreOn(backend: Backend, options: ValidatedOptions): Promise<Store> {
   const undo = new Undo();
   undo.add(() => backend.close());
+  if (options.onEvent !== undefined) backend.events.subscribe(options.onEvent);
   const arena = new MetricsArena();
   const calls = new CallMeter(backend.clock, 'reported');
   const opening: StoreOpening = {

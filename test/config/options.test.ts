@@ -156,8 +156,8 @@ test('for every option, flags win over environment, file and default in turn', (
     }
   };
   for (const { name, range, environment } of optionTable) {
-    // A registry has no text, and objectives come back with their defaults.
-    if (range.kind === 'registry' || range.kind === 'objectives') continue;
+    // A registry and a function have no text, and objectives come back with their defaults.
+    if (['registry', 'function', 'objectives'].includes(range.kind)) continue;
     const [one, two] = values(range);
     const base = name === 'location' ? {} : { location: '/data' };
     const get = (inputs: Parameters<typeof resolveOptions>[0]) => {

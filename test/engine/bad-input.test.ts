@@ -219,6 +219,8 @@ function wrongValues({ range }: Option): readonly unknown[] {
       return [...never, '', 5, true, ['']];
     case 'objectives':
       return [null, [], () => 1, 5, true, 'fast', { availability: 1 }];
+    case 'function':
+      return [null, {}, [], '', 5, true];
     case 'registry':
       return [...never, '', 5, true];
     case 'choice':

@@ -256,6 +256,23 @@ export const reads: Topic = {
     assert.is(caveats.length === 0, kernel.name.startsWith('addon/'));
   },
 
+  'the verdict counts the nodes that may fail, and events tell of a clear': async ({
+    db,
+    keys: [a],
+    range,
+  }) => {
+    await until('it is healthy', async () => (await db.health()).verdict === 'healthy');
+    const { mayFail, nodes } = await db.health();
+    assert.is(mayFail, nodes.length < 3 ? 0 : 1);
+    await db.put(a, 'value');
+    await db.clear(range);
+    const [last] = (await db.events()).filter(({ event }) => event === 'keys cleared').slice(-1);
+    assert.equal(
+      [last?.level, last?.details['from'], last?.details['keys']],
+      ['info', range.gte, 1],
+    );
+  },
+
   'the store reports its contents, sizes and health': async ({ db, keys: [a], range }) => {
     await db.put(a, large);
     await db.compactRange(range.gte, range.lt);

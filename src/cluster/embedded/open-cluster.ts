@@ -17,6 +17,7 @@ export async function openClusterOn(
 ): Promise<ClusterStore> {
   const undo = new Undo();
   undo.add(() => backends.own.close());
+  if (options.onEvent !== undefined) backends.own.events.subscribe(options.onEvent);
   // Nodes wait on timers that do not hold the event loop.
   const release = backends.own.hold();
   try {

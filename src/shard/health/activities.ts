@@ -60,6 +60,8 @@ function activity(subject: string, facts: Omit<Activity, 'sentence'>): Activity 
 /** Replicas that fetch a group's log: new ones, and those that have fallen behind. */
 function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
   const { group: shard, replicas, committed, isReadable } = health;
+  // The new shard of a split has no log yet.
+  if (shard !== 0 && health.slots === 0) return [];
   return replicas.flatMap(({ node, problem, isVoter, applied }) => {
     const isNew = health.nodes.includes(node) && (!isVoter || problem === 'copying');
     const isLost = nodes.some((one) => one.node === node && one.state === 'LOST');

@@ -23,6 +23,7 @@ const left: ReadonlySet<string> = new Set([
   'valueEncoding',
   'passive',
   'registry',
+  'onEvent',
   'tracing',
 ]);
 
@@ -79,6 +80,7 @@ function flagOf({ name, range, help, default: fallback }: Option): Flag {
     case 'redundancyByPrefix':
     case 'objectives':
     case 'registry':
+    case 'function':
     case 'text':
     case 'encoding':
       return { ...base, kind: 'text', placeholder: 'text' };
