@@ -66,8 +66,30 @@ async function writeSplit(entryPoints) {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, withDirectExports(code));
   }
-  writeLicenses(Object.keys(metafile.inputs).filter((path) => path.includes('node_modules/')));
+  const inputs = [...Object.keys(metafile.inputs), ...(await writeConsolePage())];
+  writeLicenses(inputs.filter((path) => path.includes('node_modules/')));
   return metafile.outputs[`${folder}/index.cjs`].exports;
+}
+
+/** Writes the page of `themis console`, and returns the files that went into it. */
+async function writeConsolePage() {
+  const source = 'src/console/page';
+  const { metafile } = await build({
+    entryPoints: [
+      { in: `${source}/main.ts`, out: 'page' },
+      { in: `${source}/style/page.css`, out: 'page' },
+      `${source}/index.html`,
+      `${source}/icon.svg`,
+    ],
+    loader: { '.html': 'copy', '.svg': 'copy' },
+    outdir: join(folder, 'console'),
+    bundle: true,
+    minify: true,
+    target: ['chrome111', 'firefox115', 'safari16.4'],
+    metafile: true,
+    logLevel: 'warning',
+  });
+  return Object.keys(metafile.inputs);
 }
 
 /** Keeps the licenses of packages that become a part of this one, or the notices in their files. */

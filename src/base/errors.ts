@@ -84,6 +84,7 @@ const registry = {
   THEMIS_OUTCOME_UNKNOWN: { retryable: false, status: 'UNKNOWN', outcome: 'unknown' }, // Leadership was lost, or the signal fired, before the answer: the write may or may not survive.
   THEMIS_OVERLOADED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // A bounded queue is full; retry later.
   THEMIS_PERMISSION_DENIED: { retryable: false, status: 'PERMISSION_DENIED' }, // The certificate does not give the role that the call needs.
+  THEMIS_PLAN_OUTDATED: { retryable: false, status: 'FAILED_PRECONDITION' }, // The console's plan of an action was used, or no longer holds; nothing was done.
   THEMIS_PORT_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // A port is in use, or listening on it is not permitted.
   THEMIS_POSITION_FOREIGN: { retryable: false, status: 'FAILED_PRECONDITION' }, // The position of a watch is of another store or cluster; start over from a snapshot.
   THEMIS_READ_ONLY: { retryable: false, status: 'FAILED_PRECONDITION' }, // A write to a store that was opened read-only.

@@ -2,6 +2,14 @@
  * console: the pages for operators.
  *
  *   api/      the admin API of a node, and its description
+ *   server/   the web server of `themis console`: sign-in, views, plans and actions
+ *   page/     the page; it runs in a browser and is bundled on its own
+ *   model     the data that they exchange
+ *
+ * Invariants: the console has the rights of the operator who started it and no others; an action
+ * runs only after its plan was shown, and while that plan holds. May import: all up to engine.
  */
 export { AdminApi, type AdminCaller } from './api/admin-api.js';
 export type { AdminNode } from './api/admin-node.js';
+export { type RunningConsole, serveConsole } from './server/serve-console.js';
+export type { ClusterControl, ConsoleTarget } from './server/target.js';

@@ -101,7 +101,8 @@ export function checkThroughIndex(tree: Tree): string[] {
  */
 export function checkDeadFiles(tree: Tree): string[] {
   const paths = typeScriptBelow(tree, 'src/', 'workers/', 'bench/', 'test/').map((f) => f.path);
-  const product = reach(tree, ['src/index.ts', 'src/admin/cli/main.ts', ...below('workers/')]);
+  const entries = ['src/index.ts', 'src/admin/cli/main.ts', 'src/console/page/main.ts'];
+  const product = reach(tree, [...entries, ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
     'bench/cluster/failover.ts',
@@ -110,6 +111,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/bench/long-suites.ts',
     'test/promises/replicas-changing.ts',
     'test/promises/connect-changing.ts',
+    'test/console/browser.ts',
     'test/sweep.ts',
     'test/planted.ts',
     'test/histories.ts',

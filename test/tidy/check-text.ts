@@ -13,7 +13,9 @@ interface Ban {
 
 const inProduct = (path: string): boolean => /^(src|workers)\//.test(path);
 const inCommandLine = (path: string): boolean => path.startsWith('src/admin/cli/');
-const outsideIo = (path: string): boolean => inProduct(path) && !path.startsWith('src/io/');
+/** The console's page runs in a browser, without io. */
+const outsideIo = (path: string): boolean =>
+  inProduct(path) && !/^src\/(io|console\/page)\//.test(path);
 
 const bans: readonly Ban[] = [
   { pattern: /(?<![.\w$])any\b(?!\s*[(:])/g, say: '`any`; use `unknown` and narrow it' },

@@ -14,6 +14,7 @@ import { exitCodes } from './common/exit-codes.js';
 import type { Flag } from './common/flag.js';
 import { keyArgument, keyEncodingFlag, rangeFlags, secondsFlag } from './common/shared-flags.js';
 import { storeCommand } from './common/store-command.js';
+import { consoleCommand, consolePortFlag } from './console/commands.js';
 import { deviceCommands } from './device/commands.js';
 import { leaseCommands } from './lease/commands.js';
 import { nodeCommands } from './node/commands.js';
@@ -157,7 +158,7 @@ const demo: Command = {
     'clients read, kills the leader of three nodes while clients write, and after each of these ' +
     'compares every byte with a ledger of what was acknowledged. Ends with 0 only when every ' +
     'byte was there. Works in a temporary folder that it removes again, with devices of its own. ' +
-    'On a terminal the nodes then serve a light load until Ctrl-C.',
+    'On a terminal the nodes then serve a light load, with a console, until Ctrl-C.',
   arguments: [],
   flags: [
     {
@@ -181,15 +182,13 @@ const demo: Command = {
       description: 'only start a cluster, and serve until a signal, also without a terminal',
     },
     {
+      ...consolePortFlag,
       key: 'http',
-      kind: 'number',
-      placeholder: 'n',
-      isWhole: true,
-      min: 1,
       max: 65_535 - limits.nodesOfClusterMax,
       description:
         'the HTTP port of node 1; the next nodes take the next ports (default: free ones)',
     },
+    consolePortFlag,
     secondsFlag('about how long it may take', 45),
     seed,
     { key: 'keep', kind: 'switch', description: 'leave the folder behind to look around' },
@@ -254,6 +253,7 @@ export const commands: readonly Command[] = [
   ...certCommands,
   status,
   ...sloCommands,
+  consoleCommand,
   doctor,
   benchCommand,
   ...nodeCommands,

@@ -44,7 +44,7 @@ test('the commands of the manual are there', () => {
   ];
   assert.equal(
     names,
-    [...plain, 'status', 'slo', 'capacity', ...copies, ...nodes, ...nouns].sort(),
+    [...plain, 'status', 'slo', 'capacity', 'console', ...copies, ...nodes, ...nouns].sort(),
   );
 });
 

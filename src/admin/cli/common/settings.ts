@@ -59,6 +59,11 @@ export class Settings {
     return this.#values.get(key)?.value ?? null;
   }
 
+  /** A copy in which a flag has this value. */
+  with(key: string, value: FlagValue): Settings {
+    return new Settings(new Map(this.#values).set(key, { value, source: 'flag', place: '' }));
+  }
+
   isOn(key: string): boolean {
     return this.#values.get(key)?.value === true;
   }
@@ -118,7 +123,8 @@ function settingOf(flag: Flag, { flags, env, files }: SettingSources): SettingVa
   const given = flags[flag.key];
   if (given !== undefined) return checked(flag, given, 'flag', flagName(flag));
   const variable = environmentName(flag);
-  if (env[variable] !== undefined) return checked(flag, env[variable], 'environment', variable);
+  const isSet = env[variable] !== undefined && !serviceLink.test(`${variable}=${env[variable]}`);
+  if (isSet) return checked(flag, env[variable], 'environment', variable);
   const file = files.findLast(({ values }) => values[flag.key] !== undefined);
   if (file !== undefined) return checked(flag, file.values[flag.key], 'file', file.path);
   if (!('default' in flag) || flag.default === undefined) return null;

@@ -2,6 +2,7 @@
 import { isThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import { pause } from '../../../io/index.js';
+import { untilSignal } from '../common/with-store.js';
 import type { Scene } from './scene.js';
 
 const users = 500;
@@ -38,11 +39,16 @@ export async function lightLoad({ context, seed }: Scene, store: Themis): Promis
       { name: 'ship', run: ({ id }) => store.put(`order/${id}`, 'shipped', { ttlMs: orderTtlMs }) },
     ],
   });
+  const holdLease = async (): Promise<void> => {
+    const lease = await store.lease('demo/scheduler', { signal });
+    await untilSignal(AbortSignal.any([signal, lease.signal]));
+  };
   await Promise.all([
     repeat(10, () => store.get(user())),
     repeat(20, () => store.put(user(), JSON.stringify({ seenMs: now(), cart: random.below(5) }))),
     repeat(200, () => transfer(account(), account())),
     repeat(500, () => store.iterator({ gte: user(), limit: 10 }).all()),
     repeat(1_000, () => store.saga('order', {}, { id: now().toString(36), signal })),
+    repeat(1_000, holdLease),
   ]);
 }

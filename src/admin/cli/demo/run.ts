@@ -25,6 +25,12 @@ export async function run(context: CommandContext): Promise<void> {
   const { settings, environment } = context;
   const { fileSystem, clock, temporaryFolder } = environment;
   const nodes = settings.number('nodes') ?? (settings.isOn('stay') ? 3 : null);
+  if (settings.source('port') === 'flag' && !isStaying(context)) {
+    throw new ThemisError(
+      'THEMIS_USAGE',
+      '--port needs a terminal, or --stay: no console is started',
+    );
+  }
   const source = nodes === null ? sourceFolder(context) : '';
   const given = settings.text('dir');
   const name = `themis-demo-${clock.wallMs().toString(36)}-${process.pid}`;
@@ -110,7 +116,7 @@ function isStaying({ settings, terminal, isJson }: CommandContext): boolean {
 
 function nextSteps(folder: string | null): string {
   const own = [
-    ['themis demo --stay', 'a cluster to try'],
+    ['themis demo --stay', 'a cluster with a console, at once'],
     ['themis bench', 'is it faster for my case?'],
     ['themis put greeting hello --dir ./data', 'start a store of your own'],
   ] as const;

@@ -1,0 +1,91 @@
+/** Calls of the console's server, and views that follow its data. */
+import { useEffect, useState } from 'preact/hooks';
+import type { ConsoleFailure, ConsoleViews } from '../../model.js';
+
+export type ApiResult<T> =
+  | { readonly value: T; readonly failure: null }
+  | { readonly value: null; readonly failure: ConsoleFailure };
+
+/** After a failure, `value` stays the last one that arrived. */
+export interface LiveView<T> {
+  readonly value: T | null;
+  readonly atMs: number;
+  readonly failure: ConsoleFailure | null;
+}
+
+/** Storage is kept apart by port, and the secret ends with the console's process. */
+const secretName = 'themis-secret';
+const refreshEvent = 'themis-refresh';
+const viewsKeptMax = 32;
+const lastViews = new Map<string, LiveView<unknown>>();
+
+export const consoleEnded: ConsoleFailure = {
+  code: 'THEMIS_CLOSED',
+  message: 'The console does not answer. Is themis console still running?',
+};
+
+/** A GET, or with a body a POST. */
+export async function call<T>(path: string, body?: object): Promise<ApiResult<T>> {
+  const headers = {
+    Authorization: `Bearer ${localStorage.getItem(secretName)}`,
+    'Content-Type': 'application/json',
+  };
+  try {
+    const post = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) };
+    const response = await fetch(`api/${path}`, { headers, ...post });
+    const value = await response.json();
+    return response.ok ? { value, failure: null } : { value: null, failure: value.error };
+  } catch {
+    return { value: null, failure: consoleEnded };
+  }
+}
+
+/** With a used token, an earlier session of this browser stays valid. */
+export async function signIn(token: string): Promise<void> {
+  const { value } = await call<{ secret: string }>('session', { token });
+  if (value !== null) localStorage.setItem(secretName, value.secret);
+  lastViews.clear();
+}
+
+/** Makes all views ask again now. */
+export function refreshViews(): void {
+  dispatchEvent(new Event(refreshEvent));
+}
+
+/** Asks again `everyMs` after each answer, while the tab is visible. */
+export function useView<Name extends keyof ConsoleViews>(
+  name: Name,
+  everyMs: number,
+  query: Readonly<Record<string, string>> = {},
+): LiveView<ConsoleViews[Name]> {
+  type View = LiveView<ConsoleViews[Name]>;
+  const path = `${name}?${new URLSearchParams(query)}`;
+  const [shown, show] = useState<{ path: string; view: View } | null>(null);
+  const last = () => (lastViews.get(path) ?? { value: null, atMs: 0, failure: null }) as View;
+  useEffect(() => {
+    let round = 0;
+    let timer = 0;
+    const ask = async (): Promise<void> => {
+      const own = ++round;
+      clearTimeout(timer);
+      if (document.hidden) return;
+      const { value, failure } = await call<ConsoleViews[Name]>(path);
+      if (own !== round) return;
+      const view = failure === null ? { value, failure, atMs: Date.now() } : { ...last(), failure };
+      lastViews.delete(path);
+      lastViews.set(path, view);
+      for (const old of [...lastViews.keys()].slice(0, -viewsKeptMax)) lastViews.delete(old);
+      show({ path, view });
+      timer = window.setTimeout(ask, everyMs);
+    };
+    const events = [refreshEvent, 'visibilitychange'];
+    for (const event of events) addEventListener(event, ask);
+    void ask();
+    return () => {
+      round++;
+      clearTimeout(timer);
+      for (const event of events) removeEventListener(event, ask);
+    };
+  }, [path, everyMs]);
+  return shown?.path === path ? shown.view : last();
+}

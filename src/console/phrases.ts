@@ -1,0 +1,12 @@
+/** Counts and lists in sentences, for the server and the page. */
+
+/** `1 node`, `2,048 slots`. */
+export function counted(count: number, one: string, many = `${one}s`): string {
+  return `${count.toLocaleString('en-US')} ${count === 1 ? one : many}`;
+}
+
+/** `shard 2`, `shards 1, 2 and 4`. */
+export function numbered(noun: string, numbers: readonly number[]): string {
+  if (numbers.length === 1) return `${noun} ${numbers[0]}`;
+  return `${noun}s ${numbers.slice(0, -1).join(', ')} and ${numbers.at(-1)}`;
+}

@@ -1,0 +1,25 @@
+/** The store or cluster that a console shows. */
+import type { Themis } from '../../engine/index.js';
+import type { ThemisEvent } from '../../events/index.js';
+import type { Health } from '../../shard/index.js';
+import type { NodeAction, ShardAction } from '../model.js';
+
+export interface ConsoleTarget {
+  /** The endpoints, or the folder. */
+  readonly location: string;
+  /** The flags by which a command reaches the same target. */
+  readonly flags: readonly string[];
+  /** Null for an embedded store. */
+  readonly cluster: ClusterControl | null;
+  /** Both answer as long as one node does. */
+  health(): Promise<Health>;
+  events(limit: number): Promise<readonly ThemisEvent[]>;
+  /** Connects again if an earlier attempt failed. */
+  store(): Promise<Themis>;
+}
+
+export interface ClusterControl {
+  change(action: NodeAction | ShardAction): Promise<void>;
+  /** Throws the error that fencing this node would throw, and changes nothing. */
+  rehearseFence(node: number): Promise<void>;
+}
