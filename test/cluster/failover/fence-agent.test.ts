@@ -1,6 +1,9 @@
-/** Real programs as fence agents: fence_dummy of ClusterLabs, which acts on a file, and scripts. */
+/** Programs as fence agents: two of ClusterLabs, on a file and a played device, and scripts. */
 // real-time: agents are processes, and their timeout runs on the real clock
+import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -45,6 +48,27 @@ test('fence_dummy powers off the one node that it is given', async () => {
   assert.equal([readFileSync(second, 'utf8'), readFileSync(third, 'utf8')], ['on', 'off']);
   file('power-3', 'smoking');
   assert.match(await call('off'), /^fence_dummy \(off\) exited with \d+: .*Unable to obtain/);
+});
+
+test('fence_docker finds a node by its host, at a device that this test plays', async () => {
+  if (findProgram('fence_docker') === null) {
+    return console.log('skip: fence_docker: needs fence-agents');
+  }
+  const killed: string[] = [];
+  const device = createServer(({ url = '' }, response) => {
+    const [name = '', verb] = url.split('/').slice(-2);
+    if (verb === 'kill') killed.push(name);
+    response.end(JSON.stringify({ State: { Running: !killed.includes(name) } }));
+  });
+  await once(device.listen(0, '127.0.0.1'), 'listening');
+  try {
+    const { port } = device.address() as AddressInfo;
+    const fenceOptions = file('docker', `ip=127.0.0.1\nipport=${port}\nssl=0\nplug={host}\n`);
+    const call = await agentOf({ fenceAgent: 'fence_docker', fenceOptions });
+    assert.equal([await call('off'), await call('status'), killed], ['off', 'off', ['db-3']]);
+  } finally {
+    device.close();
+  }
 });
 
 test('an agent that hangs is killed with its children', async () => {

@@ -224,6 +224,18 @@ test('an agent is killed when its node answers again', async () => {
   assert.is(world.log.at(-1), 'power-off failed: Node 3 is not confirmed off: it answers again.');
 });
 
+test('the time in which the leader was paused is no silence of others', async () => {
+  const world = new PowerWorld();
+  await world.pass(1);
+  world.set(3, 'crashed');
+  await world.pass(1);
+  world.clock.advance(60_000);
+  await world.pass(5);
+  assert.is(world.offs.length, 0);
+  await world.pass(1);
+  assert.is(world.offs.length, 1);
+});
+
 test('no node is powered off by mistake', async () => {
   let offs = 0;
   for (let seed = 1; seed <= seeds; seed++) {
