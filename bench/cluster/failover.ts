@@ -73,7 +73,7 @@ class Writers {
 
 /** The index of the node that leads most shards, once every replica follows a leader. */
 async function busiestOf(db: Themis): Promise<number> {
-  for (; ; await sleep(50)) {
+  for (; ; await sleep(50, undefined, { signal: interrupted.signal })) {
     const { groups = [] } = await db.info();
     const isWhole = groups.every(({ leader, replicas }) => {
       return leader !== null && replicas.length === 3 && replicas.every(({ lag }) => lag < 100);

@@ -2,7 +2,7 @@
 // real-time: agents are processes, and their timeout runs on the real clock
 import { once } from 'node:events';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer } from 'node:http';
+import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { test } from 'uvu';
@@ -12,6 +12,7 @@ import type { NodeOptions } from '../../../src/cluster/index.js';
 import { findProgram, nodeBackgroundFiles, nodeTimers } from '../../../src/io/index.js';
 import { powerPolicyOf } from '../../../src/server/power-policy.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { issueFor, node } from '../../security/certificates.js';
 import { clusterOf } from './views.js';
 
 const folder = temporaryFolder();
@@ -55,7 +56,8 @@ test('fence_docker finds a node by its host, at a device that this test plays', 
     return console.log('skip: fence_docker: needs fence-agents');
   }
   const killed: string[] = [];
-  const device = createServer(({ url = '' }, response) => {
+  const { certificate: cert, key } = issueFor(node(1));
+  const device = createServer({ cert, key }, ({ url = '' }, response) => {
     const [name = '', verb] = url.split('/').slice(-2);
     if (verb === 'kill') killed.push(name);
     response.end(JSON.stringify({ State: { Running: !killed.includes(name) } }));
@@ -63,7 +65,10 @@ test('fence_docker finds a node by its host, at a device that this test plays', 
   await once(device.listen(0, '127.0.0.1'), 'listening');
   try {
     const { port } = device.address() as AddressInfo;
-    const fenceOptions = file('docker', `ip=127.0.0.1\nipport=${port}\nssl=0\nplug={host}\n`);
+    const fenceOptions = file(
+      'docker',
+      `ip=127.0.0.1\nipport=${port}\nssl_insecure=1\nplug={host}\n`,
+    );
     const call = await agentOf({ fenceAgent: 'fence_docker', fenceOptions });
     assert.equal([await call('off'), await call('status'), killed], ['off', 'off', ['db-3']]);
   } finally {
