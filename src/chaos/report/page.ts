@@ -37,7 +37,7 @@ text { fill: var(--soft); font-size: 12px } .label { text-anchor: end }
 .middle { text-anchor: middle }
 .heading { fill: var(--ink); font-weight: 600 }
 .plan { fill: #fff; font-size: 11px; pointer-events: none }
-.grid { stroke: var(--lane) } .lane { fill: var(--lane) } .tick { fill: var(--ink) }
+.grid { stroke: var(--lane) } .lane { fill: var(--lane) } .tick { fill: var(--soft) }
 .fault { fill: var(--fault) } .answered { fill: var(--good) } .waiting { fill: var(--wait) }
 .error { fill: var(--bad) } .outage { fill: var(--wait); opacity: .25 }
 .legend svg { width: 11px; height: 11px; margin: 0 .4em 0 1.4em }

@@ -11,6 +11,7 @@ const slices = 160;
 const [left, plotWidth, rightMargin] = [96, 960, 24];
 const sliceWidth = plotWidth / slices;
 const [rowHeight, barHeight, chartHeight, headingHeight] = [22, 16, 90, 30];
+const labelWidthMin = 40;
 const ticksOfHostMax = 200;
 
 export function escapedHtml(text: string): string {
@@ -59,6 +60,7 @@ class TimelineDrawing {
       for (const fault of faults.filter((one) => hostsOf(one).includes(host))) {
         const [x, endX] = [this.#x(fault.startMs), this.#x(fault.endMs)];
         this.#box('fault', x, endX - x, planText(fault));
+        if (endX - x < labelWidthMin) continue;
         // A nested drawing clips the label to its bar.
         const label = `<text x="5" y="12" class="plan">${escapedHtml(fault.plan)}</text>`;
         const place = `x="${x}" y="${this.#top}" width="${(endX - x).toFixed(1)}"`;
@@ -66,7 +68,7 @@ class TimelineDrawing {
       }
       const own = events.filter((one) => one.host === host && one.atMs >= 0);
       for (const { atMs, line } of own.slice(0, ticksOfHostMax)) {
-        this.#box('tick', this.#x(atMs), 2, line, this.#top + barHeight - 2, 6);
+        this.#box('tick', this.#x(atMs), 2, line, this.#top + barHeight - 4, 4);
       }
       this.#top += rowHeight;
     }
@@ -84,7 +86,8 @@ class TimelineDrawing {
       const [x, endX] = [this.#x(gap.startMs), this.#x(gap.endMs)];
       const text = timeText(lengthOf(gap));
       this.#box('outage', x, endX - x, `no write for ${text}`, this.#top, chartHeight);
-      if (endX - x > 40) this.#text((x + endX) / 2, this.#top + chartHeight / 2, 'middle', text);
+      if (endX - x > labelWidthMin)
+        this.#text((x + endX) / 2, this.#top + chartHeight / 2, 'middle', text);
     }
     for (const [slice, { length }] of bySlice) {
       const height = (chartHeight * length) / most;

@@ -1,5 +1,6 @@
 /** Scenarios in which a majority is away or lost, and in which a store is restored. */
 import { machineMs, nodeClock } from '../../io/index.js';
+import { clientHosts } from '../rig/clients.js';
 import { placeIn } from '../workloads/all-workloads.js';
 import { findInCopy, type WriteEntry } from '../workloads/writes.js';
 import { killed, killNode } from './process-faults.js';
@@ -31,10 +32,13 @@ async function loseMajority(stage: Stage): Promise<void> {
       await cluster.replaceFolder(host, null);
     });
   }
-  await stage.act(`recover the cluster from ${survivor}`, [survivor], async () => {
-    await cluster.end([survivor], 'SIGTERM');
+  await stage.act(`recover the cluster from ${survivor}`, [survivor, ...clientHosts], async () => {
+    await Promise.all(clientHosts.map((host) => clients.kill(host)));
+    await cluster.end([survivor], 'SIGKILL');
     await site.command('cluster', 'recover', cluster.folderOf(survivor), '--yes');
     await cluster.start([survivor]);
+    await Promise.all(clientHosts.map((host) => clients.start(host)));
+    await clients.work();
     await clients.writesGoOn();
   });
   await stage.act('start two empty nodes', peers, () => cluster.start(peers));
@@ -120,6 +124,8 @@ export const disasterScenarios: readonly ChaosScenario[] = [
     name: 'majority-lost',
     summary: 'two of three nodes are lost with their folders; themis cluster recover goes on',
     round: loseMajority,
+    // Watches have to start over after a recovery.
+    without: ['watch'],
     roundsMax: 1,
   },
   {

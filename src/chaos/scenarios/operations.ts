@@ -25,8 +25,8 @@ async function restartAll(stage: Stage, verb: string): Promise<void> {
 export async function splitShard(stage: Stage, meanwhile?: (shard: number) => Promise<void>) {
   const shard = 1 + stage.random.below(firstShards);
   const filled = async (): Promise<number> => {
-    const shards: { slots: number }[] = JSON.parse(await stage.operate('shard', 'list', '--json'));
-    return shards.filter(({ slots }) => slots > 0).length;
+    const { groups } = await stage.deps.place.db.health();
+    return groups.filter(({ slots }) => slots > 0).length;
   };
   const before = await filled();
   await stage.act(`split shard ${shard}`, [], async () => {

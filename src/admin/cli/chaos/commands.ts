@@ -89,7 +89,7 @@ const run: Command = {
   flags: runFlags,
   examples: [
     { line: 'themis chaos run leader-kill', what: 'one scenario' },
-    { line: 'themis chaos run --all', what: 'about a quarter of an hour' },
+    { line: 'themis chaos run --all', what: 'every scenario, and one page' },
     { line: 'themis chaos run mixed --seconds 600 --seed 7', what: 'the same faults again' },
     { line: 'themis chaos run --endpoints a:7101 --certs ./certs', what: 'while you pull cables' },
   ],

@@ -1,7 +1,7 @@
 /** themis chaos list and run, and the client processes of a run. */
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { messageOf, ThemisError } from '../../../base/index.js';
+import { isThemisError, messageOf, must, ThemisError } from '../../../base/index.js';
 import {
   type ChaosDeps,
   type ChaosReport,
@@ -27,6 +27,11 @@ import { exitCodes } from '../common/exit-codes.js';
 import type { Style } from '../text/style.js';
 import { renderPairs, renderTable } from '../text/table.js';
 import { releaseOf, scenariosOf, settingsOfRun } from './choices.js';
+
+interface UnplayedScenario {
+  readonly name: string;
+  readonly reason: string;
+}
 
 const [scenarioSeconds, endpointsSeconds] = [10, 60];
 const exitMs = 200;
@@ -65,6 +70,7 @@ async function runAll(context: CommandContext): Promise<Answer> {
   const { fileSystem, timers, self, env } = environment;
   const deps: ChaosDeps = { fileSystem, timers, self, env, signal, note };
   const results: ChaosResult[] = [];
+  const unplayed: UnplayedScenario[] = [];
   const keep = (result: ChaosResult): void => {
     results.push(result);
     replaceFile(fileSystem, page, chaosPage(results));
@@ -76,22 +82,46 @@ async function runAll(context: CommandContext): Promise<Answer> {
   const from = scenarios === null ? null : releaseOf(context);
   for (const scenario of scenarios ?? []) {
     if (!isJson) terminal.note(`${scenario.name}, seed ${chosen.seed}: ${scenario.summary}\n`);
-    keep(await runScenario(scenario, { ...chosen, from }, deps));
-    note(`${results.at(-1)?.report.verdict}`);
+    try {
+      keep(await runScenario(scenario, { ...chosen, from }, deps));
+      note(`${results.at(-1)?.report.verdict}`);
+    } catch (error) {
+      // One cluster that does not start must not cost the verdicts of all others.
+      if (results.length === 0 || signal.aborted || !isThemisError(error)) throw error;
+      unplayed.push({ name: scenario.name, reason: error.message });
+    }
   }
   const reports = results.map(({ report }) => report);
-  const [verdict, isAll] = [worstOf(reports), settings.isOn('all')];
-  const skipped = chaosScenarios.filter((one) => isAll && !scenarios?.includes(one));
+  if (settings.isOn('all'))
+    return answerOfAll(reports, unplayed, from !== null, page, terminal.style);
+  const report = must(reports[0], 'there was a run');
+  const text = `${textOf(report, terminal.style)}\nThe timeline is in ${page}`;
+  return { value: { ...report, page }, text, exitCode: exits[report.verdict] };
+}
+
+function answerOfAll(
+  runs: readonly ChaosReport[],
+  unplayed: readonly UnplayedScenario[],
+  hasRelease: boolean,
+  page: string,
+  style: Style,
+): Answer {
+  const verdict = worstOf([...runs, ...unplayed.map(() => ({ verdict: 'inconclusive' }) as const)]);
+  const skipped = chaosScenarios
+    .filter(({ isUpgrade }) => isUpgrade && !hasRelease)
+    .map(({ name }) => ({ name, reason: 'it needs --from' }));
+  const notPlayed = [...unplayed, ...skipped];
+  const bad = runs.filter((run) => run.verdict !== 'passed');
+  const { columns, rows } = overviewOf(runs);
+  const total = `${runs.length - bad.length} of ${runs.length + unplayed.length} scenarios passed`;
   const parts = [
-    ...reports
-      .filter((one) => !isAll || one.verdict !== 'passed')
-      .map((one) => textOf(one, terminal.style)),
-    ...(isAll ? [overviewText(reports, terminal.style)] : []),
-    ...skipped.map(({ name }) => `${name} was skipped: it needs --from.\n`),
-    `The timeline is in ${page}\n`,
+    ...bad.map((run) => textOf(run, style)),
+    renderTable(columns, rows),
+    ...notPlayed.map(({ name, reason }) => `${name} was not played: ${reason}\n`),
+    `${painted(verdict, style)}: ${total} with seed ${runs[0]?.seed}`,
+    `The timeline is in ${page}`,
   ];
-  const all = { verdict, runs: reports, skipped: skipped.map(({ name }) => name) };
-  const value = { ...(isAll ? all : reports[0]), page };
+  const value = { verdict, runs, notPlayed, page };
   return { value, text: parts.join('\n'), exitCode: exits[verdict] };
 }
 
@@ -130,11 +160,4 @@ function textOf(report: ChaosReport, style: Style): string {
     ...tablesOf(report).map(({ columns, rows }) => renderTable(columns, rows)),
     ...problemsOf(report).map((text) => `${text}\n`),
   ].join('\n');
-}
-
-function overviewText(reports: readonly ChaosReport[], style: Style): string {
-  const { columns, rows } = overviewOf(reports);
-  const passed = reports.filter(({ verdict }) => verdict === 'passed').length;
-  const total = `${passed} of ${reports.length} scenarios passed with seed ${reports[0]?.seed}`;
-  return `${renderTable(columns, rows)}\n${painted(worstOf(reports), style)}: ${total}\n`;
 }
