@@ -36,12 +36,12 @@ export const chaosBugs: readonly ChaosBug[] = [
     checks: ['writes', 'registers'],
   },
   {
-    name: 'chaos: a scan reads each shard at another moment',
-    file: 'src/router/cut-taker.js',
-    find: `this.#form === 'embedded'`,
-    replace: 'true',
-    words: 'client-delay --workloads lists,bank',
-    checks: ['lists', 'bank'],
+    name: 'chaos: a compensation has no effect',
+    file: 'src/saga/coordinator.js',
+    find: `if (kind === 'undone' && before === undefined)`,
+    replace: `if (kind === 'undone')`,
+    words: 'leader-stop --workloads sagas',
+    checks: ['sagas'],
   },
   {
     name: 'chaos: a holder counts on its lease for too long',
