@@ -111,6 +111,6 @@ export class BrowserPage {
     if (this.#screenshots !== undefined) {
       await this.page.screenshot({ path: `${this.#screenshots}/${name}.png` });
     }
-    console.log(`checked ${name}`);
+    console.log(`${name}: ${this.problems.length} problems so far`);
   }
 }

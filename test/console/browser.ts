@@ -85,7 +85,7 @@ async function onCluster(): Promise<string[]> {
   await tab.until(`document.activeElement.ariaLabel === 'Fence node 2'`);
   await tab.visit('Shards');
   await act(tab, 'Split shard 1', 'Split');
-  await tab.until(`!document.querySelector('.activities')`);
+  await tab.untilText('Healthy: 3 nodes, 5 shards');
   await tour(tab, 'split', ['Overview'], ['light']);
 
   process.kill(demo.nodes[0].pid, 'SIGKILL');
@@ -95,12 +95,14 @@ async function onCluster(): Promise<string[]> {
   await tab.untilText('cannot be read or written');
   await tour(tab, 'failed', clusterViews.toReversed(), ['dark']);
   await tour(tab, 'failed', ['Overview'], ['light', 'phone']);
+  await tab.visit('Keys');
+  await tab.untilText('THEMIS_', '.notice');
   await tab.page.close();
   return tab.problems;
 }
 
 async function onStore(): Promise<string[]> {
-  const devices = [1, 2, 3].map((number) => join(root, `drive-${number}`));
+  const devices = [1, 2, 3, 4, 5, 6].map((number) => join(root, `drive-${number}`));
   for (const device of devices) mkdirSync(device);
   const store = await open(join(root, 'data'), { devices, archive: join(root, 'archive') });
   await addData(store);

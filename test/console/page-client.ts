@@ -22,7 +22,7 @@ export async function eventually<T>(read: () => Promise<T | undefined | false>):
   for (;;) {
     const value = await read();
     if (value !== undefined && value !== false) return value;
-    await sleep(100);
+    await sleep(300);
   }
 }
 

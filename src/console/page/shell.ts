@@ -28,6 +28,7 @@ const sections: Readonly<Record<string, Readonly<Record<string, FunctionComponen
 const views = Object.values(sections).flatMap((section) => Object.entries(section));
 const verdictTones = { healthy: 'good', degraded: 'warn', failed: 'bad' } as const;
 const findingsShown = 4;
+const headlineLettersMax = 110;
 
 export function Shell(): VNode {
   const about = useView('about', 60_000);
@@ -135,10 +136,19 @@ function Navigation({ current, health }: { current: string; health: Health | nul
   return el('nav', { 'aria-label': 'Views' }, lists);
 }
 
+/** Shortens a long verdict to its first cause and its consequence; the findings list the rest. */
+function headlineOf({ verdict, sentence, nodes }: Health): string {
+  const parts = sentence.split(/(?<=\.) /);
+  if (sentence.length <= headlineLettersMax || parts.length <= 2) return sentence;
+  const endsWithConsequence = verdict === 'degraded' && nodes.length > 0;
+  return `${parts[0]} ${parts.at(endsWithConsequence ? -1 : 1)}`;
+}
+
 function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAbout | null): VNode {
   const tone = failure !== null ? 'bad' : value === null ? 'quiet' : verdictTones[value.verdict];
   const unknown = failure === consoleEnded ? failure.message : 'The store does not answer.';
-  const sentence = failure !== null ? unknown : (value?.sentence ?? 'Asking the store…');
+  const sentence =
+    failure !== null ? unknown : value === null ? 'Asking the store…' : headlineOf(value);
   const findings = (failure === null ? (value?.findings ?? []) : [failure.message]).filter(
     (finding) => !sentence.includes(finding),
   );
@@ -146,7 +156,9 @@ function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAb
     findings.push(`The state below is that of ${moment(atMs)}: ${value.sentence}`);
   }
   const isStopped =
-    value?.verdict === 'failed' && value.nodes.some(({ condition }) => condition === 'silent');
+    value?.verdict === 'failed' &&
+    value.groups.some(({ mayFail }) => mayFail < 0) &&
+    value.nodes.some(({ condition }) => condition === 'silent');
   const advice = [
     'Start the silent nodes again. If they are lost for good, ',
     el('code', 'themis cluster recover'),

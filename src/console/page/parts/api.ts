@@ -17,6 +17,7 @@ export interface LiveView<T> {
 const secretName = 'themis-secret';
 const refreshEvent = 'themis-refresh';
 const viewsKeptMax = 32;
+const freshMs = 10_000;
 const lastViews = new Map<string, LiveView<unknown>>();
 
 export const consoleEnded: ConsoleFailure = {
@@ -87,5 +88,7 @@ export function useView<Name extends keyof ConsoleViews>(
       for (const event of events) removeEventListener(event, ask);
     };
   }, [path, everyMs]);
-  return shown?.path === path ? shown.view : last();
+  if (shown?.path === path) return shown.view;
+  // Old data is shown only beside a failure, which gives its time.
+  return Date.now() - last().atMs < freshMs ? last() : { value: null, atMs: 0, failure: null };
 }

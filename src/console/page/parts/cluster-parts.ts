@@ -4,7 +4,7 @@ import type { ThemisEvent } from '../../../events/index.js';
 import type { Activity, GroupHealth, Health, NodeHealth } from '../../../shard/index.js';
 import type { ConsoleAbout } from '../../model.js';
 import { badge, el, type Markup, meter, panel, type Tone, table } from './elements.js';
-import { amount, moment } from './format.js';
+import { moment, percent } from './format.js';
 
 export interface ViewProps {
   readonly about: ConsoleAbout;
@@ -59,10 +59,8 @@ export function chipLegend(): VNode {
 
 export function activityPanel(activities: readonly Activity[]): Markup {
   if (activities.length === 0) return null;
-  const progress = ({ done, total, unit }: Activity): Markup => {
-    if (total === null) return `${amount(done)} ${unit}`;
-    return meter(total === 0 ? 0 : done / total, `${amount(done)} of ${amount(total)} ${unit}`);
-  };
+  const progress = ({ done, total }: Activity): Markup =>
+    total !== null && total > 0 && meter(done / total, percent(done / total));
   const item = (activity: Activity): VNode => {
     const kind = badge(activity.waitsFor === null ? 'info' : 'warn', activity.kind);
     return el('li', kind, el('p', activity.sentence), progress(activity));

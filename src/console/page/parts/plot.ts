@@ -159,7 +159,7 @@ function optionsOf(
 function drawMarks(plot: uPlot, { events, history }: PlotMarks): void {
   const { ctx, bbox } = plot;
   const size = 4 * devicePixelRatio;
-  const isInfo = (event: ThemisEvent): number => Number(event.level === 'info');
+  const rank = ({ level }: ThemisEvent): number => Object.keys(markColors).indexOf(level);
   const xOf = (ms: number): number => Math.round(plot.valToPos(ms, 'x', true));
   const inside = (ms: number): number =>
     Math.min(Math.max(xOf(ms), bbox.left), bbox.left + bbox.width);
@@ -170,12 +170,15 @@ function drawMarks(plot: uPlot, { events, history }: PlotMarks): void {
     const [from, to] = [inside(atMs - halfMs), inside(atMs + halfMs)];
     ctx.fillRect(from, bbox.top, to - from, bbox.height);
   }
-  // Problems are drawn last, over the others.
-  for (const { timeMs, level } of events.toSorted((a, b) => isInfo(b) - isInfo(a))) {
+  // Of events whose pins would overlap, the gravest is drawn.
+  const pins: number[] = [];
+  for (const { timeMs, level } of events.toSorted((a, b) => rank(b) - rank(a))) {
     const x = xOf(timeMs);
     if (!(x >= bbox.left && x <= bbox.left + bbox.width + size)) continue;
+    if (pins.some((other) => Math.abs(other - x) < 2.5 * size)) continue;
+    pins.push(x);
     ctx.fillStyle = color(markColors[level]);
-    ctx.globalAlpha = 0.35;
+    ctx.globalAlpha = 0.25;
     ctx.fillRect(x, bbox.top, devicePixelRatio, bbox.height);
     ctx.globalAlpha = 1;
     ctx.fill(new Path2D(`M${x + 0.5} ${bbox.top}l${-size} ${-1.5 * size}h${2 * size}z`));

@@ -27,7 +27,8 @@ import { diskMeter } from './capacity.js';
 export function NodesView({ health, about }: ViewProps): VNode {
   const measured = useView('capacity', 30_000).value?.nodes ?? [];
   if (health.nodes.length === 0) return panel('Nodes', null, empty('This store has no replicas.'));
-  const usageOf = ({ node }: NodeHealth) => measured.find((one) => one.node === node);
+  const usageOf = ({ node, condition }: NodeHealth) =>
+    measured.find((one) => one.node === node && condition !== 'silent');
   const rows = zonesOf(health).flatMap(([, nodes]) => nodes);
   const columns: TableColumn<NodeHealth>[] = [
     ['Zone', ({ zone }) => el('span.zone', zone || '–')],

@@ -72,7 +72,7 @@ export function ObjectivesView(): VNode {
       choice('Window', windows, windowSeconds, setWindow),
       loaded(view, budgets),
     ),
-    report && el('div.columns', burnRates(report), ofShards(report)),
+    report && [burnRates(report), ofShards(report)],
   );
 }
 
@@ -89,9 +89,9 @@ function headline(report: SloReport): VNode {
     ],
     ['Alerts', amount(alerts), alerts === 0 ? 'none is active' : 'active', tone(alerts === 0)],
     [
-      'Values lost',
-      amount(durability.lost_values),
-      `${durability.replicas} of at least ${durability.min_replicas} replicas`,
+      'Durability',
+      durability.met ? 'met' : 'missed',
+      `${amount(durability.lost_values)} lost; ${durability.replicas} of ${durability.min_replicas} replicas`,
       tone(durability.met),
     ],
     [
