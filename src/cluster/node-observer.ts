@@ -146,6 +146,7 @@ export class NodeObserver {
     const { links, clock, owner, archiver } = environment;
     const archive = archiver?.status();
     const { phase, waitsFor, engine } = this.#state;
+    if (owner !== undefined) this.#compare((group) => owner.committed(group));
     const subject = `Node ${this.#self}`;
     // The nodes of an embedded store serve it before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;

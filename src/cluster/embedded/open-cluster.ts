@@ -96,6 +96,8 @@ async function openAll(
     shutDown: () => undo.run(),
   });
   await store.whenServed();
+  // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
+  store.health();
   return store;
 }
 

@@ -60,8 +60,10 @@ function judgeCluster(cluster: ClusterReport): Health {
   const numbers = silent.map(({ node }) => node);
   const outages = outagesOf(used);
   const problems = [
-    ...nodes.flatMap(({ condition, why }) => (condition === 'silent' || why === '' ? [] : [why])),
+    ...whyOf(nodes, ['starting', 'expired', 'not storing', 'cut off']),
     ...cluster.nodes.flatMap(({ report }) => report?.findings ?? []),
+    // After the findings, which may have its cause.
+    ...whyOf(nodes, ['behind']),
     ...missingReplicas(used, cluster),
   ];
   const notes = embedded?.notes ?? [];
@@ -100,6 +102,10 @@ function judgeCluster(cluster: ClusterReport): Health {
       ...repairActivities(values, numbers),
     ],
   };
+}
+
+function whyOf(nodes: Health['nodes'], conditions: readonly string[]): string[] {
+  return nodes.filter(({ condition }) => conditions.includes(condition)).map(({ why }) => why);
 }
 
 function outagesOf(groups: readonly GroupHealth[]): string[] {
