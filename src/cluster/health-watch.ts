@@ -31,6 +31,8 @@ export class HealthWatch {
   #next: Promise<Health | null> | null = null;
   #timer: TimerHandle | null = null;
   #recorded = '';
+  /** This node's, when the sessions were opened. */
+  #incarnation: number | undefined;
   #isClosed = false;
 
   constructor(deps: HealthWatchDeps) {
@@ -67,6 +69,9 @@ export class HealthWatch {
   /** A session with each other node. */
   others(): RemoteNode[] {
     const known = this.#isClosed ? null : this.#deps.directory();
+    // A session names its caller once, and peers refuse that of a fenced incarnation for good.
+    if (known?.self.incarnation !== this.#incarnation) this.#sessions.to([]);
+    this.#incarnation = known?.self.incarnation;
     return this.#sessions.to(otherNodes(known).filter(({ state }) => state !== 'LEFT'));
   }
 
