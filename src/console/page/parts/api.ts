@@ -18,6 +18,7 @@ const secretName = 'themis-secret';
 const refreshEvent = 'themis-refresh';
 const viewsKeptMax = 32;
 const freshMs = 10_000;
+const retryMs = 5_000;
 const lastViews = new Map<string, LiveView<unknown>>();
 
 export const consoleEnded: ConsoleFailure = {
@@ -77,7 +78,7 @@ export function useView<Name extends keyof ConsoleViews>(
       lastViews.set(path, view);
       for (const old of [...lastViews.keys()].slice(0, -viewsKeptMax)) lastViews.delete(old);
       show({ path, view });
-      timer = window.setTimeout(ask, everyMs);
+      timer = window.setTimeout(ask, failure === null ? everyMs : Math.min(everyMs, retryMs));
     };
     const events = [refreshEvent, 'visibilitychange'];
     for (const event of events) addEventListener(event, ask);
