@@ -1,0 +1,158 @@
+# promtool test rules rules.test.yml
+# In each case the job "bad" fires the alert, and the job "ok" does not.
+rule_files: [rules.yml]
+tests:
+  - name: 'ThemisUnavailable: 2 is failed'
+    interval: 1m
+    input_series:
+      - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 2x90 }
+      - { series: 'themis_health_verdict{job="ok",instance="b"}', values: 1x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisUnavailable",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisNodeDown: other programs are not meant'
+    interval: 1m
+    input_series:
+      - { series: 'up{job="bad",instance="a"}', values: 1 0x90 }
+      - { series: 'up{job="ok",instance="b"}', values: 0x90 }
+      - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 0 stale }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisNodeDown",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisDegraded: a restart is too short'
+    interval: 1m
+    input_series:
+      - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 1x90 }
+      - { series: 'themis_health_verdict{job="ok",instance="b"}', values: 0x69 1x5 0x20 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisDegraded",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisBudgetBurnsFast: the short window ends the alert'
+    interval: 1m
+    input_series:
+      - series: 'themis_slo_burn_rate{slo="availability",window="1h",job="bad",instance="a"}'
+        values: 20x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="1h",job="ok",instance="b"}'
+        values: 20x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="5m",job="bad",instance="a"}'
+        values: 20x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="5m",job="ok",instance="b"}'
+        values: 0x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="6h",job="bad",instance="a"}'
+        values: 3x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="6h",job="ok",instance="b"}'
+        values: 7x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="30m",job="bad",instance="a"}'
+        values: 20x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="30m",job="ok",instance="b"}'
+        values: 5x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisBudgetBurnsFast",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisBudgetBurnsSlowly: both windows count'
+    interval: 1m
+    input_series:
+      - series: 'themis_slo_burn_rate{slo="availability",window="3d",job="bad",instance="a"}'
+        values: 2x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="3d",job="ok",instance="b"}'
+        values: 0.5x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="6h",job="bad",instance="a"}'
+        values: 2x90
+      - series: 'themis_slo_burn_rate{slo="availability",window="6h",job="ok",instance="b"}'
+        values: 2x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisBudgetBurnsSlowly",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisReplicaLags: ten seconds'
+    interval: 1m
+    input_series:
+      - { series: 'themis_replica_lag_seconds{node="3",job="bad",instance="a"}', values: 11x90 }
+      - { series: 'themis_replica_lag_seconds{node="3",job="ok",instance="b"}', values: 9x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisReplicaLags",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisDiskFillsUp: a disk that shrinks, and one that stays'
+    interval: 1m
+    input_series:
+      - { series: 'themis_disk_free_bytes{job="bad",instance="a"}', values: 390-1x90 }
+      - { series: 'themis_disk_free_bytes{job="ok",instance="b"}', values: 150x90 }
+      - { series: 'themis_disk_total_bytes{job="bad",instance="a"}', values: 1000x90 }
+      - { series: 'themis_disk_total_bytes{job="ok",instance="b"}', values: 1000x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisDiskFillsUp",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisDiskSlow: one slow minute passes'
+    interval: 1m
+    input_series:
+      - { series: 'themis_disk_slow{job="bad",instance="a"}', values: 1x90 }
+      - { series: 'themis_disk_slow{job="ok",instance="b"}', values: 0x74 1 0x20 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisDiskSlow",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisStateDamaged: within the last hour'
+    interval: 1m
+    input_series:
+      - { series: 'themis_state_rebuilds_total{job="bad",instance="a"}', values: 0x50 1x40 }
+      - { series: 'themis_state_rebuilds_total{job="ok",instance="b"}', values: 0 1x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisStateDamaged",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisCertificateExpires: seven days'
+    interval: 1m
+    input_series:
+      - { series: 'themis_certificate_expiry_seconds{job="bad",instance="a"}', values: 600000x90 }
+      - { series: 'themis_certificate_expiry_seconds{job="ok",instance="b"}', values: 700000x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisCertificateExpires",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisArchiveLags: a node that is cut off does not count'
+    interval: 1m
+    input_series:
+      - { series: 'themis_archive_lag_seconds{job="bad",instance="a"}', values: 40x90 }
+      - { series: 'themis_archive_lag_seconds{job="ok",instance="b"}', values: 1x90 }
+      - { series: 'themis_archive_lag_seconds{job="ok",instance="c"}', values: 900x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisArchiveLags",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisArchiveFenced: at any node'
+    interval: 1m
+    input_series:
+      - { series: 'themis_archive_fenced{job="bad",instance="a"}', values: 1x90 }
+      - { series: 'themis_archive_fenced{job="ok",instance="b"}', values: 0x90 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisArchiveFenced",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisPowerOffFails: within a quarter of an hour'
+    interval: 1m
+    input_series:
+      - series: 'themis_power_offs_total{outcome="failed",job="bad",instance="a"}'
+        values: 0x69 1x20
+      - series: 'themis_power_offs_total{outcome="failed",job="ok",instance="b"}'
+        values: 0 1x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisPowerOffFails",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisSagaParked: within the last hour'
+    interval: 1m
+    input_series:
+      - series: 'themis_saga_transactions_total{result="parked",job="bad",instance="a"}'
+        values: 0x50 1x40
+      - series: 'themis_saga_transactions_total{result="parked",job="ok",instance="b"}'
+        values: 0 1x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisSagaParked",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]

@@ -1,0 +1,185 @@
+/**
+ * `npm run test:operations [part of a name]`: on the cluster of `themis demo`, under a real
+ * Prometheus, the dashboard has data, the tutorial works, and each alert is caused and its runbook
+ * followed to a healthy end.
+ */
+import { renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, must } from '../../src/base/index.js';
+import { connect } from '../../src/index.js';
+import { DemoSite } from './demo-site.js';
+import { eventually } from './eventually.js';
+import { alertNames, commandsOf, runbooks, textOf } from './files.js';
+
+const site = new DemoSite();
+const archive = join(site.folder, 'archive');
+
+function testIfWanted(title: string, run: () => Promise<void>): void {
+  if (!new RegExp(process.argv[2] ?? '').test(title)) return;
+  test(title, async () => {
+    console.log(title);
+    try {
+      await run();
+    } catch (error) {
+      // The cluster is in no state for the next test.
+      console.log(error);
+      process.exit(1);
+    }
+  });
+}
+
+async function restartAll(...flags: readonly string[]): Promise<void> {
+  for (const node of [1, 2, 3]) {
+    await site.stop(node, 'SIGTERM');
+    await site.restart(node, ['--dir', site.folderOf(node), ...flags]);
+    await site.whenHealthy();
+  }
+}
+
+test.before(() => site.start());
+test.before.each(() => site.whenHealthy());
+test.after(() => void setImmediate(() => process.exit()));
+
+testIfWanted('every query of the dashboard has data', async () => {
+  const dashboard = JSON.parse(textOf('deploy/grafana/themis.json'));
+  const panels: { targets: { expr: string }[] }[] = dashboard.panels;
+  for (const { expr } of panels.flatMap(({ targets }) => targets)) {
+    const query = expr.replaceAll('$job', 'demo').replaceAll('$__rate_interval', '1m');
+    await eventually(async () => assert.ok((await site.query(query)).some(Number.isFinite), query));
+  }
+});
+
+testIfWanted('the commands of the tutorial work', async () => {
+  const before: Record<string, () => Promise<void>> = {
+    'Lose a node': () => site.stop(3),
+    'Lose a disk': () => site.stop(3, 'SIGINT'),
+  };
+  for (const [title, blocks] of commandsOf('docs/TUTORIAL.md')) {
+    await before[title]?.();
+    for (const line of blocks.flat()) {
+      const words = line.replace('$THEMIS_ENDPOINTS', site.demo.endpoints.join()).split(' ');
+      if (line.startsWith('themis node --')) await site.restart(3, words.slice(2));
+      else await site.shell(line);
+    }
+    await site.whenHealthy();
+  }
+});
+
+interface Incident {
+  cause(): unknown;
+  /** Stands for `systemctl restart themis`. Default: restarts node 3. */
+  restart?(): Promise<void>;
+  /** The step that the runbook gives in words, after its first block of commands. */
+  mend?(): unknown;
+}
+
+const outage = {
+  cause: () => Promise.all([site.stop(2), site.stop(3)]),
+  restart: async () => void (await Promise.all([site.restart(2), site.restart(3)])),
+};
+const burn = { cause: outage.cause, mend: outage.restart };
+const workingDisk = (): void => site.setDisk(3, { kind: 'working' });
+
+async function withDisk(disk: { kind: string; ms?: number }): Promise<void> {
+  await site.restart(3);
+  await site.whenHealthy();
+  site.setDisk(3, disk);
+}
+
+function parkedSaga(): Incident {
+  let mend = async (): Promise<void> => undefined;
+  const cause = async (): Promise<void> => {
+    const { endpoints, certificates } = site.demo;
+    let isBroken = true;
+    const compensate = async (): Promise<void> => assert.not(isBroken);
+    const pay = { name: 'pay', run: async () => null, compensate };
+    const ship = { name: 'ship', run: async () => assert.unreachable() };
+    const db = await connect(endpoints, { certificates });
+    db.registerSaga('stuck', { steps: [pay, ship] });
+    const code = await db.saga('stuck', null, { id: 'order-1' }).catch(codeOf);
+    assert.is(code, 'THEMIS_SAGA_PARKED');
+    mend = async () => {
+      isBroken = false;
+    };
+  };
+  return { cause, mend: () => mend() };
+}
+
+const incidents: Record<string, Incident> = {
+  ThemisBudgetBurnsFast: burn,
+  ThemisBudgetBurnsSlowly: burn,
+  ThemisUnavailable: outage,
+  ThemisNodeDown: { cause: () => site.stop(3) },
+  ThemisDegraded: { cause: () => site.signal(3, 'SIGSTOP') },
+  ThemisReplicaLags: { cause: () => site.signal(3, 'SIGSTOP') },
+  ThemisDiskFillsUp: { cause: () => withDisk({ kind: 'full' }), mend: workingDisk },
+  ThemisDiskSlow: { cause: () => withDisk({ kind: 'slow', ms: 300 }), mend: workingDisk },
+  ThemisStateDamaged: {
+    cause: async () => {
+      await site.stop(3);
+      writeFileSync(join(site.folderOf(3), 'shards/group-1/state/CURRENT'), 'rot');
+      await site.restart(3);
+    },
+  },
+  ThemisCertificateExpires: {
+    cause: () => site.shell('themis cert issue node 1-9 --overwrite --days 2'),
+  },
+  ThemisArchiveLags: {
+    cause: async () => {
+      await restartAll('--archive', archive);
+      await eventually(() => site.shell('themis archive status "$ARCHIVE"'));
+      renameSync(archive, `${archive}-away`);
+      writeFileSync(archive, '');
+    },
+    mend: () => site.shell('rm "$ARCHIVE" && mv "$ARCHIVE-away" "$ARCHIVE"'),
+  },
+  ThemisArchiveFenced: {
+    cause: async () => {
+      await restartAll('--archive', archive);
+      await site.shell('env -u THEMIS_ENDPOINTS themis restore "$ARCHIVE" --dir ./restored');
+    },
+    restart: async () => {
+      for (const node of [1, 2, 3]) {
+        await site.restart(node, ['--dir', site.folderOf(node), '--archive', `${archive}-2`]);
+      }
+    },
+  },
+  ThemisPowerOffFails: {
+    cause: async () => {
+      writeFileSync(join(site.folder, 'fence.conf'), 'plug={port}\n');
+      const agent = '--fence-agent /bin/false --fence-options fence.conf --fence-after-seconds 8';
+      await restartAll(...agent.split(' '));
+      await site.stop(3);
+    },
+  },
+  ThemisSagaParked: parkedSaga(),
+};
+
+for (const [name, incident] of Object.entries(incidents)) {
+  testIfWanted(`${name} fires, and its runbook ends healthy`, async () => {
+    const firing = () => site.query(`ALERTS{alertname="${name}",alertstate="firing"}`);
+    Object.assign(site.env, { NODE: 3, DIR: site.folderOf(3), ARCHIVE: archive, SAGA: 'order-1' });
+    // Earlier incidents have burnt budget for hours to come.
+    if (incident !== burn) await eventually(async () => assert.equal(await firing(), []));
+    await incident.cause();
+    await eventually(async () => assert.not.equal(await firing(), [], 'it fires'));
+    for (const [at, block] of must(runbooks.get(name), 'a runbook').entries()) {
+      for (const line of block) {
+        if (!line.startsWith('systemctl restart')) await site.shell(line);
+        else await (incident.restart?.() ?? site.restart(3));
+      }
+      if (at === 0) await incident.mend?.();
+    }
+    await site.whenHealthy();
+    const looksBack = /Budget|Damaged|PowerOff|Parked/.test(name);
+    if (!looksBack) await eventually(async () => assert.equal(await firing(), [], 'it ends'));
+  });
+}
+
+test('every alert has an incident', () => {
+  assert.equal(Object.keys(incidents).sort(), alertNames.toSorted());
+});
+
+test.run();
