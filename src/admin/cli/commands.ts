@@ -182,9 +182,9 @@ const demo: Command = {
       description: 'only start a cluster, and serve until a signal, also without a terminal',
     },
     {
-      ...consolePortFlag,
       key: 'http',
-      max: 65_535 - limits.nodesOfClusterMax,
+      kind: 'text',
+      placeholder: 'port',
       description:
         'the HTTP port of node 1; the next nodes take the next ports (default: free ones)',
     },

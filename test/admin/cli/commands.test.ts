@@ -179,6 +179,7 @@ const wrong: [words: string[], exit: number, code: string][] = [
   [['demo', '--seed', '-1'], 2, 'THEMIS_USAGE'],
   [['demo', '--from', 'absent'], 2, 'THEMIS_USAGE'],
   [['demo', '--nodes', '2'], 2, 'THEMIS_USAGE'],
+  [['demo', '--stay', '--http', '65535'], 2, 'THEMIS_USAGE'],
   [['demo', '--from', '.', '--dir', '.'], 2, 'THEMIS_USAGE'],
   [['doctor', 'extra'], 2, 'THEMIS_USAGE'],
   [['bench', 'nonsense'], 2, 'THEMIS_USAGE'],

@@ -4,7 +4,7 @@ import { exitCodes } from '../common/exit-codes.js';
 import type { Flag } from '../common/flag.js';
 import { connectionFlags } from '../common/shared-flags.js';
 
-export const consolePortFlag: Flag & { readonly kind: 'number' } = {
+export const consolePortFlag: Flag = {
   key: 'port',
   kind: 'number',
   placeholder: 'n',

@@ -25,7 +25,7 @@ export class NodeProcesses {
   /** Makes certificates and nodes below a folder, and waits until all of them serve. */
   static async start(context: CommandContext, folder: string, count: number) {
     const free = await freeAddresses(2 * count);
-    const httpPort = context.settings.number('http');
+    const httpPort = Number(context.settings.text('http'));
     const http = free.slice(count).map((one, i) => (httpPort ? `${host}:${httpPort + i}` : one));
     const nodes = new NodeProcesses(context, folder, free.slice(0, count), http);
     const words = ['cert', 'init', '--certs', nodes.certificates];

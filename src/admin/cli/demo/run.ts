@@ -31,6 +31,7 @@ export async function run(context: CommandContext): Promise<void> {
       '--port needs a terminal, or --stay: no console is started',
     );
   }
+  checkHttpPort(settings.text('http'), nodes ?? 3);
   const source = nodes === null ? sourceFolder(context) : '';
   const given = settings.text('dir');
   const name = `themis-demo-${clock.wallMs().toString(36)}-${process.pid}`;
@@ -107,6 +108,13 @@ async function performCluster(scene: Scene, nodes: NodeProcesses): Promise<void>
     if (isJson) await terminal.write(`${JSON.stringify({ verdict: 'ok', ...report }, null, 2)}\n`);
   }
   if (isStaying(scene.context)) await stay(scene, nodes);
+}
+
+function checkHttpPort(text: string | null, nodes: number): void {
+  const max = 65_536 - nodes;
+  if (text === null || (/^[1-9]\d*$/.test(text) && Number(text) <= max)) return;
+  const message = `--http is ${JSON.stringify(text)}; give a port from 1 to ${max}`;
+  throw new ThemisError('THEMIS_USAGE', message);
 }
 
 /** Without a terminal nobody would press Ctrl-C. */
