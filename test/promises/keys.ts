@@ -1,4 +1,4 @@
-/** Keys that lie in chosen shards, by the rule of docs/CLUSTERS.md. */
+/** Keys that lie in chosen shards, by the rule of docs/REPLICAS.md. */
 
 export const shards = 4;
 
