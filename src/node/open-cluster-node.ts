@@ -1,7 +1,7 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 import { ThemisError, Undo } from '../base/index.js';
 import type { RecoveredGroup } from '../consensus/index.js';
-import type { FragmentNode } from '../shard/index.js';
+import { type FragmentNode, unpackPage } from '../shard/index.js';
 import {
   type Backend,
   type ComputeTarget,
@@ -221,7 +221,7 @@ function createHost(
         const { position: limit } = await log.status<LogWriterStatus>();
         const place = { directory: node.directory, segmentBytes: report.segmentBytes, limit };
         const argument = { ...prepared.setting, ...query, stream: group, log: place };
-        return backend.compute('read-journal-changes', argument);
+        return unpackPage(await backend.compute('read-journal-changes', argument));
       },
       metrics,
       values,

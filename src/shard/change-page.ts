@@ -6,6 +6,7 @@ import { ThemisError } from '../base/index.js';
 import {
   commandHeaderBytes,
   commandOperations,
+  isExpiryCommand,
   type KeyRange,
   lapsedCount,
   nextOperation,
@@ -45,7 +46,7 @@ const pageBytes = 1 << 20;
 
 export class ChangePageBuilder {
   readonly #filter: KeyFilter;
-  readonly #parts: Uint8Array[] = [];
+  #memory = new Uint8Array(0);
   readonly #commands: { version: number; end: number }[] = [];
   #bytes = 0;
   #upTo: number;
@@ -70,9 +71,17 @@ export class ChangePageBuilder {
     if (version !== this.#upTo + 1) throw changesGone(this.#upTo, version - 1);
     this.#upTo = version;
     if (isOfTerritory(command)) return;
-    if (changesIn(command, this.#filter).next().done === true) return;
-    this.#parts.push(Uint8Array.from(command));
-    this.#bytes += command.length;
+    if (!concerns(command, this.#filter)) return;
+    const end = this.#bytes + command.length;
+    if (end > this.#memory.length) {
+      const larger = new Uint8Array(
+        this.#bytes === 0 ? end : Math.min(4 * end, end + pageBytes / 2),
+      );
+      larger.set(this.#memory);
+      this.#memory = larger;
+    }
+    this.#memory.set(command, this.#bytes);
+    this.#bytes = end;
     this.#commands.push({ version, end: this.#bytes });
   }
 
@@ -82,12 +91,9 @@ export class ChangePageBuilder {
   }
 
   build(position: number | null): ChangePage {
-    const memory = new Uint8Array(this.#bytes);
-    let at = 0;
-    for (const part of this.#parts) {
-      memory.set(part, at);
-      at += part.length;
-    }
+    // Buffers count a page by its length, and another thread would get the unused rest, too.
+    const isExact = this.#memory.length === this.#bytes;
+    const memory = isExact ? this.#memory : this.#memory.slice(0, this.#bytes);
     return { memory, commands: this.#commands, upTo: this.#upTo, position };
   }
 }
@@ -130,6 +136,59 @@ export function* changesIn(
         yield { kind: 'delete', key };
     }
   }
+}
+
+/** Whether a command writes a key that passes. For a range it allocates nothing. */
+function concerns(command: Uint8Array, filter: KeyFilter): boolean {
+  if (typeof filter === 'function' || isExpiryCommand(command, 0)) {
+    return changesIn(command, filter).next().done !== true;
+  }
+  const { gte, gt, lte, lt } = filter;
+  const [low, high] = [gte ?? gt, lte ?? lt];
+  let at = commandHeaderBytes;
+  for (let left = commandOperations(command, 0); left > 0; left--) {
+    const isAbove = low === undefined || compareKey(command, at, low) >= (gte ? 0 : 1);
+    if (isAbove && (high === undefined || compareKey(command, at, high) <= (lte ? 0 : -1)))
+      return true;
+    at = nextOperation(command, at);
+  }
+  return false;
+}
+
+/** Compares the key of the operation at `at` with a bound. */
+function compareKey(command: Uint8Array, at: number, bound: Uint8Array): number {
+  const keyBytes = operationKeyBytes(command, at);
+  const keyAt = at + operationHeaderBytes;
+  for (let i = 0; i < keyBytes && i < bound.length; i++) {
+    const difference = (command[keyAt + i] as number) - (bound[i] as number);
+    if (difference !== 0) return difference;
+  }
+  return keyBytes - bound.length;
+}
+
+/** A page for another thread: cloning its list of objects would take longer than the writes did. */
+export interface PackedPage extends Omit<ChangePage, 'commands'> {
+  /** Version and end of each command. */
+  readonly commands: Float64Array;
+}
+
+export function packPage(page: ChangePage): PackedPage {
+  const commands = new Float64Array(2 * page.commands.length);
+  let at = 0;
+  for (const { version, end } of page.commands) {
+    commands[at++] = version;
+    commands[at++] = end;
+  }
+  return { ...page, commands };
+}
+
+export function unpackPage(page: PackedPage): ChangePage {
+  const packed = page.commands;
+  const commands: { version: number; end: number }[] = [];
+  for (let at = 0; at < packed.length; at += 2) {
+    commands.push({ version: packed[at] as number, end: (packed[at + 1] as number) | 0 });
+  }
+  return { ...page, commands };
 }
 
 function passes(name: string, filter: KeyFilter): boolean {

@@ -21,6 +21,9 @@ export {
   commitsOf,
   isOfTerritory,
   type LoggedChange,
+  type PackedPage,
+  packPage,
+  unpackPage,
 } from './change-page.js';
 export type { ChangeStream, RawCommit } from './change-stream.js';
 export { committing } from './committing.js';

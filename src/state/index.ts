@@ -23,6 +23,7 @@ export {
   checkCommand,
   commandHeaderBytes,
   commandOperations,
+  isExpiryCommand,
   nextOperation,
   operationBytes,
   operationExpiry,

@@ -1,6 +1,8 @@
 /** Readers of a recovered store: of values, and of changes in the log. */
+
 import { must } from '../base/index.js';
 import { alignedBytes } from '../io/index.js';
+import { unpackPage } from '../shard/index.js';
 import { type PendingIndex, ReadCache, VersionedReader } from '../state/index.js';
 import type { LogWriterStatus } from '../wal/index.js';
 import { LogSearch } from './backend/log-search.js';
@@ -74,10 +76,11 @@ export function createChangeReader(
     // `upTo` is committed, so the log's position is past it.
     const { position: limit } = await log.status<LogWriterStatus>();
     const query = { ...place, range, upTo, stream: commandStream };
-    return backend.compute('read-changes', {
+    const page = await backend.compute('read-changes', {
       ...setting,
       ...query,
       log: { directory, segmentBytes, limit },
     });
+    return unpackPage(page);
   };
 }

@@ -146,6 +146,9 @@ export class Archiver implements RunningArchive {
     const lagMs = Math.max(0, Math.floor(this.#deps.clock.wallMs() - this.#safeMs));
     const times = { earliestMs: bases[0]?.timeMs ?? null, baseMs: bases.at(-1)?.timeMs ?? null };
     let problem = this.#writer?.keeper.problem ?? null;
+    // A single failure may be a change of leader; without any success, the location may be wrong.
+    const isRepeated = (this.#failure?.count ?? 0) > 1 || this.#archive === null;
+    if (isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE') && isRepeated) problem = error.message;
     if (isLasting(error)) problem = messageOf(error);
     else if (lagMs > limits.archiveLagMsMax && this.#subject !== null) {
       const why = error === undefined ? (problem ?? this.#whyLagging()) : messageOf(error);

@@ -8,7 +8,7 @@ import { type BlobMessage, isBlobMessage, runBlobTask } from '../../blob/index.j
 import { alignedBytes, type FileSystem, systemFailure, unchangedFiles } from '../../io/index.js';
 import { type Kernel, loadFileSystem, loadKernel } from '../../kernel/index.js';
 import { type Outcome, outcomeOf } from '../../pool/index.js';
-import type { ChangePage } from '../../shard/index.js';
+import { type PackedPage, packPage } from '../../shard/index.js';
 import {
   type AuditResult,
   type KeyOperation,
@@ -113,8 +113,8 @@ export interface ComputeTasks {
   'prepare-state': { argument: PrepareArgument; result: PreparedState };
   'mark-corrupt': { argument: MarkCorruptArgument; result: null };
   'find-in-log': { argument: FindArgument; result: KeyOperation[] };
-  'read-changes': { argument: ChangesArgument; result: ChangePage };
-  'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: ChangePage };
+  'read-changes': { argument: ChangesArgument; result: PackedPage };
+  'read-journal-changes': { argument: ComputeTarget & JournalQuery; result: PackedPage };
   'read-journals': { argument: JournalArgument; result: readonly JournalFound[] };
 }
 
@@ -173,9 +173,9 @@ const tasks: ComputeTaskTable = {
   'find-in-log': (query, { fileSystem, kernel }) =>
     findInLog(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
   'read-changes': (query, { fileSystem, kernel }) =>
-    readChanges(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
+    packPage(readChanges(query, { fileSystem, kernel, staging: changesStaging() })),
   'read-journal-changes': (query, { fileSystem, kernel }) =>
-    readJournalChanges(query, { fileSystem, kernel, staging: alignedBytes(stagingBytes) }),
+    packPage(readJournalChanges(query, { fileSystem, kernel, staging: changesStaging() })),
   // The log may be in use.
   'read-journals': (start, { fileSystem, kernel }) => {
     const staging = alignedBytes(stagingBytes);
@@ -228,6 +228,15 @@ function auditState(
   const why = readCorruptionMarker(fileSystem, directory);
   if (why !== null) return { kind: 'damaged', file: 'state', offset: 0, why };
   return repair(stateDirectory(directory));
+}
+
+let keptStaging: WeakRef<Uint8Array<SharedArrayBuffer>> | null = null;
+
+/** Pages of changes are read one after another, and new memory costs more than the read. */
+function changesStaging(): Uint8Array<SharedArrayBuffer> {
+  const bytes = keptStaging?.deref() ?? alignedBytes(stagingBytes);
+  keptStaging = new WeakRef(bytes);
+  return bytes;
 }
 
 function survey(

@@ -12,7 +12,7 @@ import type { PublicStore } from '../../../src/shard/index.js';
 import { BlobReference, pagesOf, userRange } from '../../../src/state/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 
-export const small = { segmentBytes: 2 * MiB, computeThreads: 1, redundancy: { copies: 2 } };
+export const small = { segmentBytes: 1 * MiB, computeThreads: 1, redundancy: { copies: 2 } };
 export const bytes = (text: string): Buffer => Buffer.from(text);
 
 export async function inFolder(work: (at: (name: string) => string) => Promise<void>) {
@@ -59,7 +59,8 @@ export class Stepped {
       timers: { ...nodeTimers(), every },
       random: systemRandom(),
     });
-    const own = options.replicas === undefined ? small : { computeThreads: 1 };
+    const own =
+      options.replicas === undefined ? small : { computeThreads: 1, segmentBytes: 4 * MiB };
     const store = await openAnyStore(validateOptions(folder, { ...own, ...options }));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
     stepped.archiver.start({ events: stepped.events, store: () => store, term: () => 0 });
@@ -81,7 +82,7 @@ export class Stepped {
 
   async stepUntil(holds: () => boolean): Promise<void> {
     while (!holds()) {
-      await this.step();
+      await this.step(3_000);
       await pause(nodeTimers(), 5);
     }
   }

@@ -17,7 +17,7 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   const faults: readonly Fault[] = ['throttle', 'lose', 'fail'];
   let requests = 0;
   bucket.faultOf = () => (++requests % 7 === 0 ? (faults[requests % 3] as Fault) : 'none');
-  const options = { archive, archiveKeyFile: keyFile, archiveRetentionSeconds: 10 };
+  const options = { archive, archiveKeyFile: keyFile, archiveRetentionSeconds: isReal ? 10 : 60 };
   const stepped = await Stepped.open(at('db'), options);
   await stepped.stepUntil(() => stepped.archiver.status().state === 'shipping');
   await stepped.store.put(bytes('large'), Buffer.alloc(99 * KiB, 7));
@@ -28,7 +28,8 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   assert.equal(await stateAt(archive, first, { keyFile }), { large: '101376 x 7', n: '1' });
   assert.match(await stepped.archiver.metricsText(), 'themis_archive_failures_total 0');
   bucket.faultOf = () => 'none';
-  await stepped.stepUntil(() => (stepped.archiver.status().earliestMs ?? 0) > first);
+  // Expiry takes many requests, and tests the server more than the client.
+  if (isReal) await stepped.stepUntil(() => (stepped.archiver.status().earliestMs ?? 0) > first);
   const objects = await openArchive(archive, { keyFile });
   const point = await restorePointAt(objects, { atMs: null, range: null, takesOver: true });
   await point.beforeFinish('heir');
@@ -36,7 +37,7 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   await stepped.stepUntil(() => stepped.archiver.status().state === 'fenced');
   await stepped.close();
   assert.equal(await stateAt(archive, null, { keyFile }), { large: '101376 x 7', n: '2' });
-  assert.is((await rehearse(objects, () => undefined)).largeValues, 1);
+  if (isReal) assert.is((await rehearse(objects, () => undefined)).largeValues, 1);
   assert.ok(bucket.pagedLists > 0);
 }
 

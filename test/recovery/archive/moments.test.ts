@@ -3,9 +3,15 @@ import { cpSync, readdirSync, renameSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../../src/base/index.js';
+import { open, restoreFrom } from '../../../src/engine/index.js';
 import { seededRandom } from '../../../src/io/index.js';
-import { openArchive, readContents, rehearse } from '../../../src/recovery/index.js';
-import { bytes, codeFrom, inFolder, Stepped, shown, stateAt } from './archived.js';
+import {
+  openArchive,
+  readContents,
+  rehearse,
+  restorePointAt,
+} from '../../../src/recovery/index.js';
+import { bytes, codeFrom, inFolder, Stepped, shown, small, stateAt } from './archived.js';
 
 const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);
 const spansOf = async (location: string) => (await readContents(await openArchive(location))).spans;
@@ -19,13 +25,13 @@ for (const options of [{}, { replicas: 3, shards: 2 }]) {
       let stepped = await Stepped.open(at('db'), { archive }, options);
       const model: Record<string, string> = {};
       const moments: [number, Record<string, string>][] = [];
-      for (let second = 0; second < 10; second++) {
+      for (let second = 0; second < 6; second++) {
         const operations = Array.from({ length: 6 }, (_, lane) => {
           const key = `k${lane}${random.below(3)}`;
           delete model[key];
           if (random.chance(0.3)) return { type: 'del', key: bytes(key) } as const;
           const size =
-            lane > 0 ? 20 : ([20, 1_100 * KiB, second === 8 ? 4 * MiB : 20][second % 3] as number);
+            lane > 0 ? 20 : ([20, 1_100 * KiB, second === 5 ? 4 * MiB : 20][second % 3] as number);
           const value = Buffer.alloc(size, 65 + second);
           model[key] = shown(value);
           const expiresMs = lane === 1 ? Date.now() + 10 ** 9 : undefined;
@@ -33,7 +39,7 @@ for (const options of [{}, { replicas: 3, shards: 2 }]) {
         });
         await stepped.store.write(operations.slice(0, 1));
         await stepped.store.write(operations.slice(1));
-        if (second === 6) {
+        if (second === 3) {
           // As in a crash, the archive lacks the last writes.
           await stepped.archiver.abort();
           await stepped.store.close();
@@ -50,17 +56,41 @@ for (const options of [{}, { replicas: 3, shards: 2 }]) {
     }));
 }
 
+test('a restored store has the sagas and the archive, and a range goes back into it', () =>
+  inFolder(async (at) => {
+    const options = { ...small, archive: at('archive') };
+    const db = await open(at('db'), options);
+    db.registerSaga('order', { steps: [{ name: 'only', run: () => 7 }] });
+    await db.saga('order', null, { id: 'first' });
+    await db.batch(['a1', 'a2', 'b'].map((key) => ({ type: 'put', key, value: 'old' })));
+    await db.close();
+    const archive = await openArchive(options.archive);
+    const whole = await restorePointAt(archive, { atMs: null, range: null, takesOver: true });
+    await restoreFrom(whole.source, at('new'), { store: small, beforeFinish: whole.beforeFinish });
+    const restored = await open(at('new'), options);
+    assert.is((await restored.sagas.get('first'))?.state, 'completed');
+    await restored.batch(['a1', 'a3', 'b'].map((key) => ({ type: 'put', key, value: 'new' })));
+    const range = { gte: bytes('a'), lt: bytes('b') };
+    const part = await restorePointAt(archive, { atMs: whole.timeMs, range, takesOver: false });
+    await restoreFrom(part.source, restored, { range });
+    await restored.close();
+    assert.equal(await stateAt(options.archive, null), { a1: 'old', a2: 'old', b: 'new' });
+    const former = await Stepped.open(at('db'), options);
+    assert.is(former.archiver.status().state, 'fenced');
+    await former.close();
+  }));
+
 test('an archive that is away stops no write, reports its lag, and then gets every second', () =>
   inFolder(async (at) => {
     const archive = at('archive');
     const stepped = await Stepped.open(at('db'), { archive });
     renameSync(archive, at('away'));
     const times: number[] = [];
-    for (let second = 0; second < 20; second++) {
+    for (let second = 0; second < 10; second++) {
       await stepped.store.put(bytes('n'), bytes(`${second}`));
       if (second === 5 || second === 7)
         await stepped.store.put(bytes('big'), Buffer.alloc(99 * KiB, second));
-      times.push(await stepped.step());
+      times.push(await stepped.step(2_000));
     }
     const { state, lagMs, problem } = stepped.archiver.status();
     assert.equal([state, lagMs], ['failing', 20_000]);

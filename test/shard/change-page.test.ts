@@ -1,0 +1,33 @@
+/** A page has the commands that write a key of its range, also after a trip to another thread. */
+import fc from 'fast-check';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { commandOf } from '../../src/recovery/archive/runs.js';
+import { ChangePageBuilder, commitsOf, packPage, unpackPage } from '../../src/shard/index.js';
+import { isInRange, nameOf } from '../../src/transaction/index.js';
+
+const key = fc.uint8Array({ maxLength: 2, max: 2 });
+const range = fc.record({ gt: key, gte: key, lt: key, lte: key }, { requiredKeys: [] });
+const log = fc.array(fc.array(key, { maxLength: 3 }), { maxLength: 12 });
+
+test('it selects commands as the names of their keys do', () => {
+  const property = fc.property(range, log, (bounds, commands) => {
+    const builder = new ChangePageBuilder(bounds, 0);
+    for (const [at, keys] of commands.entries()) {
+      builder.add(at + 1, commandOf(keys.map((one) => ({ type: 'del', key: one }))));
+    }
+    const page = unpackPage(structuredClone(packPage(builder.build(null))));
+    const found = Array.from(commitsOf(page), ({ version, changes }) => {
+      return { version, names: changes.map((change) => nameOf(change.key)) };
+    });
+    const all = commands.map((keys, at) => ({ version: at + 1, names: keys.map(nameOf) }));
+    const isWanted = (name: string): boolean => isInRange(name, bounds);
+    assert.equal(
+      found,
+      all.filter(({ names }) => names.some(isWanted)),
+    );
+  });
+  fc.assert(property, { numRuns: 300 });
+});
+
+test.run();
