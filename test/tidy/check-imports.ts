@@ -115,6 +115,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/sweep.ts',
     'test/planted.ts',
     'test/histories.ts',
+    'test/recovery/archive/on-nodes.ts',
     'test/release/main.ts',
     'test/simulation/main.ts',
     'test/deploy/kubernetes.ts',
