@@ -107,6 +107,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   const commands = [
     'bench/cluster/failover.ts',
     'bench/cluster/overload.ts',
+    'bench/cluster/restore.ts',
     'test/run.ts',
     'test/bench/long-suites.ts',
     'test/promises/replicas-changing.ts',
