@@ -81,11 +81,11 @@ function growsFile(descriptor: number, rest: readonly unknown[]): boolean {
 }
 
 function injectIntoSpace(disk: () => InjectedDisk): void {
-  const { statfsSync } = fs;
-  Reflect.set(fs, 'statfsSync', (path: string) => {
-    const space = statfsSync(path);
-    return disk().kind === 'full' ? Object.assign(space, { bavail: 0, bfree: 0 }) : space;
-  });
+  const shown = (space: fs.StatsFs): fs.StatsFs =>
+    disk().kind === 'full' ? Object.assign(space, { bavail: 0, bfree: 0 }) : space;
+  const [{ statfsSync }, { statfs }] = [fs, fs.promises];
+  Reflect.set(fs, 'statfsSync', (path: string) => shown(statfsSync(path)));
+  Reflect.set(fs.promises, 'statfs', async (path: string) => shown(await statfs(path)));
 }
 
 function takeDetours(detours: InjectedFaults['detours']): void {
