@@ -13,39 +13,24 @@ const shown = commands.filter((command) => command.isHidden !== true);
 
 test('the commands of the manual are there', () => {
   const names = shown.map(({ path }) => path.join(' ')).sort();
-  const plain = ['bench', 'delete', 'demo', 'doctor', 'get', 'put', 'repair', 'scan', 'scrub'];
-  const copies = ['archive status', 'archive verify', 'backup', 'export', 'import', 'restore'];
-  const objects = ['get', 'list', 'put', 'stat'].map((verb) => `object ${verb}`);
-  const devices = ['add', 'list', 'remove', 'replace'].map((verb) => `device ${verb}`);
-  const certs = ['init', 'issue', 'revoke', 'show'].map((verb) => `cert ${verb}`);
-  const nodes = [
-    'config',
-    'node',
-    'node drain',
-    'node fence',
-    'shard list',
-    'shard move',
-    'shard split',
-  ];
-  const clusters = ['events', 'leave', 'recover', 'status', 'stay'].map(
-    (verb) => `cluster ${verb}`,
+  const verbs = {
+    '': 'backup bench capacity config console delete demo doctor export get import node put',
+    archive: 'status verify',
+    cert: 'init issue revoke show',
+    chaos: 'list run',
+    cluster: 'events leave recover status stay',
+    device: 'add list remove replace',
+    lease: 'list show',
+    node: 'drain fence',
+    object: 'get list put stat',
+    saga: 'list resume show',
+    shard: 'list move split',
+    transaction: 'list resolve show',
+  };
+  const listed = Object.entries(verbs).flatMap(([noun, words]) =>
+    words.split(' ').map((verb) => `${noun} ${verb}`.trim()),
   );
-  const sagas = ['list', 'resume', 'show'].map((verb) => `saga ${verb}`);
-  const transactions = ['list', 'resolve', 'show'].map((verb) => `transaction ${verb}`);
-  const chaos = ['chaos list', 'chaos run'];
-  const nouns = [
-    ...chaos,
-    ...objects,
-    ...devices,
-    ...certs,
-    ...clusters,
-    ...sagas,
-    ...transactions,
-  ];
-  assert.equal(
-    names,
-    [...plain, 'status', 'slo', 'capacity', 'console', ...copies, ...nodes, ...nouns].sort(),
-  );
+  assert.equal(names, [...listed, 'repair', 'restore', 'scan', 'scrub', 'slo', 'status'].sort());
 });
 
 test('every command teaches: a paragraph, examples that call it, exit codes', async () => {

@@ -40,7 +40,7 @@ const runFlags: readonly Flag[] = [
     description: 'how transactions commit (default: by the seed)',
   },
   {
-    key: 'report',
+    key: 'page',
     kind: 'text',
     placeholder: 'file.html',
     default: 'themis-chaos.html',

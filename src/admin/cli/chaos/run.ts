@@ -64,7 +64,7 @@ async function runAll(context: CommandContext): Promise<Answer> {
   const { settings, terminal, environment, signal, isJson } = context;
   const scenarios = scenariosOf(context);
   const chosen = settingsOfRun(context, scenarios === null ? endpointsSeconds : scenarioSeconds);
-  const page = absolute(context, settings.text('report') ?? '');
+  const page = absolute(context, settings.text('page') ?? '');
   checkWritable(context, page);
   const note = (line: string): void => (isJson ? undefined : terminal.note(`  ${line}\n`));
   const { fileSystem, timers, self, env } = environment;
@@ -143,7 +143,7 @@ function checkWritable({ environment: { fileSystem } }: CommandContext, page: st
     replaceFile(fileSystem, trial, '');
     fileSystem.unlink(trial);
   } catch (error) {
-    const message = `${page} cannot be written (${messageOf(error)}); name another file by --report`;
+    const message = `${page} cannot be written (${messageOf(error)}); name another file by --page`;
     throw new ThemisError('THEMIS_USAGE', message, error);
   }
 }

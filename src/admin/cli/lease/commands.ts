@@ -7,7 +7,7 @@ const list = storeCommand('lease list', async () => (await import('./run.js')).l
   summary: 'list the leases that are held or waited for',
   about:
     'Shows each lease with its holder and token, the time until it expires without a renewal, ' +
-    'and the number of its waiters.',
+    'and the number of its waiters. The token rises with each new holder, and fences the former.',
   examples: [
     { line: 'themis lease list --dir ./data', what: 'for people' },
     { line: 'themis lease list --dir ./data -o json', what: 'for programs' },
@@ -16,7 +16,10 @@ const list = storeCommand('lease list', async () => (await import('./run.js')).l
 
 const show = storeCommand('lease show', async () => (await import('./run.js')).show, {
   summary: 'show the holder of one lease',
-  about: 'Shows one lease as the list does. A lease without holder and waiters does not exist.',
+  about:
+    'Shows the holder of one lease, its token, the time until it expires without a renewal, and ' +
+    'the number of its waiters. A lease without holder and waiters does not exist: the exit code ' +
+    'is 4 then.',
   arguments: [{ name: 'name', description: 'the name of the lease', isOptional: false }],
   examples: [
     { line: 'themis lease show indexer --dir ./data', what: 'of an embedded store' },
