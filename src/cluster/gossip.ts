@@ -5,7 +5,7 @@
 
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
-import type { Introduction, MetadataCalls } from '../metadata/index.js';
+import { type Introduction, isTakingPart, type MetadataCalls } from '../metadata/index.js';
 
 export interface GossipDeps {
   readonly timers: Timers;
@@ -19,6 +19,8 @@ export interface GossipDeps {
 }
 
 export class Gossip {
+  /** Nodes whose disk was full when they last answered. */
+  readonly fullNodes = new Set<number>();
   readonly #deps: GossipDeps;
   readonly #answers = new Map<string, Introduction>();
   readonly #seenMs = new Map<string, number>();
@@ -39,6 +41,10 @@ export class Gossip {
   receive(other: Introduction): void {
     this.#answers.set(other.address, other);
     this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
+    const { membership, vitals } = other;
+    if (membership === null || !isTakingPart(other)) return;
+    if (vitals?.isDiskFull === true) this.fullNodes.add(membership.self.node);
+    else this.fullNodes.delete(membership.self.node);
   }
 
   /** Queries every node that has no query in flight. */

@@ -79,6 +79,7 @@ export class Failover {
       isServing: isServing(),
       wantsSpare,
       isSlow: log === 'slow',
+      isDiskFull: engine()?.isDiskFull === true,
       isStalled: log === 'hung' || log === 'full',
       risks: engine()?.valueRisks ?? [],
     };

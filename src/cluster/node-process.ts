@@ -287,6 +287,7 @@ export class NodeProcess implements RunningNode {
       network,
       events: this.#deps.environment.events,
       others: () => this.#peers.all(),
+      disks: this.#gossip,
       wanted: (group) => wantedMembers(this.#record.membership, group),
       peerOf: (shard) => this.#routed().peerOf(shard),
       changed: (group) => this.#changed(group),

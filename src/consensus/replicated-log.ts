@@ -27,6 +27,8 @@ export interface ReplicatedLog {
    * delete.
    */
   reserve(commandBytes: number, isDelete?: boolean): number;
+  /** Throws as `reserve` does for more than deletes. Absent where no transaction is prepared. */
+  checkGrowth?(): void;
   /** Proposes the reserved command, for a session if it has one; returns its index. */
   propose(commandBytes: number, number?: WriteNumber): number;
   /** Frees room up to a committed position, once it was applied. */

@@ -82,6 +82,8 @@ export interface NodeVitals {
   readonly isSlow: boolean;
   /** Its log completes no writes. */
   readonly isStalled: boolean;
+  /** Its disk has room for deletes at most. */
+  readonly isDiskFull?: boolean;
   /** Of the shards that it leads, if their large values were not surveyed yet or are at risk. */
   readonly risks: readonly ValueRisk[];
 }

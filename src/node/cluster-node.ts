@@ -19,12 +19,19 @@ import { type Network, systemFailure, type Transport } from '../io/index.js';
 import { generationOf, generationsMax, groupOf, type NodeBoot } from '../metadata/index.js';
 import type { FragmentNode, ShardService } from '../shard/index.js';
 import type { CallMeter } from '../slo/index.js';
-import { type Backend, type EngineMetrics, firstGroup, type LogReport } from '../store/index.js';
+import {
+  type Backend,
+  type EngineMetrics,
+  firstGroup,
+  type LogReport,
+  SpaceRelief,
+} from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { Log } from '../wal/index.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
+import { DiskRoom, type PeerDisks } from './replica/disk-room.js';
 import type { ReplicaHost } from './replica/replica-host.js';
 import { ReplicaNode } from './replica/replica-node.js';
 import { ReplicaService } from './replica/replica-service.js';
@@ -48,6 +55,8 @@ export interface ClusterNodeOptions {
   readonly network: Network;
   /** Fragments of large values at the other nodes of the cluster. */
   readonly others: () => readonly FragmentNode[];
+  /** Absent: the disks of other nodes count as having room. */
+  readonly disks?: PeerDisks | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */
   readonly timing: ConsensusTiming | undefined;
   readonly metrics: EngineMetrics;
@@ -269,6 +278,7 @@ export class ClusterNode {
       random,
       transport,
       timing,
+      room: this.#createRoom(),
       keptBytesMax: keptBytesMaxOf(options),
       blockBytesMax: blockBytesMaxOf(this.report),
       logSegmentsMax: Math.ceil(limits.groupsSnapshotLogBytes / this.report.segmentBytes),
@@ -298,6 +308,7 @@ export class ClusterNode {
   async stop(): Promise<void> {
     const hasRun = this.#replicaNode !== null && this.#failure === null;
     this.#replicaNode?.stop();
+    this.#replicaNode?.room?.close();
     this.#transport?.close();
     this.#failure ??= new ThemisError('THEMIS_CLOSED', `Node ${this.self.node} was stopped.`);
     try {
@@ -306,6 +317,34 @@ export class ClusterNode {
     } finally {
       await this.#undo.run();
     }
+  }
+
+  #createRoom(): DiskRoom {
+    const { backend, metrics, disks } = this.#options;
+    const { clock, timers, events } = backend;
+    const relief = new SpaceRelief({
+      clock,
+      timers,
+      isFull: () => this.isRunning && this.#log.isFull,
+      committedIndex: () => this.hosts.reduce((sum, host) => sum + host.appliedIndex, 0),
+      // One after the other, since each needs space before it frees some.
+      free: async () => {
+        for (const host of this.hosts) await host.replica?.freeSpace().catch(metrics.countFailure);
+      },
+      failed: metrics.countFailure,
+    });
+    this.#undo.add(() => relief.close());
+    return new DiskRoom({
+      node: this.self.node,
+      log: this.#log,
+      timers,
+      events,
+      peers: disks,
+      groups: () => this.hosts.length,
+      membersOf: (group) => this.#replicaNode?.replica(group)?.membership.members ?? [],
+      hears: (node) => this.#replicaNode?.hears(node) === true,
+      relieve: () => relief.start(),
+    });
   }
 }
 

@@ -35,6 +35,7 @@ import type { EngineMachine, NodeMachine } from './node-machine.js';
 import { type NodeTelemetry, nodeTelemetry } from './node-telemetry.js';
 import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
+import type { PeerDisks } from './replica/disk-room.js';
 import type { LogState } from './replica/fitness.js';
 import type { ReplicaNode } from './replica/replica-node.js';
 import type { ForcedGroup } from './unsafe-recover.js';
@@ -50,6 +51,8 @@ export interface NodeEngineDeps {
   readonly network: Network;
   /** See ClusterNodeOptions. */
   readonly others: () => readonly FragmentNode[];
+  /** See ClusterNodeOptions. */
+  readonly disks?: PeerDisks;
   /** The target members of a group; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** The shards of the cluster, for transactions over several. */
@@ -115,6 +118,7 @@ export class NodeEngine {
         lastBoot: storedStart(membership),
         network: options.network,
         others: options.others,
+        disks: options.disks,
         ...telemetry,
         timing: options.timing,
         peerOf: options.peerOf,
@@ -193,6 +197,10 @@ export class NodeEngine {
       records += replica?.journalled ?? this.node.recovered(group)?.sequence ?? 0;
     }
     return records;
+  }
+
+  get isDiskFull(): boolean {
+    return this.#running?.room?.isFull === true;
   }
 
   /** Damage hides a part of its log. */

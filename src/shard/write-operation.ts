@@ -1,7 +1,7 @@
 /** A change of one key as callers write it, and the limits that its command keeps. */
 import { smallBytes, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { commandHeaderBytes } from '../state/index.js';
+import { commandHeaderBytes, staysWithShard } from '../state/index.js';
 import {
   type CommandOperation,
   commandOperationBytes,
@@ -14,12 +14,18 @@ export type WriteOperation = CommandOperation;
 export interface WriteSize {
   readonly count: number;
   readonly bytes: number;
-  /** It frees space, so a full disk takes it. */
+  /** It frees space, or is a record of the shard itself, so a full disk takes it. */
   readonly isDelete: boolean;
 }
 
-export function sizeOf(operations: readonly WriteOperation[], bytes: number): WriteSize {
-  const isDelete = operations.every(({ type }) => type === 'del');
+/** `isPromised`: a step of a transaction that was accepted; others wait for its locks. */
+export function sizeOf(
+  operations: readonly WriteOperation[],
+  bytes: number,
+  isPromised = false,
+): WriteSize {
+  const isDelete =
+    isPromised || operations.every(({ type, key }) => type === 'del' || staysWithShard(key));
   return { count: operations.length, bytes, isDelete };
 }
 

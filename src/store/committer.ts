@@ -187,7 +187,7 @@ export class Committer {
     const { check, ticket, isAhead = false, number: numberOf = noNumber } = options;
     if (this.#ended !== null) throw this.#ended;
     const bytes = checkedBytes(operations, this.#commandBytesMax);
-    const size = sizeOf(operations, bytes);
+    const size = sizeOf(operations, bytes, isAhead);
     const isLocked = !isAhead && this.#parked.mustWait(operations, undefined, ticket);
     const isFirst = isAhead || (ticket !== undefined && !isLocked);
     const offset = isFirst ? this.#roomAhead(size) : this.#room(size, isLocked);
@@ -209,7 +209,7 @@ export class Committer {
   hasRoomAhead(operations: readonly WriteOperation[]): boolean {
     if (this.#ended !== null) throw this.#ended;
     const bytes = checkedBytes(operations, this.#commandBytesMax);
-    return this.#roomAhead(sizeOf(operations, bytes)) >= 0;
+    return this.#roomAhead(sizeOf(operations, bytes, true)) >= 0;
   }
 
   /** Begins a transaction at the proposed index; later writes are recorded for its validation. */

@@ -46,5 +46,6 @@ export { ExpirySweeper } from './expiry-sweeper.js';
 export { Observation } from './observation.js';
 export { openStore } from './open-store.js';
 export { ShardSpace } from './shard-space.js';
+export { freeSpace, SpaceRelief } from './space-relief.js';
 export { Store } from './store.js';
 export { unchangingStore } from './unchanging-store.js';

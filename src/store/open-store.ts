@@ -52,7 +52,7 @@ import { Observation } from './observation.js';
 import { createChangeReader, createReader } from './open-readers.js';
 import type { Recovered, StoreOpening } from './opening.js';
 import { ShardSpace } from './shard-space.js';
-import { SpaceRelief } from './space-relief.js';
+import { freeSpace, SpaceRelief } from './space-relief.js';
 import { Store } from './store.js';
 
 /** Opens the store of a folder that holds one log. */
@@ -439,12 +439,13 @@ function relieveDisk(
     timers: backend.timers,
     isFull: () => log.isFull,
     committedIndex: () => replicated.committedIndex,
-    whenApplied: (index) => state.whenApplied(index),
-    state: readHandle,
-    syncState: async () => {
-      await state.sync();
-    },
-    checkpoint,
+    free: () =>
+      freeSpace({
+        applied: () => state.whenApplied(replicated.committedIndex),
+        state: readHandle,
+        syncState: () => state.sync(),
+        checkpoint,
+      }),
     failed: metrics.countFailure,
   });
   log.onFull = () => relief.start();

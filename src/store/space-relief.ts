@@ -16,12 +16,8 @@ export interface SpaceReliefOptions {
   readonly isFull: () => boolean;
   /** The newest record that is committed. */
   readonly committedIndex: () => number;
-  readonly whenApplied: (index: number) => Promise<void>;
-  readonly state: Pick<KeyValueStore, 'compact'>;
-  /** Writes to the state, which shows whether LevelDB still accepts writes. */
-  readonly syncState: () => Promise<void>;
-  /** Takes a snapshot and truncates the log. */
-  readonly checkpoint: Pick<Checkpoint, 'alone' | 'take'>;
+  /** See `freeSpace`. */
+  readonly free: () => Promise<void>;
   readonly failed: (error: unknown) => void;
 }
 
@@ -72,25 +68,40 @@ export class SpaceRelief {
   }
 
   async #work(): Promise<void> {
-    const { clock, isFull, committedIndex, failed } = this.#options;
+    const { clock, isFull, committedIndex, free, failed } = this.#options;
     const beganMs = clock.monotonicMs();
     const index = committedIndex();
     this.#doneTimes = index === this.#doneIndex ? this.#doneTimes + 1 : 1;
     this.#doneIndex = index;
-    await this.#free(this.#doneIndex).catch(failed);
+    await free().catch(failed);
     if (this.#state.kind === 'closed') return;
     this.#state = { kind: 'idle' };
     this.#pauseMs = Math.max(gatherMs, pauseFactor * (clock.monotonicMs() - beganMs));
     if (isFull()) this.start();
   }
-  /** Compacts the deletions up to `index` out of the state, then truncates the log. */
-  async #free(index: number): Promise<void> {
-    const { whenApplied, state, syncState, checkpoint } = this.#options;
-    await whenApplied(index);
-    await checkpoint.alone(() => state.compact(firstKey, lastKey));
-    // A compaction that ran out of space ends without an error, and its tables fill the disk. The
-    // log may wait for that space, so nothing else would write to the state and find the failure.
-    await syncState();
-    await checkpoint.take();
-  }
+}
+
+/** One state, and the snapshots that shorten its log. */
+interface FreedState {
+  /** Resolves when all that is committed is applied. */
+  readonly applied: () => Promise<void>;
+  readonly state: Pick<KeyValueStore, 'compact'>;
+  /** Writes to the state, which shows whether LevelDB still accepts writes. */
+  readonly syncState: () => Promise<unknown>;
+  readonly checkpoint: Pick<Checkpoint, 'alone' | 'take'>;
+}
+
+/** Compacts the committed deletions out of the state, then truncates the log. */
+export async function freeSpace({
+  applied,
+  state,
+  syncState,
+  checkpoint,
+}: FreedState): Promise<void> {
+  await applied();
+  await checkpoint.alone(() => state.compact(firstKey, lastKey));
+  // A compaction that ran out of space ends without an error, and its tables fill the disk. The
+  // log may wait for that space, so nothing else would write to the state and find the failure.
+  await syncState();
+  await checkpoint.take();
 }

@@ -87,6 +87,9 @@ export class StoreShard implements TransactionShard {
         locks: committer.locks,
         write: (operations, check) => committer.writeChecked(operations, check),
         hasRoom: (operations) => committer.hasRoomAhead(operations),
+        checkRoom: (operations) => {
+          if (operations.some(({ type }) => type !== 'del')) log.checkGrowth?.();
+        },
         nextIndex: () => log.proposedIndex + 1,
         confirm: async () => {
           await committer.whenCommitted(log.proposedIndex);

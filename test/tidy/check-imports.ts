@@ -115,6 +115,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/console/browser.ts',
     'test/sweep.ts',
     'test/planted.ts',
+    'test/crash/full-cluster.ts',
     'test/histories.ts',
     'test/recovery/archive/on-nodes.ts',
     'test/release/main.ts',

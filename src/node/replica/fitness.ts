@@ -25,6 +25,7 @@ export type LogState = 'ok' | 'slow' | 'hung' | 'full';
 
 export class Fitness {
   readonly #bounds: FitnessBounds;
+  readonly #isDiskFull: () => boolean;
   /** Start of the current wait for the log; null while every record is durable. */
   #waitingSinceMs: number | null = null;
   /** `checked` has seen the current stall. */
@@ -36,7 +37,9 @@ export class Fitness {
   /** The current wait began with an append to an idle log. */
   #wasIdle = true;
 
-  constructor(bounds: FitnessBounds) {
+  /** `isDiskFull` also holds while the log still takes deletes; such a node may lead. */
+  constructor(bounds: FitnessBounds, isDiskFull = () => false) {
+    this.#isDiskFull = isDiskFull;
     this.#bounds = bounds;
   }
 
@@ -87,6 +90,7 @@ export class Fitness {
   /** Why the log is stuck, as a phrase that follows the node's name; or null. */
   finding(nowMs: number): string | null {
     if (this.#isFull) return 'its drive has no space for the log. Free some; it then catches up';
+    if (this.#isDiskFull()) return 'its drive is full. Delete entries, or free some space';
     return this.#stalls(nowMs) ? 'its log waits for a drive that does not answer' : null;
   }
 

@@ -24,6 +24,8 @@ export interface JournalQueueOptions {
   readonly waitingBytesMax?: number | undefined;
   /** The disk has no room for the log. */
   readonly full: () => void;
+  /** Whether records may use the space that is kept back for deletes. Default: never. */
+  readonly usesReserve?: () => boolean;
   /** The log has failed. */
   readonly failed: (error: unknown) => void;
 }
@@ -97,7 +99,7 @@ export class JournalQueue {
 
   #reserve(bytes: number): number {
     try {
-      return this.#options.log.reserve(bytes);
+      return this.#options.log.reserve(bytes, this.#options.usesReserve?.());
     } catch (error) {
       if (isThemisError(error, 'THEMIS_DISK_FULL')) this.#options.full();
       else this.#fail(error);

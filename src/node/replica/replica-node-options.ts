@@ -12,6 +12,7 @@ import type {
 import type { Clock, Random, Timers, Transport } from '../../io/index.js';
 import type { Kernel } from '../../kernel/index.js';
 import type { Log } from '../../wal/index.js';
+import type { DiskRoom } from './disk-room.js';
 import type { FitnessBounds } from './fitness.js';
 import type { GroupListener } from './group-listener.js';
 
@@ -31,6 +32,8 @@ export interface ReplicaNodeOptions {
   readonly connectivity?: ConnectivityTiming;
   readonly timing?: ConsensusTiming | undefined;
   readonly fitness?: FitnessBounds;
+  /** Absent: the node stores nothing on a full disk. */
+  readonly room?: DiskRoom;
   /** Bytes of entries that a group keeps for members that lag behind. */
   readonly keptBytesMax?: number;
   /** Bytes of entries in one message and one record, unless a single entry is longer. */

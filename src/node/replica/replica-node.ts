@@ -25,6 +25,7 @@ import {
 } from '../../consensus/index.js';
 import { queueMicrotask, type TimerHandle } from '../../io/index.js';
 import { firstRecord } from '../../store/index.js';
+import type { DiskRoom } from './disk-room.js';
 import { Fitness, fitnessBounds } from './fitness.js';
 import { HostedReplica } from './hosted-replica.js';
 import { Inbox } from './inbox.js';
@@ -54,13 +55,17 @@ export class ReplicaNode {
     this.#options = options;
     const { self, boot, connectivity: timing, observer, log, kernel, ballotCeiling } = options;
     this.#node = new PaxosNode<PaxosGroup>({ self, boot, timing, observer });
-    this.fitness = new Fitness(options.fitness ?? fitnessBounds);
+    this.fitness = new Fitness(
+      options.fitness ?? fitnessBounds,
+      () => options.room?.isFull === true,
+    );
     this.#journal = new JournalQueue({
       log,
       kernel,
       ballotCeiling,
       waitingBytesMax: options.journalWaitingBytesMax,
       full: () => this.#logIsFull(),
+      usesReserve: () => options.room?.usesReserve === true,
       failed: (error) => this.#fail(error),
     });
     const { transport, clusterId, endOfTurn = queueMicrotask } = options;
@@ -80,6 +85,10 @@ export class ReplicaNode {
 
   get self(): MemberName {
     return this.#options.self;
+  }
+
+  get room(): DiskRoom | undefined {
+    return this.#options.room;
   }
 
   get isRunning(): boolean {
@@ -344,7 +353,7 @@ export class ReplicaNode {
   #hasRoomFor({ message }: Envelope): boolean {
     if (message.type !== 'accept' || message.block === null) return true;
     const isBusy = this.#hosted.get(message.group)?.listener.isBusy === true;
-    return !isBusy && !this.#journal.isFull;
+    return !isBusy && !this.#journal.isFull && this.room?.declines(message.group) !== true;
   }
 
   /** Sets the timer for the next deadline. A timer that fires too early is set again. */

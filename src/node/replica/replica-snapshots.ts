@@ -75,6 +75,7 @@ export class ReplicaSnapshots {
         metrics.snapshotsTaken.inc();
         this.#compact(index);
       },
+      spaceLeft: () => deps.node.room?.spaceLeft ?? Number.POSITIVE_INFINITY,
       due: () => this.#due(),
     });
   }

@@ -45,6 +45,8 @@ export interface ShardLogOptions {
   readonly blockBytesMax: number;
   /** Whether too many records wait to accept proposals. */
   readonly isOverloaded: () => boolean;
+  /** Throws THEMIS_DISK_FULL while the group takes deletes only. Default: it takes all. */
+  readonly checkGrowth?: () => void;
   /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }
@@ -125,11 +127,16 @@ export class ShardLog implements ReplicatedLog {
     this.#ballot = ballot;
   }
 
-  reserve(commandBytes: number): number {
+  checkGrowth(): void {
+    this.#options.checkGrowth?.();
+  }
+
+  reserve(commandBytes: number, isDelete = false): number {
     const replica = this.#options.replica();
     if (this.#ballot === 0 || replica?.canPropose !== true) {
       throw notLeader(replica?.leader ?? null);
     }
+    if (!isDelete) this.checkGrowth();
     if (this.#options.isOverloaded()) return -1;
     if (this.#draftBytes + commandBytes > this.#options.blockBytesMax) this.flush();
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;

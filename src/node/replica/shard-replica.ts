@@ -27,6 +27,7 @@ import {
   createExpiringCommitter,
   type EngineMetrics,
   type ExpirySweeper,
+  freeSpace,
   isStateBroken,
   type OperationKind,
   type Store,
@@ -89,18 +90,9 @@ export class ShardReplica {
   #isClosed = false;
 
   constructor(deps: ShardReplicaDeps) {
-    const { group, node, state, metrics, commandBytesMax, blockBytesMax, backend } = deps;
+    const { state, metrics, commandBytesMax, backend } = deps;
     this.#deps = deps;
-    this.log = new ShardLog({
-      memory: state.ring,
-      stream: group,
-      appliedIndex: state.openedIndex,
-      replica: () => (node.isRunning ? node.replica(group) : undefined),
-      propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
-      blockBytesMax,
-      isOverloaded: () => node.isOverloaded,
-      endOfTurn: (task) => backend.endOfTurn(task),
-    });
+    this.log = this.#createLog();
     this.#pending = new PendingIndex(state.ring);
     this.#cache = new ReadCache(backend.cacheBytes, metrics.cachedReads);
     this.#cache.pause();
@@ -287,6 +279,17 @@ export class ShardReplica {
     this.store.transactionShard.recorded.stop();
   }
 
+  /** On a full disk: frees the space of deleted entries. */
+  freeSpace(): Promise<void> {
+    const { client, store } = this.#deps.state;
+    return freeSpace({
+      applied: () => client.whenApplied(this.log.committedIndex),
+      state: store,
+      syncState: () => client.sync(),
+      checkpoint: this.checkpoint,
+    });
+  }
+
   /** Resolves when all local proposals have settled. */
   answered(): Promise<void> {
     return this.#committer.answered();
@@ -295,6 +298,7 @@ export class ShardReplica {
   /** The host closes and restores the state, while the other replicas serve. */
   stateFailed(error: ThemisError): void {
     this.#hasStateFailed = true;
+    if (error.code === 'THEMIS_DISK_FULL') this.node.room?.stateFull();
     this.#deps.stateFailed(this, error);
   }
 
@@ -363,6 +367,21 @@ export class ShardReplica {
     const { node, group } = this.#deps;
     const role = node.isRunning ? node.replica(group)?.role : undefined;
     return role?.kind === 'leader' && role.ballot === ballot && !this.#isClosed;
+  }
+
+  #createLog(): ShardLog {
+    const { group, node, state, blockBytesMax, backend } = this.#deps;
+    return new ShardLog({
+      memory: state.ring,
+      stream: group,
+      appliedIndex: state.openedIndex,
+      replica: () => (node.isRunning ? node.replica(group) : undefined),
+      propose: (drafts: readonly EntryDraft[]) => node.propose(group, drafts),
+      blockBytesMax,
+      isOverloaded: () => node.isOverloaded,
+      checkGrowth: () => node.room?.checkGrowth(group),
+      endOfTurn: (task) => backend.endOfTurn(task),
+    });
   }
 
   #createValues(): ShardValues {

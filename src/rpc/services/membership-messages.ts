@@ -50,6 +50,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     splitsShards,
     journals: [...journals],
     vitals: vitals && {
+      isDiskFull: false,
       ...vitals,
       risks: vitals.risks.map((risk) => ({ ...risk, surveyed: [...risk.surveyed] })),
     },

@@ -51,6 +51,8 @@ import type { TransactionPeer } from './peer.js';
 
 export interface ParticipantDeps extends TickWritesDeps {
   readonly locks: KeyLocks;
+  /** Throws THEMIS_DISK_FULL. Once a part is accepted, its records are written on a full disk. */
+  readonly checkRoom?: (operations: readonly CommandOperation[]) => void;
   /** Index that the next write gets. */
   readonly nextIndex: () => number;
   /**
@@ -173,6 +175,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
 
   /** Locks keys at home. Throws THEMIS_TRANSACTION_CONFLICT. */
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
+    this.#deps.checkRoom?.(operations);
     if (!this.#take(transaction, keys)) {
       // A pending write of this tick may release the conflicting lock.
       this.#writes.flush();
@@ -189,6 +192,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     check: () => void,
   ): Promise<void> {
     const { nowMs, meter } = this.#deps;
+    this.#deps.checkRoom?.(operations);
     const startMs = nowMs();
     const value = encodeRecord({ kind: 'prepared', home, reads: keys.reads, operations });
     await this.#writes.add({

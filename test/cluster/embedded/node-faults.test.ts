@@ -5,7 +5,7 @@
 // real-time: it changes leaders, and elections must end before the deadlines of its calls
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../../src/base/index.js';
+import { codeOf, ThemisError } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import { holdProcess, SystemError } from '../../../src/io/index.js';
 import { toStoredKey } from '../../../src/state/state-key.js';
@@ -83,6 +83,28 @@ test('a drive without space costs its node the part until there is space', async
     return replicas.every(({ applied }) => applied === committed);
   });
   full = `/cluster/node-${node}/`;
+  await store.close();
+});
+
+test('a majority of full drives refuses puts, and serves reads and deletes', async () => {
+  const disk = newDisk();
+  let full = /^$/;
+  const drives = new FaultyFileSystem(disk.fileSystem, {});
+  drives.space = (path) => {
+    const space = { ...disk.fileSystem.space(path), totalBytes: 2 ** 30 };
+    return { ...space, freeBytes: full.test(path) ? 2 ** 24 : space.totalBytes };
+  };
+  const store = await openOnDisk(disk, clusterOptions(), drives, true);
+  const put = (): Promise<unknown> => store.put(bytes('more'), bytes('v')).catch(codeOf);
+  for (const nodes of [/node-[12]/, /node-/]) {
+    await writeAndRead(store, 10);
+    full = nodes;
+    while ((await put()) !== 'THEMIS_DISK_FULL');
+    await store.delete(bytes('k1'));
+    assert.equal([await store.has(bytes('k1')), await store.has(bytes('k2'))], [false, true]);
+    full = /^$/;
+    while ((await put()) !== undefined) await new Promise((resolve) => setImmediate(resolve));
+  }
   await store.close();
 });
 

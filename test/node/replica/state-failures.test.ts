@@ -105,8 +105,8 @@ test('a state without space comes back when there is some, as it was', async () 
   await write(store, 'full');
   await until(() => store.cluster.groups()[1]?.leader !== leader);
   await write(store, 'more');
-  const [finding] = store.health().findings;
-  assert.match(finding ?? '', `Node ${leader}, group 1: the state cannot serve`);
+  const findings = store.health().findings.join();
+  assert.match(findings, `Node ${leader}, group 1: the state cannot serve`);
   stores.heal();
   await until(() => store.health().verdict === 'healthy');
   await until(isEven(store));

@@ -1,0 +1,93 @@
+/**
+ * The disks of all nodes fill up: the cluster behaves as a plain store on a full disk does.
+ * `npm run test:full-disks` runs it; it needs the right to mount.
+ */
+// real-time: nodes gossip, elect leaders and look for free space by the real clock
+import { randomBytes } from 'node:crypto';
+import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { KiB, MiB } from '../../src/base/index.js';
+import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
+import { folderBytes } from '../../src/io/index.js';
+import { del, numbered, outcome, protocols, put, refused, until } from '../promises/trial.js';
+import { freeAddresses } from '../server/free-ports.js';
+import { withSmallDisk } from './small-disk.js';
+
+const name = 'full disks refuse puts, serve reads and deletes, restart, and free what is deleted';
+const full = 'THEMIS_DISK_FULL';
+const engine = { computeThreads: 1, segmentBytes: MiB };
+const value = () => randomBytes(12 * KiB).toString('hex');
+
+async function withDisks(
+  count: number,
+  work: (mounts: string[]) => Promise<void>,
+): Promise<boolean> {
+  if (count === 0) return work([]).then(() => true);
+  return withSmallDisk('tmpfs', 60, async (mount) => {
+    assert.ok(await withDisks(count - 1, (others) => work([mount, ...others])));
+  });
+}
+
+async function startAll(mounts: readonly string[], peers: string[]): Promise<RunningNode[]> {
+  const shared = { peers, certificates: null, shards: 2, engine };
+  const starts = mounts.map((mount, at) => {
+    return startNode({ directory: join(mount, 'node'), listen: peers[at], ...shared });
+  });
+  return Promise.all(starts);
+}
+
+/** Leaves less than the log keeps back. */
+function fill(mount: string): void {
+  const { bavail, bsize } = statfsSync(mount);
+  writeFileSync(join(mount, 'filler'), Buffer.alloc(bavail * bsize - 8 * MiB));
+}
+
+async function checkFull(db: Themis, written: string[]): Promise<void> {
+  assert.equal(await db.keys().all(), written.toSorted());
+  await db.del(written.pop() as string);
+  await db.batch(written.splice(0, 8).map(del));
+  assert.is((await db.get(written[0] as string))?.length, 24 * KiB);
+}
+
+test(name, async () => {
+  const isDone = await withDisks(3, async (mounts) => {
+    const peers = await freeAddresses(3);
+    let nodes = await startAll(mounts, peers);
+    const db = await connect(peers, { insecure: true });
+    try {
+      const written = numbered('key', 60);
+      await Promise.all(written.map((key) => db.put(key, value())));
+      const overwrite = () => outcome(db.put(written[0] as string, value()));
+      mounts.forEach(fill);
+      await until('puts are refused', async () => (await overwrite()) === full);
+      const spread = numbered('spread', 8).map((key) => put(key));
+      for (const protocol of protocols) {
+        await refused(
+          full,
+          db.transaction((tx) => tx.batch(spread), { protocol }),
+        );
+      }
+      await checkFull(db, written);
+      await Promise.all(nodes.map((node) => node.stop()));
+      nodes = await startAll(mounts, peers);
+      await Promise.all(nodes.map((node) => node.whenReady()));
+      await until('puts are refused again', async () => (await overwrite()) === full);
+      await checkFull(db, written);
+      await db.clear();
+      for (const mount of mounts) {
+        const shards = join(mount, 'node', 'shards');
+        await until('the space is free', async () => (await folderBytes(shards)) < 400 * KiB);
+      }
+      for (const mount of mounts.slice(1)) rmSync(join(mount, 'filler'));
+      await until('two nodes with room take puts', async () => (await overwrite()) === 'ok');
+    } finally {
+      await db.close();
+      await Promise.all(nodes.map((node) => node.stop()));
+    }
+  });
+  if (!isDone) console.log(`skip: ${name}: needs the right to mount`);
+});
+
+test.run();
