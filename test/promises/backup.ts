@@ -135,6 +135,22 @@ export const backup: Topic = {
     );
   }),
 
+  'it keeps leases, and tokens after a restore are above all earlier ones': marked(
+    { forms: steady },
+    async ({ db, prefix }) => {
+      const folder = newFolder();
+      const kept = await db.lease(`${prefix}kept`, { ttlMs: 3_600_000 });
+      await db.backup(folder);
+      const later = await db.lease(prefix);
+      await Promise.all([kept.release(), later.release()]);
+      await restore(folder, `${folder}-restored`);
+      await inCopy(`${folder}-restored`, async (copy) => {
+        assert.is((await copy.leases.get(kept.name))?.token, kept.token);
+        assert.ok((await copy.lease(prefix)).token > later.token);
+      });
+    },
+  ),
+
   'versions after a restore are above all earlier ones': marked(
     { forms: steady },
     async (trial) => {
