@@ -49,6 +49,7 @@ export class ReplicaHost implements GroupListener {
   constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica) {
     this.#options = options;
     this.#prepared = prepared;
+    if (prepared.prepared.rebuilt !== null) options.metrics.stateRebuilds.inc();
     this.#failure = new StateFailure(options.backend.timers);
     this.#transfers = new SnapshotTransfers(options, {
       node: () => this.node,
