@@ -1,14 +1,16 @@
 /** Follows the health and the events of a cluster without a store, so without any leader. */
+
 import { messageOf, ThemisError } from '../base/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
 import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../io/index.js';
 import type { KnownCluster } from '../rpc/index.js';
 import { checkCluster } from '../session/index.js';
 import { type Health, judge } from '../shard/index.js';
+import type { Observable } from '../slo/index.js';
 import { ClusterObserver } from './cluster-observer.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 
-export interface ObservedCluster {
+export interface ObservedCluster extends Observable {
   /** Judges by the last known directory if no node answers. */
   health(): Promise<Health>;
   events(query: EventQuery): Promise<ThemisEvent[]>;
@@ -58,6 +60,7 @@ export async function observeCluster(
       return judge(await observer.report(cluster));
     },
     events: async (query) => (await observer.events(cluster, query)).events,
+    observe: (question) => observer.observe(cluster, question),
     close,
   };
 }

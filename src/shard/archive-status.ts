@@ -1,5 +1,7 @@
 /** The archive of a store, as its status, health and metrics show it. */
+
 import type { EventRecorder } from '../events/index.js';
+import type { MetricsArena } from '../telemetry/index.js';
 
 /** Times are milliseconds since 1970, and null until they are known. */
 export interface ArchiveStatus {
@@ -23,6 +25,8 @@ export interface RunningArchive {
   status(): ArchiveStatus;
   /** In Prometheus' text format. */
   metricsText(): Promise<string>;
+  /** The same, sampled now. */
+  metrics(): MetricsArena;
   /** Ships the newest writes first, within a bounded time. */
   close(): Promise<void>;
 }

@@ -13,7 +13,7 @@ import { DiskGauge } from './disk-gauge.js';
 import { HistoryFile, historyName } from './history-file.js';
 import { KeptWindows } from './kept-windows.js';
 import type { Durability, Measurements, NodeObservation, SloQuestion } from './observation.js';
-import { columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.js';
+import { type Cells, columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.js';
 import { type TallySpan, tierFor } from './windows.js';
 
 /** Whether each shard works, by number. A shard that is left out is not judged. */
@@ -69,7 +69,7 @@ export class SloMonitor {
     this.objectives = deps.objectives ?? defaultObjectives;
     this.calls = deps.store.calls;
     this.disk = host === undefined ? null : new DiskGauge({ host, directory, clock, timers });
-    const breathe = () => new Promise<void>((resolve) => timers.defer(resolve));
+    const breathe = () => this.#breathe();
     const path = `${directory}/${historyName}`;
     const file = host && new HistoryFile({ path, files: host.files, clock, breathe });
     this.#history = new KeptWindows(file ?? null, clock);
@@ -105,15 +105,21 @@ export class SloMonitor {
     const { objectives, disk } = this;
     if (measuresData === true) await disk?.measure(true);
     const windows = await this.#history.windows();
-    const open = this.#open(this.#total());
     const lengthsMs = sums.map((seconds) => (seconds || objectives.windowSeconds) * 1000);
+    const summed: Cells[] = [];
+    for (const ms of lengthsMs) {
+      const { toMs, tally } = this.#open(this.#total());
+      summed.push(windows.sum(ms, toMs).include(tally).cells());
+      await this.#breathe();
+    }
+    const open = this.#open(this.#total());
     const slotsMs = slotSeconds * 1000;
     const spans = slotsMs === 0 ? [] : windows.spans(tierFor(slotsMs), open.toMs - slotsMs);
     const answer: NodeObservation = {
       node: store.node,
       wallMs: clock.wallMs(),
       objectives,
-      sums: lengthsMs.map((ms) => windows.sum(ms, open.toMs).include(open.tally).cells()),
+      sums: summed,
       slots: [...spans, ...(slotsMs === 0 ? [] : [open])].map((span) => slotOf(span, open.toMs)),
       durability: store.durability(),
       disk: disk?.space ?? null,
@@ -130,6 +136,12 @@ export class SloMonitor {
     this.#timer = null;
     this.#endRound();
     await this.#save((tally) => tally.get(kinds.write) + tally.get(kinds.transaction) > 0);
+  }
+
+  /** Lets other work run. A simulation has no history to sum up, and no real event loop. */
+  async #breathe(): Promise<void> {
+    const { host, timers } = this.#deps;
+    if (host !== undefined) await new Promise<void>((resolve) => timers.defer(resolve));
   }
 
   get #roundMs(): number {

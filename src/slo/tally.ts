@@ -57,8 +57,10 @@ export class Tally {
 
   static of(cells: Cells): Tally {
     const tally = new Tally();
+    // From the highest column down, so that the row is widened once.
     for (let at = cells.length - 2; at >= 0; at -= 2) {
-      const [column = -1, value = 0] = [cells[at], cells[at + 1]];
+      const column = cells[at] as number;
+      const value = cells[at + 1] as number;
       const isKnown = Number.isInteger(column) && column >= 0 && column < widthMax;
       if (isKnown && Number.isFinite(value)) tally.add(column, value);
     }

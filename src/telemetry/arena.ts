@@ -99,8 +99,11 @@ export class MetricsArena {
   }
 
   #readSeries({ at, bounds, kind, labels }: SeriesLayout): MetricSeries {
-    const total = (slot: number): number =>
-      this.#lanes.reduce((sum, lane) => sum + (lane[slot] as number), 0);
+    const total = (slot: number): number => {
+      let sum = 0;
+      for (const lane of this.#lanes) sum += lane[slot] as number;
+      return sum;
+    };
     if (kind !== 'histogram') return { labels, value: total(at), bounds, counts: [] };
     const counts = Array.from({ length: bounds.length + 1 }, (_, bucket) => total(at + bucket));
     return { labels, value: total(at + bounds.length + 1), bounds, counts };

@@ -121,6 +121,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/release/main.ts',
     'test/simulation/main.ts',
     'test/deploy/kubernetes.ts',
+    'bench/slo.ts',
     'test/deploy/operations.ts',
   ];
   const all = reach(tree, [...product, ...tests, ...commands]);

@@ -27,6 +27,7 @@ import {
 import { kinds } from '../../slo/index.js';
 import {
   isProbeKey,
+  isReserved,
   type KeyRange,
   readBy,
   type StoreCursor,
@@ -88,7 +89,8 @@ export class ReplicaService implements ShardService {
 
   getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
     const isRedirected = at.kind === 'newest' && !this.#host.isServing;
-    if (isRedirected || keys.length === 0 || isProbeKey(keys[0])) return this.#getMany(keys, at);
+    const [first] = keys;
+    if (isRedirected || first === undefined || isReserved(first)) return this.#getMany(keys, at);
     return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), this.#getMany(keys, at));
   }
 

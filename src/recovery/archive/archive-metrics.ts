@@ -1,6 +1,5 @@
 /** The metrics of an archive; a store without one has none of them. */
 import type { ArchiveStatus } from '../../shard/index.js';
-import { arenaText } from '../../store/index.js';
 import { MetricsArena } from '../../telemetry/index.js';
 
 export class ArchiveMetrics {
@@ -34,11 +33,11 @@ export class ArchiveMetrics {
     '1 once the archive was restored into another store, or taken over.',
   );
 
-  text({ lagMs, baseMs, state }: ArchiveStatus, wallMs: number): Promise<string> {
+  sampled({ lagMs, baseMs, state }: ArchiveStatus, wallMs: number): MetricsArena {
     this.#lag.set(lagMs / 1_000);
     this.#baseAge.set(Math.max(0, wallMs - (baseMs ?? wallMs)) / 1_000);
     this.#writer.set(Number(state === 'shipping'));
     this.#fenced.set(Number(state === 'fenced'));
-    return arenaText(this.#arena);
+    return this.#arena;
   }
 }

@@ -2,6 +2,7 @@
  * Keeps the archive of a store or a node: writes it while it may, otherwise watches its lag, and
  * reports both. Nothing that a write waits for waits for the archive.
  */
+
 import { resolve } from 'node:path';
 import { type ErrorCode, isThemisError, messageOf, ThemisError } from '../../base/index.js';
 import {
@@ -20,6 +21,8 @@ import {
   wholePath,
 } from '../../io/index.js';
 import type { ArchiveStatus, RunningArchive } from '../../shard/index.js';
+import { arenaText } from '../../store/index.js';
+import type { MetricsArena } from '../../telemetry/index.js';
 import { ArchiveMetrics } from './archive-metrics.js';
 import {
   type ArchiveAccess,
@@ -158,7 +161,11 @@ export class Archiver implements RunningArchive {
   }
 
   metricsText(): Promise<string> {
-    return this.#metrics.text(this.status(), this.#deps.clock.wallMs());
+    return arenaText(this.metrics());
+  }
+
+  metrics(): MetricsArena {
+    return this.#metrics.sampled(this.status(), this.#deps.clock.wallMs());
   }
 
   /** Ships the newest writes, for `archiveCloseMs` at most. */

@@ -31,15 +31,22 @@ export async function scrapeText(scrape: Scrape): Promise<string> {
   const registry = new Registry();
   let [text, lines] = ['', linesAtOnce];
   for (const [name, collect] of scrape) {
-    if (lines >= linesAtOnce) {
-      lines = 0;
-      await new Promise((resolve) => setImmediate(resolve));
+    const { values, ...family } = collect();
+    for (let at = 0; at === 0 || at < values.length; at += linesAtOnce) {
+      const slice = { ...family, values: values.slice(at, at + linesAtOnce) };
+      lines += 2 + slice.values.length;
+      if (lines > linesAtOnce) {
+        lines = slice.values.length;
+        await new Promise((resolve) => setImmediate(resolve));
+      }
+      const metric: object = { name, get: async () => slice };
+      registry.removeSingleMetric(name);
+      registry.registerMetric(metric as Metric);
+      const part = await registry.getSingleMetricAsString(name);
+      // Only the first slice keeps the lines HELP and TYPE.
+      text += at === 0 ? part : part.slice(part.indexOf('\n', part.indexOf('\n') + 1));
     }
-    const collected = collect();
-    const metric: object = { name, get: async () => collected };
-    registry.registerMetric(metric as Metric);
-    text += `${await registry.getSingleMetricAsString(name)}\n\n`;
-    lines += 2 + collected.values.length;
+    text += '\n\n';
   }
   return text.slice(0, -1);
 }

@@ -46,16 +46,19 @@ export class Metrics {
 
   /** All metrics in the Prometheus text format, version 0.0.4. */
   async metricsText(): Promise<string> {
-    const text = await scrapeText(await this.scrape());
-    return text + ((await this.#options.archive?.running?.metricsText()) ?? '');
+    return scrapeText(await this.scrape());
   }
 
   async scrape(): Promise<Scrape> {
-    const { arena, backend, monitor, sample, families } = this.#options;
+    const { arena, backend, monitor, sample, families, archive } = this.#options;
     this.#eventLoop ??= backend.eventLoopDelay();
     sample();
     const delay = this.#eventLoop.sample();
-    const sampled = families?.() ?? [];
+    const ofArchive = archive?.running?.metrics();
+    const sampled = [
+      ...(families?.() ?? []),
+      ...(ofArchive?.names().map((name) => ofArchive.read(name)) ?? []),
+    ];
     const [measured, use] = await Promise.all([monitorFamilies(monitor), backend.host?.process()]);
     const build = { kernel: backend.kernel.kernel.name, version: packageVersion() };
     const longest = 'Longest delay of the main event loop since the last scrape.';
