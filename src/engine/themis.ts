@@ -372,7 +372,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /**
    * Writes a snapshot of the state, so that the log before the older snapshot can be dropped. Also
-   * runs automatically as the log grows; call it before a backup or a planned stop.
+   * runs automatically as the log grows. Backups do not need it.
    */
   takeSnapshot(options?: SignalOptions): Promise<void> {
     return this.#call(options, (store) => store.takeSnapshot());

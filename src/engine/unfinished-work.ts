@@ -14,7 +14,7 @@ export interface SagaList {
 }
 
 export interface TransactionList {
-  list(options?: SignalOptions): ReturnType<UnfinishedTransactions['list']>;
+  list(options?: SignalOptions): Promise<TransactionStatus[]>;
   get(id: string, options?: SignalOptions): Promise<TransactionStatus | undefined>;
   resolve(id: string, options?: SignalOptions): Promise<TransactionOutcome>;
 }

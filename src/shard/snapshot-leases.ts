@@ -20,7 +20,7 @@ export interface LeaseHolder {
   readonly sinceMs?: number | undefined;
 }
 
-/** The lease that is held for the longest time. */
+/** The snapshot, iterator or stream that is open for the longest time. */
 export interface OldestSnapshot {
   readonly kind: LeaseKind;
   readonly client?: string | undefined;

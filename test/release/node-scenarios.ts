@@ -93,7 +93,7 @@ async function upgradeFolders({ release, current }: Builds, root: string): Promi
 }
 
 /**
- * The steps of docs/OPERATIONS.md, while a client of each build writes. No call may fail, but a
+ * The steps of docs/UPGRADES.md, while a client of each build writes. No call may fail, but a
  * draining node of the release can leave the outcome of a commit over several shards unknown.
  */
 async function upgradeNodeByNode({ release, current }: Builds, root: string): Promise<void> {

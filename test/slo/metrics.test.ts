@@ -19,7 +19,7 @@ const ordinary = documented('METRICS.md', 'In ordinary use').filter(([name]) => 
 });
 const afterFaults = documented('METRICS.md', 'Under load and after faults');
 const gauges = documented('OBJECTIVES.md', 'Gauges');
-const ofCommits = documented('TRANSACTIONS.md', 'How it works').filter(([name]) => {
+const ofCommits = documented('METRICS.md', 'Transactions over').filter(([name]) => {
   // These need a conflict, a lost coordinator, or a scrape during the commit.
   return !/aborts|timeouts|conflicts|intents|active|blocked/.test(name);
 });

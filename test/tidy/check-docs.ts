@@ -39,6 +39,43 @@ export function checkLinks(tree: Tree): string[] {
   return problems;
 }
 
+/** npm packs these whatever `files` says. */
+const alwaysPacked = ['README.md', 'LICENSE', 'package.json'];
+
+/** A page of the tarball links only to files of the tarball; it names other paths as code. */
+export function checkPackedLinks(tree: Tree): string[] {
+  const { files = [] } = JSON.parse(tree.get('package.json')?.text ?? '{}') as { files?: string[] };
+  const patterns = [...files, ...alwaysPacked].map((entry) => {
+    const pattern = entry
+      .replaceAll('.', '\\.')
+      .replace(/\*\*\/|\*/g, (star) => (star === '*' ? '[^/]*' : '(?:.+/)?'));
+    return new RegExp(`^${pattern}(?:/|$)`);
+  });
+  const packed = [...tree.keys()].filter((path) => patterns.some((one) => one.test(path)));
+  const problems: string[] = [];
+  for (const page of packed.filter((path) => path.endsWith('.md'))) {
+    for (const [, link = ''] of tree.get(page)?.text.matchAll(/\]\((?!https?:)([^)#\s]+)/g) ?? []) {
+      const target = join(dirname(page), link).replace(/\/$/, '');
+      if (packed.some((path) => path === target || path.startsWith(`${target}/`))) continue;
+      problems.push(`${page}: the package lacks ${target}; name it as code, without a link`);
+    }
+  }
+  return problems;
+}
+
+/** Paths of the repository that a page names as code. */
+export function checkNamedPaths(tree: Tree): string[] {
+  const problems: string[] = [];
+  for (const { path: page, text } of tree.values()) {
+    if (!/^docs\/.*\.md$/.test(page)) continue;
+    for (const [, path = ''] of text.matchAll(/`((?:src|test|bench|native|\.ci)\/[\w./-]*)`/g)) {
+      if (tree.has(path) || hasBelow(tree, `${path.replace(/\/$/, '')}/`)) continue;
+      problems.push(`${page}: ${path} does not exist`);
+    }
+  }
+  return problems;
+}
+
 /** A table or a row of fields, set in: ` *    0     4  length` or ` *   | crc | length |`. */
 const drawing = /^ \*\s{3,}(?:\S+\s{2,}\S|\|.*\|)/m;
 
@@ -46,9 +83,7 @@ const drawing = /^ \*\s{3,}(?:\S+\s{2,}\S|\|.*\|)/m;
 export function checkFormats(tree: Tree): string[] {
   const problems: string[] = [];
   const index = tree.get('docs/FORMATS.md')?.text ?? '';
-  const links = [...index.matchAll(/\]\(\.\.\/(src\/[^)#]*)\)/g)].map(
-    (match) => match[1] as string,
-  );
+  const links = [...index.matchAll(/`(src\/[^`]*)`/g)].map((match) => match[1] as string);
   if (links.length === 0) problems.push('docs/FORMATS.md: lists no format');
   for (const path of links) {
     const file = tree.get(path);

@@ -1,7 +1,14 @@
 /** Each tidy check against a small bad tree, with the exact words that it finds. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { checkFormats, checkLayerMap, checkLinks, checkPackageFiles } from './check-docs.js';
+import {
+  checkFormats,
+  checkLayerMap,
+  checkLinks,
+  checkNamedPaths,
+  checkPackageFiles,
+  checkPackedLinks,
+} from './check-docs.js';
 import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
@@ -291,10 +298,31 @@ rejects(
   'docs/A.md: the link B.md#other names no heading',
 );
 rejects(
+  checkPackedLinks,
+  'links that leave the package',
+  {
+    'package.json': JSON.stringify({ files: ['docs', 'protos/**/*.proto'] }),
+    'README.md': '[a](docs/A.md#b) [b](protos/v1) [c](protos/generate.mjs)',
+    'docs/A.md': '[a](../src/a.ts) [b](../README.md) [c](#d) [e](../protos/v1/a.proto)',
+    'protos/v1/a.proto': '',
+    'protos/generate.mjs': '',
+    'src/a.ts': '',
+    'test/README.md': '[a](../src/a.ts)',
+  },
+  'README.md: the package lacks protos/generate.mjs; name it as code, without a link',
+  'docs/A.md: the package lacks src/a.ts; name it as code, without a link',
+);
+rejects(
+  checkNamedPaths,
+  'a path that is gone',
+  { 'docs/A.md': '`src/a.ts` `src/` `src/b.ts` `src/*.ts`', 'src/a.ts': '' },
+  'docs/A.md: src/b.ts does not exist',
+);
+rejects(
   checkFormats,
   'a format that is listed and not drawn',
   {
-    'docs/FORMATS.md': '[record](../src/wal/record.ts) [batch](../src/wal/batch.ts)',
+    'docs/FORMATS.md': '`src/wal/record.ts` `src/wal/batch.ts`',
     'src/wal/record.ts': '/** A record. */ const x = a | b | c;',
     'src/wal/batch.ts': '/**\n *   | crc u32 | length u32 |\n */',
   },

@@ -1,5 +1,12 @@
 /** Every tidy check by name, and what is left of its problems after the exceptions. */
-import { checkFormats, checkLayerMap, checkLinks, checkPackageFiles } from './check-docs.js';
+import {
+  checkFormats,
+  checkLayerMap,
+  checkLinks,
+  checkNamedPaths,
+  checkPackageFiles,
+  checkPackedLinks,
+} from './check-docs.js';
 import { checkContracts, checkSizes, checkWorkers } from './check-files.js';
 import {
   checkCycles,
@@ -47,6 +54,8 @@ export const checks: readonly Check[] = [
   { says: 'the native kernel includes nothing of Node', run: checkKernelIncludes },
   { says: 'the layer map of the docs is the order that is checked', run: checkLayerMap },
   { says: 'links between our own files resolve', run: checkLinks },
+  { says: 'links of packed pages resolve in the package', run: checkPackedLinks },
+  { says: 'paths that the docs name exist', run: checkNamedPaths },
   { says: 'every listed format is drawn in the file it names', run: checkFormats },
   { says: 'the package holds what an installed engine needs', run: checkPackageFiles },
   { says: 'the lock file is whole and names no registry', run: checkLock },
