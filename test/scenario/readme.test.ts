@@ -1,14 +1,13 @@
-/** The examples of the README and of the pages that teach, run as they stand there. */
+/** Every JavaScript example of the manual runs as it stands there. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { blocksOf, pages, root } from '../manual/pages.js';
 
-const root = fileURLToPath(new URL('../../..', import.meta.url));
-const readme = readFileSync(join(root, 'README.md'), 'utf8');
+const readme = pages.get('README.md') ?? '';
 
 test('the first screen says how to run the demo and the tests', () => {
   const firstScreen = readme.split('\n').slice(0, 30).join('\n');
@@ -16,25 +15,44 @@ test('the first screen says how to run the demo and the tests', () => {
   assert.match(firstScreen, /^npm ci && npm test\b/m);
 });
 
-const pages = {
-  'README.md': 1,
-  'docs/ARCHIVE.md': 1,
-  'docs/BACKUP.md': 1,
-  'docs/REPLICAS.md': 1,
-  'docs/EXPIRY.md': 2,
-  'docs/LARGE-VALUES.md': 1,
-  'docs/CLUSTER.md': 1,
-  'docs/SAGAS.md': 1,
-  'docs/TRANSACTIONS.md': 2,
-  'docs/WATCH.md': 1,
+/** Surrounds an example with the cluster or the folder that its page takes for granted. */
+const settings: Readonly<Record<string, (example: string) => string>> = {
+  'docs/CLIENT.md': withNode,
+  'docs/MIGRATION.md': (example) => `
+    const old = new ClassicLevel('./old');
+    await old.put('tea', '3');
+    await old.close();
+    ${example}
+    const copy = await open('./data');
+    console.log(await copy.get('tea')); // => 3
+    await copy.close();`,
 };
 
-for (const [page, count] of Object.entries(pages)) {
-  test(`the examples of ${page} run verbatim and print what their comments say`, () => {
-    const text = readFileSync(join(root, page), 'utf8');
-    const examples = [...text.matchAll(/```js\n([\s\S]*?)```/g)].map((match) => match[1] ?? '');
-    assert.is(examples.length, count);
-    for (const example of examples) runExample(example);
+/** A node on loopback takes the place of the example's addresses. */
+function withNode(example: string): string {
+  const local = example.replace(/connect\('[^']*'/, 'connect(node.address');
+  assert.is.not(local, example);
+  return `
+    import { execFileSync } from 'node:child_process';
+    import { startNode } from 'themis-engine';
+    const themis = './node_modules/themis-engine/dist/bundle/admin/cli/main.js';
+    execFileSync(process.execPath, [themis, 'cert', 'init']);
+    const certificates = './certs';
+    const node = await startNode({ directory: './n1', listen: '127.0.0.1:0', certificates });
+    await node.whenReady();
+    ${local}
+    await node.stop();`;
+}
+
+const examples = [...pages].flatMap(([page, text]) =>
+  blocksOf(text, 'js', 'mjs', 'cjs', 'javascript').map((code, at) => ({ page, code, at })),
+);
+
+test('the examples are found', () => assert.ok(examples.length >= 18));
+
+for (const { page, code, at } of examples) {
+  test(`example ${at + 1} of ${page} prints what its comments say`, () => {
+    runExample(settings[page]?.(code) ?? code);
   });
 }
 
@@ -44,6 +62,9 @@ function runExample(example: string): void {
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'node_modules'));
   symlinkSync(root, join(folder, 'node_modules', 'themis-engine'), 'dir');
+  for (const name of ['classic-level', 'prom-client']) {
+    symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name), 'dir');
+  }
   writeFileSync(join(folder, 'example.mjs'), example);
   const printed = execFileSync(process.execPath, ['example.mjs'], {
     cwd: folder,

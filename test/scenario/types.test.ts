@@ -14,6 +14,9 @@ function compile(files: Readonly<Record<string, string>>, ...flags: string[]): s
   const folder = temporaryFolder();
   mkdirSync(join(folder, 'node_modules', '@types'), { recursive: true });
   symlinkSync(root, join(folder, 'node_modules', 'themis-engine'), 'dir');
+  for (const name of ['classic-level', 'prom-client']) {
+    symlinkSync(join(root, 'node_modules', name), join(folder, 'node_modules', name), 'dir');
+  }
   const types = join('node_modules', '@types', 'node');
   symlinkSync(join(root, types), join(folder, types), 'dir');
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);

@@ -1,0 +1,163 @@
+/** The manual names only what the product has, and docs/API.md all that it exports. */
+import { EventEmitter } from 'node:events';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { commands } from '../../src/admin/cli/commands.js';
+import { environmentName, flagName } from '../../src/admin/cli/common/flag.js';
+import { globalFlags } from '../../src/admin/cli/common/global-flags.js';
+import { open, Themis } from '../../src/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
+import { apiPage, exportedNames } from './api-page.js';
+import { blocksOf, pages, root } from './pages.js';
+
+const api = pages.get('docs/API.md') ?? '';
+const flags = [...globalFlags, ...commands.flatMap((command) => command.flags)];
+
+function spansOf(text: string): string[] {
+  const prose = text.replace(/^```[\s\S]*?^```$/gm, '');
+  return [...prose.matchAll(/`([^`]+)`/g)].map(([, span = '']) => span.replace(/\s+/g, ' '));
+}
+
+/** Fails with the problems that `check` finds in any page. */
+function assertNone(check: (text: string, path: string) => string[]): void {
+  const all = [...pages].flatMap(([path, text]) =>
+    check(text, path).map((one) => `${path}: ${one}`),
+  );
+  assert.is(all.join('\n'), '');
+}
+
+/** `themis device` names a group; `themis node fence 3` a command, its argument and its flags. */
+function commandProblems(line: string): string[] {
+  const words = line
+    .trim()
+    .split(/\s+/)
+    .filter((word, at) => at > 0 || word !== 'help');
+  const path = words.slice(0, words.findIndex((word) => !/^[a-z]/.test(word)) >>> 0);
+  const fitting = commands.filter((one) => one.path.every((word, at) => word === path[at]));
+  const [command] = fitting.sort((a, b) => b.path.length - a.path.length);
+  const isGroup = commands.some((one) => path.every((word, at) => word === one.path[at]));
+  if (command === undefined) return isGroup || line === ' help engine' ? [] : [`themis${line}`];
+  const given = path.slice(command.path.length);
+  const isTaken = (word: string, at: number): boolean =>
+    command.arguments[at] !== undefined && (command.arguments[at].choices?.includes(word) ?? true);
+  const known = [...[...globalFlags, ...command.flags].map(flagName), '--help'];
+  const strange = words.filter(
+    (word) => /^--\w/.test(word) && !known.includes(word.replace(/=.*/, '')),
+  );
+  return given.every(isTaken) && strange.length === 0 ? [] : [`themis${line}`];
+}
+
+function commandLines(text: string): string[] {
+  const lines = blocksOf(text, 'sh', 'text').flatMap((block) =>
+    block.replaceAll('\\\n', '').split('\n'),
+  );
+  const call = /(?:^|\$ |npx |\| |&& |-- )themis((?: [^|#&>]*)?)(?=$|[|#&>])/g;
+  return [...lines, ...spansOf(text)].flatMap((line) =>
+    [...line.matchAll(call)].map((match) => match[1] ?? ''),
+  );
+}
+
+test('a wrong command, verb or flag is noticed', () => {
+  const text =
+    '`themis gett a`, `themis node fense 3`, `themis cluster stats`, `themis get a --peers b`';
+  assert.is(commandLines(text).flatMap(commandProblems).length, 4);
+  const block = '```sh\ncat a | themis import --resum  # again\nthemis get a --dir b\n```';
+  assert.is(commandLines(block).flatMap(commandProblems).length, 1);
+});
+
+test('every command line of the manual has a command, and flags of that command', () => {
+  assertNone((text) => commandLines(text).flatMap(commandProblems));
+});
+
+/** Flags of npm, esbuild, Helm and Node.js. */
+const foreignFlags = ['--ignore-scripts', '--external', '--set', '--max-semi-space-size'];
+/** Their flags belong to scripts of the repository. */
+const scriptPages = ['docs/DEVELOPMENT.md', 'docs/SIMULATION.md'];
+
+test('every flag that stands by itself is one of a command', () => {
+  const known = [...flags.map(flagName), '--help', ...foreignFlags];
+  assertNone((text, path) =>
+    spansOf(scriptPages.includes(path) ? '' : text)
+      .filter((span) => span.startsWith('--'))
+      .flatMap((span) => span.match(/--[a-z][a-z-]*/g) ?? [])
+      .filter((flag) => !known.includes(flag)),
+  );
+});
+
+test('every npm script exists, and DEVELOPMENT lists all', () => {
+  const scripts = Object.keys(JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).scripts);
+  const named = (text: string): string[] =>
+    text.match(/(?<=npm (?:run )|npm (?=start|test))[\w:-]+/g) ?? [];
+  assertNone((text) => named(text).filter((name) => !scripts.includes(name)));
+  const listed = ['prepare', 'prepack', ...named(pages.get('docs/DEVELOPMENT.md') ?? '')];
+  assert.equal(
+    scripts.filter((name) => !listed.includes(name)),
+    [],
+  );
+});
+
+const source = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })
+  .filter((path) => path.endsWith('.ts'))
+  .map((path) => readFileSync(join(root, 'src', path), 'utf8'))
+  .join('\n');
+const sourceWords = source.match(/\w+/g) ?? [];
+
+/** Options and methods of Next.js, prom-client and lmdb. */
+const foreignNames = [
+  'serverExternalPackages',
+  'collectDefaultMetrics',
+  'doesExist',
+  'getRange',
+  'openDB',
+];
+
+test('every error code, variable, metric, option and method is in the product', async () => {
+  // The names of some metrics are put together when they are registered.
+  const db = await open(temporaryFolder(), { replicas: 3 });
+  const metrics = (await db.metrics().finally(() => db.close())).match(/\w+/g) ?? [];
+  const known = new Set([
+    ...sourceWords,
+    ...metrics,
+    ...flags.map(environmentName),
+    ...foreignNames,
+  ]);
+  const name = /\bTHEMIS_[A-Z_]+|\bthemis(?:db)?_\w*[a-z]\b|^(?:db\.)?[a-z]+[A-Z]\w*/g;
+  assertNone((text) =>
+    spansOf(text)
+      .flatMap((span) => span.match(name) ?? [])
+      .filter((word) => !known.has(word.replace('db.', ''))),
+  );
+});
+
+test('API is what `npm run docs` writes', () => {
+  assert.ok(api === apiPage(), 'docs/API.md is out of date: npm run docs');
+});
+
+test('API names every export, and every member that a database has', () => {
+  const members: string[] = [];
+  let level = Themis.prototype;
+  for (; level !== EventEmitter.prototype; level = Object.getPrototypeOf(level)) {
+    members.push(...Object.getOwnPropertyNames(level));
+  }
+  const names = [
+    ...exportedNames(),
+    ...members.filter((name) => !/^(?:_|constructor$)/.test(name)),
+  ];
+  assert.equal(
+    names.filter((name) => !new RegExp(`(?:\`|### )${name}\\b`).test(api)),
+    [],
+  );
+});
+
+test('the README lists every page', () => {
+  const readme = pages.get('README.md') ?? '';
+  const listed = (path: string): boolean => new RegExp(`^\\|.*\\]\\(${path}\\)`, 'm').test(readme);
+  assert.equal(
+    [...pages.keys()].filter((path) => path !== 'README.md' && !listed(path)),
+    [],
+  );
+});
+
+test.run();

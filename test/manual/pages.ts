@@ -1,0 +1,21 @@
+/** The pages of the manual, by their path from the root of the repository. */
+import { readdirSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+
+export const root = fileURLToPath(new URL('../../..', import.meta.url));
+
+const docs = readdirSync(join(root, 'docs')).filter((name) => name.endsWith('.md'));
+
+export const pages: ReadonlyMap<string, string> = new Map(
+  ['README.md', 'CHANGELOG.md', 'deploy/README.md', ...docs.map((name) => `docs/${name}`)].map(
+    (path) => [path, readFileSync(join(root, path), 'utf8')],
+  ),
+);
+
+/** The fenced blocks of a page in these languages. */
+export function blocksOf(text: string, ...languages: readonly string[]): string[] {
+  return [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)]
+    .filter(([, language = '']) => languages.includes(language))
+    .map(([, , code = '']) => code);
+}
