@@ -1,11 +1,14 @@
 /**
  * A version is the floor of its store plus an index of a log. A new store has the floor 0. A copy
- * of a store counts in a new log, so it gets a floor above every version that the original has
- * handed out or ever will. Each shard has the same record under `versionFloorKey`:
+ * of a store counts in a new log, so it gets a floor above the versions of the original. Floors
+ * follow the wall clock, faster than a log grows, and a copy as such adds nothing: so a restore is
+ * also above earlier restores of other copies, of which its source has no record.
+ *
+ * Each shard has the same record under `versionFloorKey`:
  *
  *   offset  size  field
  *        0     8  floor
- *        8     8  reach: the store's versions stay below floor + reach
+ *        8     8  reach: how far splits may raise the store's versions above the clock
  *       16     8  when the floor was set, in milliseconds since 1970
  *
  * Integers are little-endian; readers ignore further bytes.
@@ -17,7 +20,7 @@ import { limits } from '../config/index.js';
 export const logIndexesMax = 2 ** 40;
 /** A split raises the versions of a shard by a multiple of `logIndexesMax`: see shownVersion. */
 const splitReach = (limits.shardsOfClusterMax + 1) * logIndexesMax;
-/** No log grows faster over time, so a later copy of one source starts above an earlier copy. */
+/** No log grows faster over time. Safe integers last for 280 years at this rate. */
 const versionsPerMs = 1_000;
 const recordBytes = 24;
 
@@ -48,11 +51,13 @@ export function floorAbove(
   wallMs: number,
 ): Uint8Array {
   const from = decode(source);
+  const own = target.record === undefined ? null : decode(target.record);
   const setMs = Math.max(from.setMs, Math.floor(wallMs));
-  const above = from.floor + from.reach + (setMs - from.setMs) * versionsPerMs;
-  const floor = Math.max(above, floorOf(target.record));
-  const reach = target.splits ? splitReach : logIndexesMax;
-  if (floor + reach > Number.MAX_SAFE_INTEGER) {
+  // A clock that has not advanced gives no bound for the log of the source.
+  const lead = Math.max(from.reach, setMs > from.setMs ? 0 : logIndexesMax);
+  const floor = Math.max(floorAt(from, setMs) + lead, own === null ? 0 : floorAt(own, setMs));
+  const reach = target.splits ? splitReach : 0;
+  if (floor + Math.max(reach, logIndexesMax) > Number.MAX_SAFE_INTEGER) {
     const message =
       'No versions are left above those of the source. Check the clock; if it is right, copy the ' +
       'entries with themis export and themis import, which count from the beginning.';
@@ -62,6 +67,10 @@ export function floorAbove(
   const view = viewOf(record);
   for (const [at, field] of [floor, reach, setMs].entries()) writeU64(view, 8 * at, field);
   return record;
+}
+
+function floorAt({ floor, setMs }: VersionFloor, wallMs: number): number {
+  return floor + Math.max(0, wallMs - setMs) * versionsPerMs;
 }
 
 function decode(record: Uint8Array | undefined): VersionFloor {

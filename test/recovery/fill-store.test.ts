@@ -117,7 +117,7 @@ test('a claim holds while its owner renews it, and a paused owner loses it', asy
   await db.close();
 });
 
-test('each copy is above its source and above earlier copies, until no versions are left', () => {
+test('each copy is above its source though the clock stands, until no versions are left', () => {
   const nowMs = Date.UTC(2030, 0);
   for (const [splits, copiesMin] of [
     [true, 120],
@@ -135,10 +135,19 @@ test('each copy is above its source and above earlier copies, until no versions 
     assert.throws(chain, (error: unknown) => codeOf(error) === 'THEMIS_VERSIONS_EXHAUSTED');
     assert.ok(copies >= copiesMin, `${copies}`);
   }
-  const [earlier = 0, later = 0] = [0, 1_000].map((ms) => {
-    return floorOf(floorAbove(undefined, { record: undefined, splits: false }, nowMs + ms));
-  });
-  assert.is(later - earlier, 1_000_000);
+});
+
+test('a copy is above all earlier copies of its family, whichever of them is its source', () => {
+  let nowMs = Date.UTC(2030, 0);
+  const family: (Uint8Array | undefined)[] = [undefined];
+  // Copies of copies, then back to older ones and to the original.
+  for (const source of [0, 1, 2, 3, 1, 0, 4, 2, 7, 0]) {
+    nowMs += 1_000;
+    const copy = floorAbove(family[source], { record: undefined, splits: false }, nowMs);
+    const last = family.at(-1);
+    if (last !== undefined) assert.is(floorOf(copy) - floorOf(last), 1_000_000);
+    family.push(copy);
+  }
 });
 
 test.run();
