@@ -14,6 +14,8 @@ export const leaseIdBytesMax = 64;
 export const leaseRenewals = 4;
 /** Share of the time to live by which a holder gives up early: timers are late, clocks drift. */
 export const leaseMarginShare = 0.1;
+/** Grants to one waiter that may expire on their way, before the wait fails. */
+export const leaseLateGrantsMax = 10;
 /** How long one request waits at the leader, before its caller sends the next. */
 export const leaseRequestMs = 1_000;
 /** How long a waiter keeps its place between two requests, at least. */

@@ -57,6 +57,8 @@ export class CallbackWrites {
       if (!Array.isArray(given)) {
         throw new ThemisError('THEMIS_CONFIG_INVALID', 'The operations of a batch are an array.');
       }
+      // A batch may have no operation to carry its lease.
+      this.requireLease(options);
       const encoded = hookedOperations(level, given, options, this.#events);
       const { operations, conditions, fences } = checkedWrite(encoded, this.#clock);
       for (const fence of fences) this.fences = withFence(this.fences, fence);
@@ -72,6 +74,13 @@ export class CallbackWrites {
       this.#refusal ??= { error: coded(error) };
       return Promise.reject(coded(error));
     }
+  }
+
+  /** Makes the commit depend on the lease of a call, even if the call writes nothing. */
+  requireLease({ lease }: { readonly lease?: unknown }): void {
+    if (lease === undefined) return;
+    if (this.#isOver) throw endedError();
+    this.fences = withFence(this.fences, lease);
   }
 
   /** Makes the commit wait for a write that reads first. */

@@ -210,6 +210,7 @@ export class Transaction<K = string, V = string> {
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
     optionNames.write.warnOf(options);
+    this.#run.writes.requireLease(options);
     const old = await this.#resuming(this.#get(key, options));
     const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
     if (value === undefined) return value;

@@ -2,7 +2,12 @@
 import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
-import { type AcquireRequest, type LeaseArbitration, notGranted } from './lease-request.js';
+import {
+  type AcquireRequest,
+  grantedLate,
+  type LeaseArbitration,
+  notGranted,
+} from './lease-request.js';
 
 export interface LeaseGrant {
   readonly token: number;
@@ -17,7 +22,12 @@ interface AcquireDeps {
   readonly keepsPlace?: boolean;
 }
 
-/** Throws THEMIS_LEASE_HELD, and the reason of the signal. */
+/** How long a holder relies on a grant or a renewal. */
+export function validMsOf(ttlMs: number): number {
+  return ttlMs * (1 - limits.leaseMarginShare);
+}
+
+/** Throws THEMIS_LEASE_HELD, THEMIS_FENCED, and the reason of the signal. */
 export async function acquire(
   { arbitration, clock, keepsPlace = false }: AcquireDeps,
   request: AcquireRequest,
@@ -32,15 +42,21 @@ export async function acquire(
   signal.throwIfAborted();
   signal.addEventListener('abort', withdraw);
   try {
-    for (;;) {
+    for (let lateGrants = 0; lateGrants < limits.leaseLateGrantsMax; ) {
       const sentMs = clock.monotonicMs();
       // JSON has no infinity.
       const waitMs = Math.min(Math.max(0, endMs - sentMs), 2 * limits.leaseRequestMs);
       const answer = await arbitration.ask({ ...request, waitMs });
       signal.throwIfAborted();
-      if (answer.kind === 'held') return { token: answer.token, sinceMs: sentMs + answer.waitedMs };
-      if (answer.kind !== 'queued') throw notGranted(request, answer);
+      if (answer.kind === 'queued') continue;
+      if (answer.kind !== 'held') throw notGranted(request, answer);
+      const sinceMs = sentMs + answer.waitedMs;
+      const ageMs = clock.monotonicMs() - sinceMs;
+      if (ageMs < validMsOf(request.ttlMs)) return { token: answer.token, sinceMs };
+      // The next request renews the grant, or queues again if it has expired.
+      lateGrants++;
     }
+    throw grantedLate(request);
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_LEASE_HELD')) withdraw();
     throw error;

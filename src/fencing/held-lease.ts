@@ -5,7 +5,7 @@
 import type { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
-import type { LeaseGrant } from './acquire.js';
+import { type LeaseGrant, validMsOf } from './acquire.js';
 import { type Fence, fenced, type LeaseArbitration } from './lease-request.js';
 
 export interface Lease extends Fence {
@@ -34,6 +34,7 @@ export class HeldLease implements Lease {
   #untilMs = Number.NEGATIVE_INFINITY;
   /** Why the last renewal failed. */
   #failure: unknown;
+  #isEnded = false;
   #released: Promise<void> | null = null;
 
   constructor(deps: HeldLeaseDeps, lease: LeaseGrant & { name: string; ttlMs: number }) {
@@ -41,7 +42,8 @@ export class HeldLease implements Lease {
     this.name = name;
     this.token = token;
     this.#deps = deps;
-    this.#validMs = ttlMs * (1 - limits.leaseMarginShare);
+    this.#validMs = validMsOf(ttlMs);
+    checkBeforeReads(this.#abort.signal, () => this.expireIfDue());
     const periodMs = Math.floor(ttlMs / limits.leaseRenewals);
     this.#renewals = deps.timers.every(periodMs, () => void this.#renew());
     this.#extend(sinceMs);
@@ -97,7 +99,7 @@ export class HeldLease implements Lease {
 
   /** The arbiter may still count it as held, so it is released, too. */
   #expire(): void {
-    if (this.#abort.signal.aborted) return;
+    if (this.#isEnded) return;
     const { arbitration } = this.#deps;
     const reason = fenced(this, 'was not renewed in time');
     if (this.#failure !== undefined) reason.cause = this.#failure;
@@ -108,10 +110,22 @@ export class HeldLease implements Lease {
   }
 
   #end(reason: ThemisError): void {
-    if (this.#abort.signal.aborted) return;
+    if (this.#isEnded) return;
+    this.#isEnded = true;
     this.#renewals.cancel();
     this.#expiry?.cancel();
     this.#deps.ended(this);
     this.#abort.abort(reason);
+  }
+}
+
+/** Code that was given only the signal may run before the late timer, too. */
+function checkBeforeReads(signal: AbortSignal, check: () => void): void {
+  for (const member of ['aborted', 'reason', 'throwIfAborted']) {
+    const get = (): unknown => {
+      check();
+      return Reflect.get(AbortSignal.prototype, member, signal);
+    };
+    Object.defineProperty(signal, member, { get, configurable: true });
   }
 }

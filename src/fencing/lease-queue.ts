@@ -108,7 +108,9 @@ export class LeaseQueue {
       this.#leave(id);
       return this.#renew({ id, token, holder, ttlMs, leftMs: ttlMs }, waitedMs);
     }
-    if (!isNext && waitedMs >= waitMs) {
+    // A longer wait is only a part of the caller's, and a slow step may outlast it.
+    const isLastRequest = waitMs <= limits.leaseRequestMs;
+    if (!isNext && isLastRequest && waitedMs >= waitMs) {
       this.#leave(id);
       return this.#out();
     }

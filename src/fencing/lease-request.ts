@@ -18,7 +18,7 @@ export interface AcquireRequest {
   /** For listings. */
   readonly holder: string;
   readonly ttlMs: number;
-  /** Above `leaseRequestMs` the answer may be `queued`. */
+  /** Above `leaseRequestMs` the time runs out with `queued`, never with `out`. */
   readonly waitMs: number;
 }
 
@@ -113,6 +113,13 @@ export function fenced({ name, token }: Fence, how = 'has expired or was release
   const message =
     `The lease ${JSON.stringify(name)} with token ${token} ${how}; writes under it are refused. ` +
     'Take it again, and read before you write.';
+  return new ThemisError('THEMIS_FENCED', message);
+}
+
+export function grantedLate({ name, ttlMs }: AcquireRequest): ThemisError {
+  const message =
+    `The lease ${JSON.stringify(name)} was granted ${limits.leaseLateGrantsMax} times, and each ` +
+    `grant took about ttlMs (${ttlMs}) or longer to arrive; choose a longer ttlMs.`;
   return new ThemisError('THEMIS_FENCED', message);
 }
 

@@ -6,6 +6,7 @@ import { codeOf } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import {
   type AcquireRequest,
+  acquire,
   HeldLeases,
   LeaseArbiter,
   type LeaseArbitration,
@@ -129,6 +130,46 @@ test('the queue survives a change of leader, and a silent waiter loses its place
   await all;
   assert.equal(granted, ['second', 'third']);
   assert.is(world.store.entries.size, 0, 'expired leases leave no keys');
+});
+
+test('a waiter whose grant expired on its way waits for the next holder', async () => {
+  const world = new World();
+  const granted: number[] = [];
+  const ask: LeaseArbitration['ask'] = async (request) => {
+    const answer = await world.arbiter.ask(request);
+    if (granted.length > 0) return answer;
+    world.clock.advance(ttlMs);
+    const next = await world.arbiter.ask(acquisition('next'));
+    granted.push(next.kind === 'held' ? next.token : Number.NaN);
+    return answer;
+  };
+  const deps = { arbitration: { ask, statusOf: async () => null }, clock: world.clock };
+  const grant = acquire(deps, acquisition('stopped', 9_000), new AbortController().signal);
+  await world.pass(2 * ttlMs);
+  assert.ok((await grant).token > Math.max(...granted));
+});
+
+test('a waiter gives up, and frees the lease, if every grant arrives too late', async () => {
+  const { arbiter, clock } = new World();
+  const ask: LeaseArbitration['ask'] = (request) =>
+    arbiter.ask(request).finally(() => request.kind === 'acquire' && clock.advance(ttlMs - 1));
+  const deps = { arbitration: { ask, statusOf: async () => null }, clock };
+  const grant = acquire(deps, acquisition('far'), new AbortController().signal);
+  assert.is(await grant.catch(codeOf), 'THEMIS_FENCED');
+  assert.is((await arbiter.ask(acquisition('next'))).kind, 'held');
+});
+
+test('a slow step of the arbiter ends no wait before its time', async () => {
+  const world = new World();
+  const { arbiter, clock } = world;
+  await arbiter.ask({ ...acquisition('holder'), ttlMs: 60_000 });
+  const request = acquisition('waiter', 4 * limits.leaseRequestMs);
+  const wait = acquire({ arbitration: arbiter, clock }, request, new AbortController().signal);
+  const ended = wait.catch((error) => [codeOf(error), clock.monotonicMs() >= endMs]);
+  const endMs = clock.monotonicMs() + request.waitMs;
+  clock.advance(3 * limits.leaseRequestMs);
+  await world.pass(2 * limits.leaseRequestMs);
+  assert.equal(await ended, ['THEMIS_LEASE_HELD', true]);
 });
 
 test('a full queue refuses one more waiter', async () => {

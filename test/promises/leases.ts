@@ -120,6 +120,38 @@ export const leases: Topic = {
     if (!signal.aborted) await fired(signal, 'abort');
   },
 
+  'a signal that was passed on is aborted right after a pause': async ({ db, prefix }) => {
+    const reads: ((signal: AbortSignal) => void)[] = [
+      (signal) => assert.ok(signal.aborted),
+      (signal) => assert.is(codeOf(signal.reason), fenced),
+      (signal) => assert.throws(() => signal.throwIfAborted(), /not renewed/),
+    ];
+    for (const [at, read] of reads.entries()) {
+      const { signal } = await db.lease(`${prefix}${at}`, { ttlMs: 200 });
+      stall(200);
+      read(signal);
+    }
+  },
+
+  'a call that changes nothing fences its transaction, too': async ({ db, prefix }) => {
+    const released = await db.lease(prefix, lasting);
+    await released.release();
+    for (const [lease, code] of [
+      [released, fenced],
+      [wrong(null), 'THEMIS_CONFIG_INVALID'],
+    ] as [Lease, string][]) {
+      for (const method of ['update', 'batch']) {
+        const commit = db.transaction(async (tx) => {
+          if (method === 'batch') await tx.batch([], { lease });
+          else await tx.update(prefix, () => undefined, { lease });
+          await tx.put(prefix, 'stale');
+        });
+        await refused(code, commit);
+      }
+    }
+    assert.is(await db.get(prefix), undefined);
+  },
+
   'the storage refuses a commit whose lease ended after its check': async (trial) => {
     const { db, prefix, keys } = trial;
     const other = await trial.another();
