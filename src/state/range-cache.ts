@@ -24,6 +24,13 @@ const longPageShare = 1 / 8;
  */
 const creditMax = 1_000;
 const addedWithoutCredit = 1 / 8;
+/**
+ * Keeping pages up to date can double the cost of a write, and the page of an empty range takes
+ * every new key. So they are dropped after this many writes without a scan, plus about one for each
+ * record that they had at the last one.
+ */
+const unreadWritesMin = 4_096;
+const usualRecordBytes = 128;
 
 export class RangeCache {
   readonly #bytesMax: number;
@@ -39,6 +46,8 @@ export class RangeCache {
   /** Where the search for pages to evict resumes. */
   #hand = 0;
   #credit = creditMax;
+  /** Writes after which the pages are dropped, unless a scan comes first. */
+  #writesLeft = 0;
 
   constructor(bytesMax: number, meter?: CacheMeter) {
     this.#bytesMax = bytesMax;
@@ -67,6 +76,7 @@ export class RangeCache {
     }
     this.#meter?.hits.inc();
     page.isUsed = true;
+    this.#scanned();
     this.#credit = Math.min(creditMax, this.#credit + 1);
     return page.read(interval, isReverse, count);
   }
@@ -94,12 +104,14 @@ export class RangeCache {
       this.#fill(gap, records.slice(first, next), version);
     }
     this.#makeRoom();
+    this.#scanned();
   }
 
   /** An operation leaves the pending index: from now on it is the newest on its key. */
   replaced(operations: Uint8Array, offset: number, version: number): void {
     this.#mark++;
     if (this.#pages.length === 0) return;
+    if (this.#writesLeft-- === 0) this.#empty();
     const keyAt = offset + operationHeaderBytes;
     const from = keyAt + operationKeyBytes(operations, offset);
     const key = operations.subarray(keyAt, from);
@@ -120,13 +132,21 @@ export class RangeCache {
   pause(): void {
     this.#isPaused = true;
     this.#mark++;
-    this.#pages.length = 0;
-    this.#bytes = 0;
+    this.#empty();
   }
 
   resume(): void {
     this.#isPaused = false;
     this.#mark++;
+  }
+
+  #scanned(): void {
+    this.#writesLeft = unreadWritesMin + Math.floor(this.#bytes / usualRecordBytes);
+  }
+
+  #empty(): void {
+    this.#pages.length = 0;
+    this.#bytes = 0;
   }
 
   /** The parts of an interval that no page has. */

@@ -164,4 +164,23 @@ test('ranges that nobody reads again are added now and then, and all once they a
   assert.is(added(true), 800);
 });
 
+test('pages are kept while they are scanned, and dropped once they are only written', () => {
+  const subject = new CacheUnderTest(2 ** 20);
+  const scanAll = () => subject.scan({ range: {}, count: 100, between: [] });
+  const writeMany = (count: number): void => {
+    for (let at = 0; at < count; at++) subject.write({ key: keys[at % 40] as Buffer, bytes: 9 });
+  };
+  scanAll();
+  for (let round = 0; round < 3; round++) {
+    writeMany(3_000);
+    const { hits } = subject;
+    scanAll();
+    assert.ok(subject.hits > hits);
+  }
+  writeMany(5_000);
+  assert.is(subject.cache.bytes, 0);
+  scanAll();
+  assert.ok(subject.cache.bytes > 0);
+});
+
 test.run();
