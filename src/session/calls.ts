@@ -17,7 +17,13 @@ import {
   varint,
   varintOrNull,
 } from '../frames/index.js';
-import type { ChangePage, ReadPoint, RepairRequest, WriteOperation } from '../shard/index.js';
+import {
+  type ChangePage,
+  PageCommands,
+  type ReadPoint,
+  type RepairRequest,
+  type WriteOperation,
+} from '../shard/index.js';
 import { BlobReference, type KeyRange, type StoreEntry } from '../state/index.js';
 import {
   defaultProtocol,
@@ -285,11 +291,16 @@ export const entry: Codec<StoreEntry> = {
 
 export const entries = allOf(entry);
 
+const commandList = listOf(fields({ version: varint, end: varint }));
+
 /** Its memory is that of the body. */
-export const changePage = fields<ChangePage>({
+export const changePage = fields<Omit<ChangePage, 'hasLarge'>>({
   upTo: varint,
   position: varintOrNull,
-  commands: listOf(fields({ version: varint, end: varint })),
+  commands: {
+    write: (body, commands) => commandList.write(body, [...commands]),
+    read: (body) => PageCommands.of(commandList.read(body)),
+  },
   memory: { write: (body, memory) => body.rest(memory), read: (body) => body.rest() },
 });
 

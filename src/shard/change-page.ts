@@ -18,11 +18,13 @@ import {
   territoryKey,
 } from '../state/index.js';
 import { isInRange, nameOf } from '../transaction/index.js';
+import { PageCommands } from './page-commands.js';
 
 export interface ChangePage {
   readonly memory: Uint8Array;
-  /** Version of each command, and where it ends in `memory`. */
-  readonly commands: readonly { readonly version: number; readonly end: number }[];
+  readonly commands: PageCommands;
+  /** False if no command puts a large value. Absent in a page from another process. */
+  readonly hasLarge?: boolean;
   /** Every command of the range up to this version is in the page, or before it. */
   readonly upTo: number;
   /** Where the next page is read from; null when no position is needed. */
@@ -47,7 +49,9 @@ const pageBytes = 1 << 20;
 export class ChangePageBuilder {
   readonly #filter: KeyFilter;
   #memory = new Uint8Array(0);
-  readonly #commands: { version: number; end: number }[] = [];
+  /** See PageCommands. */
+  readonly #commands: number[] = [];
+  #hasLarge = false;
   #bytes = 0;
   #upTo: number;
 
@@ -82,7 +86,8 @@ export class ChangePageBuilder {
     }
     this.#memory.set(command, this.#bytes);
     this.#bytes = end;
-    this.#commands.push({ version, end: this.#bytes });
+    this.#commands.push(version, end);
+    this.#hasLarge ||= putsLarge(command);
   }
 
   /** Skips the entries up to this version, which are not commands of the store. */
@@ -94,7 +99,8 @@ export class ChangePageBuilder {
     // Buffers count a page by its length, and another thread would get the unused rest, too.
     const isExact = this.#memory.length === this.#bytes;
     const memory = isExact ? this.#memory : this.#memory.slice(0, this.#bytes);
-    return { memory, commands: this.#commands, upTo: this.#upTo, position };
+    const commands = new PageCommands(new Float64Array(this.#commands));
+    return { memory, commands, hasLarge: this.#hasLarge, upTo: this.#upTo, position };
   }
 }
 
@@ -103,10 +109,9 @@ export function* commitsOf({
   memory,
   commands,
 }: ChangePage): Generator<{ readonly version: number; readonly changes: readonly LoggedChange[] }> {
-  let start = 0;
-  for (const { version, end } of commands) {
-    yield { version, changes: [...changesIn(memory.subarray(start, end))] };
-    start = end;
+  for (let at = 0; at < commands.length; at++) {
+    const command = memory.subarray(commands.startAt(at), commands.startAt(at + 1));
+    yield { version: commands.versionAt(at), changes: [...changesIn(command)] };
   }
 }
 
@@ -144,12 +149,22 @@ function concerns(command: Uint8Array, filter: KeyFilter): boolean {
     return changesIn(command, filter).next().done !== true;
   }
   const { gte, gt, lte, lt } = filter;
-  const [low, high] = [gte ?? gt, lte ?? lt];
+  const low = gte ?? gt;
+  const high = lte ?? lt;
   let at = commandHeaderBytes;
   for (let left = commandOperations(command, 0); left > 0; left--) {
     const isAbove = low === undefined || compareKey(command, at, low) >= (gte ? 0 : 1);
     if (isAbove && (high === undefined || compareKey(command, at, high) <= (lte ? 0 : -1)))
       return true;
+    at = nextOperation(command, at);
+  }
+  return false;
+}
+
+function putsLarge(command: Uint8Array): boolean {
+  let at = commandHeaderBytes;
+  for (let left = commandOperations(command, 0); left > 0; left--) {
+    if (operationKind(command, at) === operationKinds.blob) return true;
     at = nextOperation(command, at);
   }
   return false;
@@ -166,29 +181,17 @@ function compareKey(command: Uint8Array, at: number, bound: Uint8Array): number 
   return keyBytes - bound.length;
 }
 
-/** A page for another thread: cloning its list of objects would take longer than the writes did. */
+/** A page as plain data, for another thread. */
 export interface PackedPage extends Omit<ChangePage, 'commands'> {
-  /** Version and end of each command. */
-  readonly commands: Float64Array;
+  readonly commands: PageCommands['packed'];
 }
 
 export function packPage(page: ChangePage): PackedPage {
-  const commands = new Float64Array(2 * page.commands.length);
-  let at = 0;
-  for (const { version, end } of page.commands) {
-    commands[at++] = version;
-    commands[at++] = end;
-  }
-  return { ...page, commands };
+  return { ...page, commands: page.commands.packed };
 }
 
 export function unpackPage(page: PackedPage): ChangePage {
-  const packed = page.commands;
-  const commands: { version: number; end: number }[] = [];
-  for (let at = 0; at < packed.length; at += 2) {
-    commands.push({ version: packed[at] as number, end: (packed[at + 1] as number) | 0 });
-  }
-  return { ...page, commands };
+  return { ...page, commands: new PageCommands(page.commands) };
 }
 
 function passes(name: string, filter: KeyFilter): boolean {
@@ -201,12 +204,7 @@ function passes(name: string, filter: KeyFilter): boolean {
  */
 export function isOfTerritory(command: Uint8Array): boolean {
   if (commandOperations(command, 0) === 0) return false;
-  const keyAt = commandHeaderBytes + operationHeaderBytes;
-  const keyBytes = operationKeyBytes(command, commandHeaderBytes);
-  return (
-    keyBytes === territoryKey.length &&
-    Buffer.compare(command.subarray(keyAt, keyAt + keyBytes), territoryKey) === 0
-  );
+  return compareKey(command, commandHeaderBytes, territoryKey) === 0;
 }
 
 /** `kept`: changes after this version are available. */

@@ -60,6 +60,7 @@ export { noDevices } from './no-devices.js';
 export type { NodeAnswer, NodeReport, SplitReport } from './node-report.js';
 export { notLeader } from './not-leader.js';
 export { orInline } from './or-inline.js';
+export { PageCommands } from './page-commands.js';
 export {
   type OpenStore,
   type PublicStore,

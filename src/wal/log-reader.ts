@@ -34,6 +34,8 @@ export interface LogReaderDeps {
   readonly segmentBytes?: number;
   /** Read buffer, at least as large as the writer's staging memory. */
   readonly staging: Uint8Array;
+  /** Default 4 MiB; less suits a reader that stops early. */
+  readonly readAheadBytes?: number;
   /** Reads retired segments, too: see SegmentHistory. */
   readonly readsHistory?: boolean;
 }
@@ -79,7 +81,7 @@ export class LogReader {
   constructor(deps: LogReaderDeps, position: number) {
     this.#deps = deps;
     this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
-    this.#window = new SegmentWindow(deps.staging);
+    this.#window = new SegmentWindow(deps.staging, deps.readAheadBytes);
     this.#checker = new BatchChecker(deps.kernel, this.#window.bytes.length);
     this.#record = new LogRecord(this.#window.bytes);
     this.#position = position;

@@ -10,8 +10,6 @@ import { limits } from '../config/index.js';
 import type { FileHandle } from '../io/index.js';
 import { wordsOf } from './batch.js';
 
-const readAheadBytes = 4 << 20;
-
 export class SegmentWindow {
   readonly bytes: Uint8Array;
   readonly view: DataView;
@@ -21,9 +19,11 @@ export class SegmentWindow {
   #start = 0;
   #end = 0;
   readonly #badBlocks = new Set<number>();
+  readonly #readAheadBytes: number;
 
   /** `memory`: at least as long as the longest batch. */
-  constructor(memory: Uint8Array) {
+  constructor(memory: Uint8Array, readAheadBytes = 4 << 20) {
+    this.#readAheadBytes = readAheadBytes;
     this.bytes = memory.subarray(0, memory.length - (memory.length % limits.blockBytes));
     this.view = viewOf(this.bytes);
     this.words = wordsOf(this.bytes);
@@ -54,7 +54,7 @@ export class SegmentWindow {
       kept = this.#end - offset;
       this.bytes.copyWithin(0, offset - this.#start, this.#end - this.#start);
     }
-    const ahead = Math.max(length, Math.min(readAheadBytes, this.bytes.length));
+    const ahead = Math.max(length, Math.min(this.#readAheadBytes, this.bytes.length));
     const target = Math.min(limit, offset + ahead);
     this.#start = offset;
     this.#end = offset + kept;

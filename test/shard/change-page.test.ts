@@ -30,4 +30,25 @@ test('it selects commands as the names of their keys do', () => {
   fc.assert(property, { numRuns: 300 });
 });
 
+test('it tells whether it has a large value, and where each version ends', () => {
+  const types = fc.array(fc.constantFrom('put', 'put', 'put', 'blob'), { maxLength: 2 });
+  const property = fc.property(fc.array(types, { maxLength: 6 }), (commands) => {
+    const builder = new ChangePageBuilder({}, 0);
+    const entry = { key: Buffer.from('k'), value: Buffer.alloc(64) };
+    const sizes = commands.map((own, at) => {
+      const expiresMs = at % 2 === 0 ? undefined : 1;
+      const command = commandOf(own.map((type) => ({ type, ...entry, expiresMs })));
+      builder.add(at + 1, command);
+      return own.length === 0 ? 0 : command.length;
+    });
+    const page = unpackPage(structuredClone(packPage(builder.build(null))));
+    assert.is(page.hasLarge, commands.flat().includes('blob'));
+    for (let version = 0; version <= commands.length + 1; version++) {
+      const end = sizes.slice(0, version).reduce((sum, size) => sum + size, 0);
+      assert.is(page.commands.startAt(page.commands.countUpTo(version)), end);
+    }
+  });
+  fc.assert(property, { numRuns: 200 });
+});
+
 test.run();

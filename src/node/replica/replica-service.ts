@@ -6,6 +6,7 @@ import { shardNumber } from '../../metadata/index.js';
 import {
   type ChangeFeed,
   type ChangePage,
+  ChangePageBuilder,
   committing,
   HoldingCursor,
   nothingRepaired,
@@ -281,7 +282,7 @@ export class ReplicaService implements ShardService {
           const feed = await store.changes(movedKeys);
           const { version } = feed;
           if (after !== null) return feed.read({ after, position: null }, movedKeys);
-          return { memory: new Uint8Array(0), commands: [], upTo: version, position: null };
+          return new ChangePageBuilder(movedKeys, version).build(null);
         }),
       clear: (after) => this.#atLeader(({ territory }) => territory.clear(after)),
     };

@@ -111,11 +111,11 @@ export class Shipper {
       const shard = this.#shards.get(group) ?? this.#addShard(group, await this.#originOf(group));
       for (let span = await shard.reader.next(version); span !== null; ) {
         shard.newest = span.last;
-        await this.#append(span.memory);
+        await this.#append(span.memory, span.mayHaveLarge);
         span = await shard.reader.next(version);
       }
     }
-    if (cut.later.length > 0) await this.#append(commandOf(cut.later));
+    if (cut.later.length > 0) await this.#append(commandOf(cut.later), true);
     if (this.#large.size > 0 && (held === null || !(await this.#shipLarge(cut, held)))) {
       return false;
     }
@@ -183,8 +183,8 @@ export class Shipper {
     throw new ThemisError('THEMIS_REVISION_COMPACTED', `Shard ${group} has no origin.`);
   }
 
-  async #append(commands: Uint8Array): Promise<void> {
-    this.#trackLarge(commands);
+  async #append(commands: Uint8Array, mayHaveLarge: boolean): Promise<void> {
+    if (mayHaveLarge || this.#large.size > 0) this.#trackLarge(commands);
     await this.#push(commands);
   }
 

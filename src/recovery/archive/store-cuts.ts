@@ -5,6 +5,7 @@ import { groupOf } from '../../metadata/index.js';
 import {
   type ChangeFeed,
   type ChangePage,
+  ChangePageBuilder,
   type PublicStore,
   refuseHalfRestored,
   unfinishedRestore,
@@ -127,6 +128,8 @@ function operationOf([key, value, expiresMs]: Readonly<StoreEntry>): CommandOper
 /** Consecutive commands of one shard. */
 export interface CommandSpan {
   readonly memory: Uint8Array;
+  /** False if none of them puts a large value. */
+  readonly mayHaveLarge: boolean;
   /** The last of them. */
   readonly last: { readonly version: number; readonly memory: Uint8Array };
 }
@@ -149,7 +152,7 @@ export class ShardLogReader {
     this.#logs = logs;
     this.#group = group;
     this.version = after;
-    this.#page = { memory: new Uint8Array(0), commands: [], upTo: after, position: null };
+    this.#page = new ChangePageBuilder(dataRange, after).build(null);
   }
 
   /** Null when `upTo` is reached. Throws THEMIS_REVISION_COMPACTED. */
@@ -176,13 +179,13 @@ export class ShardLogReader {
   }
 
   #take(upTo: number): CommandSpan | null {
-    const { memory, commands } = this.#page;
-    const at = commands.findLastIndex(({ version }) => version <= upTo);
-    const last = commands[at];
-    if (last === undefined || at < this.#next) return null;
-    const from = (index: number) => memory.subarray(commands[index - 1]?.end ?? 0, last.end);
-    const span = { memory: from(this.#next), last: { version: last.version, memory: from(at) } };
-    this.#next = at + 1;
+    const { memory, commands, hasLarge = true } = this.#page;
+    const count = commands.countUpTo(upTo);
+    if (count <= this.#next) return null;
+    const from = (at: number) => memory.subarray(commands.startAt(at), commands.startAt(count));
+    const last = { version: commands.versionAt(count - 1), memory: from(count - 1) };
+    const span = { memory: from(this.#next), mayHaveLarge: hasLarge, last };
+    this.#next = count;
     this.version = last.version;
     return span;
   }

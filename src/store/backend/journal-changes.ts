@@ -15,7 +15,7 @@ import {
 } from '../../consensus/index.js';
 import { type ChangePage, ChangePageBuilder, changesGone } from '../../shard/index.js';
 import { historySequence, LogReader, type LogRecord, segmentSequence } from '../../wal/index.js';
-import { type ChangeQuery, scannedBytesMax, startOf } from './log-changes.js';
+import { type ChangeQuery, readAheadBytes, scannedBytesMax, startOf } from './log-changes.js';
 import type { LogFiles } from './log-service.js';
 
 /** Plain data. */
@@ -62,7 +62,7 @@ function unbrokenSequences(sortedNames: readonly string[]): number[] {
 }
 
 function readerAt(position: number, { log }: JournalQuery, deps: LogFiles): LogReader {
-  return new LogReader({ ...deps, ...log, readsHistory: true }, position);
+  return new LogReader({ ...deps, ...log, readAheadBytes, readsHistory: true }, position);
 }
 
 /** A block replaces all entries from its first on, so the journal has every later one after it. */

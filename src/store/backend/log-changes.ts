@@ -24,6 +24,8 @@ export interface ChangeQuery {
 
 /** Most bytes of log that one call scans while few changes are in the range. */
 export const scannedBytesMax = 16 << 20;
+/** A fraction of a page: what is read past its end is read again for the next one. */
+export const readAheadBytes = 256 << 10;
 
 /** Throws THEMIS_REVISION_COMPACTED when the log no longer has all of the changes. */
 export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
@@ -45,7 +47,7 @@ export function readChanges(query: ChangeQuery, deps: LogFiles): ChangePage {
 function readPage(query: ChangeQuery, deps: LogFiles, position: number): ChangePage {
   const { log, stream, range, after, upTo } = query;
   const page = new ChangePageBuilder(range, after);
-  const reader = new LogReader({ ...deps, ...log }, position);
+  const reader = new LogReader({ ...deps, ...log, readAheadBytes }, position);
   /** The batch with the first command that is not committed: the next page begins there. */
   let uncommitted: number | null = null;
   try {
@@ -89,7 +91,7 @@ export function firstIndexIn(
   deps: LogFiles,
 ): number | null {
   const end = Math.min(log.limit, (sequence + 1) * log.segmentBytes);
-  const reader = new LogReader({ ...deps, ...log }, sequence * log.segmentBytes);
+  const reader = new LogReader({ ...deps, ...log, readAheadBytes }, sequence * log.segmentBytes);
   let first: number | null = null;
   try {
     while (first === null && reader.position < end) {
