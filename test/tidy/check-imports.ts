@@ -108,6 +108,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'bench/cluster/failover.ts',
     'bench/cluster/overload.ts',
     'bench/cluster/restore.ts',
+    'bench/recovery/archive.ts',
     'test/manual/write-api.ts',
     'test/run.ts',
     'test/bench/long-suites.ts',
