@@ -12,8 +12,8 @@ export const leaseNameBytesMax = 256;
 export const leaseIdBytesMax = 64;
 /** Renewals that a holder sends within the time to live. */
 export const leaseRenewals = 4;
-/** Share of the time to live by which a holder gives up early: timers are late, clocks drift. */
-export const leaseMarginShare = 0.1;
+/** Percent of the time to live by which a holder gives up early: timers are late, clocks drift. */
+export const leaseMarginPercent = 10;
 /** Grants to one waiter that may expire on their way, before the wait fails. */
 export const leaseLateGrantsMax = 10;
 /** How long one request waits at the leader, before its caller sends the next. */

@@ -24,7 +24,7 @@ interface AcquireDeps {
 
 /** How long a holder relies on a grant or a renewal. */
 export function validMsOf(ttlMs: number): number {
-  return ttlMs * (1 - limits.leaseMarginShare);
+  return ttlMs * (1 - limits.leaseMarginPercent / 100);
 }
 
 /** Throws THEMIS_LEASE_HELD, THEMIS_FENCED, and the reason of the signal. */

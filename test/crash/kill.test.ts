@@ -3,6 +3,7 @@
  * times in all: everything acknowledged is there, what was in flight is there whole or not at all,
  * and nothing else is. Each child is opened by the next at once, which also reads the folder.
  */
+// real-time: some writes must be acknowledged in the moments before a kill
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';

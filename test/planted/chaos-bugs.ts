@@ -45,8 +45,8 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a holder counts on its lease for too long',
-    file: 'src/fencing/held-lease.js',
-    find: 'ttlMs * (1 - limits.leaseMarginShare)',
+    file: 'src/fencing/acquire.js',
+    find: 'ttlMs * (1 - limits.leaseMarginPercent / 100)',
     replace: 'ttlMs * 10',
     words: 'lease-holder-stop --workloads leases',
     checks: ['leases'],

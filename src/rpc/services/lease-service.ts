@@ -2,9 +2,9 @@
 import {
   type AcquireRequest,
   type AcquireResponse,
-  type FencedWriteRequest,
   LeaseServiceDefinition,
-  type ListLeasesResponse,
+  type LeaseServiceListResponse,
+  type LeaseServiceWriteRequest,
   type ReleaseRequest,
   type RenewRequest,
 } from '../generated/themis/v1/lease.js';
@@ -15,8 +15,8 @@ export interface LeaseHandlers {
   acquire(request: AcquireRequest, call: ServerCall): Promise<AcquireResponse>;
   renew(request: RenewRequest): Promise<void>;
   release(request: ReleaseRequest): Promise<void>;
-  write(request: FencedWriteRequest): Promise<void>;
-  list(): Promise<ListLeasesResponse>;
+  write(request: LeaseServiceWriteRequest): Promise<void>;
+  list(): Promise<LeaseServiceListResponse>;
 }
 
 const service = LeaseServiceDefinition;

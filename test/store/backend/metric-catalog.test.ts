@@ -29,6 +29,8 @@ test('every metric has its name, its kind and base units', () => {
     'themis_recovery_records gauge',
     'themis_recovery_cut_bytes gauge',
     'themis_oldest_snapshot_age_seconds gauge',
+    'themis_health_verdict gauge',
+    'themis_health_nodes_may_fail gauge',
     'themis_snapshot_taken_total counter',
     'themis_state_rebuilds_total counter',
     'themis_state_divergences_total counter',
@@ -120,7 +122,7 @@ test('each instrument moves the metric of its name', () => {
     .names()
     .filter(
       (name) =>
-        !/^themis_(engine_operations|engine_errors|shard|saga|state_cache|[23]pc|percolator|.*transact)/.test(
+        !/^themis_(engine_operations|engine_errors|health|shard|saga|state_cache|[23]pc|percolator|.*transact)/.test(
           name,
         ),
     )
