@@ -12,6 +12,7 @@ import {
   shardColumns,
   shareAbove,
   Tally,
+  tallyOfNodes,
 } from './tally.js';
 
 const burnWindows = { '5m': 300, '30m': 1_800, '1h': 3_600, '6h': 21_600, '3d': 259_200 } as const;
@@ -137,8 +138,8 @@ export function sloReport(observed: Measurements, windowSeconds: number): SloRep
   return { ...judged, active_alerts: alerts, alert_count: alerts.length, warnings };
 }
 
-export function sumAt(answers: readonly NodeObservation[], at: number): Tally {
-  return answers.reduce((sum, { sums }) => sum.include(Tally.of(sums[at] ?? [])), new Tally());
+function sumAt(answers: readonly NodeObservation[], at: number): Tally {
+  return tallyOfNodes(answers.map(({ sums }) => Tally.of(sums[at] ?? [])));
 }
 
 export function downShare(tally: Tally): number {

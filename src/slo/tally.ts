@@ -1,6 +1,6 @@
 /**
  * A tally: all that was measured in a span of time, as one row of numbers. Every column adds up, so
- * the tally of a window, or of a cluster, is a sum. A gauge is a sum beside its number of samples.
+ * the tally of a window is a sum. A gauge is a sum beside its number of samples.
  *
  * The columns are a format on disk and on the wire: add new ones in the gap before `histogramsAt`.
  */
@@ -136,6 +136,22 @@ export class Tally {
     wider.set(this.#values);
     this.#values = wider;
   }
+}
+
+/**
+ * The tally of a cluster. Calls add up, but all nodes watch the same shards in the same time. A mean
+ * would dilute an outage by the nodes that were dead in it, so the longest time counts.
+ */
+export function tallyOfNodes(nodes: readonly Tally[]): Tally {
+  const all = nodes.reduce((sum, tally) => sum.include(tally), new Tally());
+  for (const shard of all.shardsWith(shardColumns.observedMs)) {
+    for (const column of [shardColumns.observedMs, shardColumns.downMs]) {
+      const at = shardAt(shard) + column;
+      all.add(at, -all.get(at));
+      all.add(at, Math.max(...nodes.map((tally) => tally.get(at))));
+    }
+  }
+  return all;
 }
 
 export function sumOf(values: readonly number[]): number {

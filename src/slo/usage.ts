@@ -11,6 +11,7 @@ import {
   shardColumns,
   sumOf,
   Tally,
+  tallyOfNodes,
 } from './tally.js';
 import { tierFor, tiers } from './windows.js';
 
@@ -113,7 +114,7 @@ export function dataBytesOf(tally: Tally): number | null {
 
 function pointOf({ ageMs, nodes }: UsageStep, wallMs: number): UsagePoint {
   const tallies = [...nodes.values()];
-  const sum = tallies.reduce((all, tally) => all.include(tally), new Tally());
+  const sum = tallyOfNodes(tallies);
   const counts = sum.histogram(...callKinds.map((kind) => kinds[kind]));
   const quantile = (share: number): number | null => {
     const ms = quantileMs(counts, share);

@@ -207,6 +207,24 @@ test('reports of a cluster add up its nodes, whatever their clocks say', async (
   assert.equal(shards[0], { shard: 2, callsPerSecond: 4 });
 });
 
+test('an outage keeps its length when the nodes that were dead in it answer again', async () => {
+  const nodes = [1, 2, 3].map((node) => monitored({ node, host: new PlayedHost() }));
+  const cluster: Parameters<typeof sloOf>[0] = {
+    observe: async (question) => {
+      const all = await Promise.all(nodes.map(({ monitor }) => monitor.observe(question)));
+      return { answers: all.flatMap(({ answers }) => answers), silent: [] };
+    },
+  };
+  for (const { pass } of nodes) await pass(150);
+  const survivor = must(nodes[0], 'node 1');
+  survivor.states.set(1, false);
+  await survivor.pass(50);
+  const report = await sloOf(cluster);
+  const ofShards = report.availability_slos.map(({ availability }) => availability);
+  assert.equal([ofShards, report.availability, report.observed_seconds], [[0.75, 1], 0.875, 200]);
+  assert.equal(report.burn_rates, (await sloOf(survivor.monitor)).burn_rates);
+});
+
 test('the time in which every node was away is an outage', () => {
   const own = { awayMs: 100, backMs: 1_000 };
   const cases: [others: [number, number, number][], outage: number[] | null][] = [
