@@ -5,7 +5,7 @@ import { type RepairCounts, repairCountsOf } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { EventQuery } from '../events/index.js';
 import { packageVersion } from '../io/index.js';
-import type { NodeEngine } from '../node/index.js';
+import type { NodeEngine, ReplicaSummary } from '../node/index.js';
 import { askEvents, type GatheredEvents } from '../session/index.js';
 import type { Health, NodeReport } from '../shard/index.js';
 import { arenaText } from '../store/index.js';
@@ -42,6 +42,8 @@ export class NodeObserver {
   readonly #watch: HealthWatch;
   readonly #restore = new RestoreWatch();
   readonly #catchUps = new Map<number, CatchUp>();
+  /** By group: its leader, and the monotonic time at which the one before it ended. */
+  readonly #leaders = new Map<number, { leader: number | null; leftMs: number }>();
   readonly #arena = new MetricsArena();
   readonly #ready = this.#arena.gauge('themis_node_ready', '1 while /readyz answers 200.');
   readonly #mayStop = this.#arena.gauge(
@@ -151,6 +153,11 @@ export class NodeObserver {
     // The nodes of an embedded store serve it before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
+    const { groups } = this.status();
+    const isPlaced = ({ group }: ReplicaSummary): boolean => {
+      return groups.some((one) => one.group === group && one.role !== 'none');
+    };
+    this.#noteLeaders();
     return {
       kernel: engine?.kernel.name ?? '',
       version: packageVersion(),
@@ -166,7 +173,8 @@ export class NodeObserver {
             ...links.findings().map((one) => `${subject}: ${one}`),
             ...(archive?.problem ? [`${subject}: ${archive.problem}`] : []),
           ],
-      groups: this.#replicaReports(),
+      groups: this.#replicaReports(groups),
+      outgoing: this.#replicaReports(engine?.groups().filter((one) => !isPlaced(one)) ?? []),
       shards: engine?.valueReports ?? [],
       oldestSnapshot: engine?.leases.oldest ?? null,
       notStoring: engine?.node.replicaNode?.fitness.finding(clock.monotonicMs()) ?? undefined,
@@ -195,6 +203,7 @@ export class NodeObserver {
   groupsChanged(): void {
     if (this.#state.phase === 'stopped') return;
     const { owner } = this.#deps.environment;
+    this.#noteLeaders();
     this.#events.leaders(this.status().groups);
     if (owner !== undefined) this.#compare((group) => owner.committed(group));
   }
@@ -248,18 +257,30 @@ export class NodeObserver {
     }
   }
 
-  #replicaReports(): NodeReport['groups'] {
+  #noteLeaders(): void {
+    const nowMs = this.#deps.environment.clock.monotonicMs();
+    for (const { group, leader } of this.#state.engine?.groups() ?? []) {
+      const before = this.#leaders.get(group) ?? { leader, leftMs: Number.NEGATIVE_INFINITY };
+      const hasLeft = before.leader !== null && before.leader !== leader;
+      this.#leaders.set(group, { leader, leftMs: hasLeft ? nowMs : before.leftMs });
+    }
+  }
+
+  #replicaReports(groups: readonly ReplicaSummary[]): NodeReport['groups'] {
     const { clock, isObserved, owner } = this.#deps.environment;
-    const { groups, incarnation } = this.status();
+    const incarnation = this.#deps.record.current?.self.incarnation;
+    const nowMs = clock.monotonicMs();
     const isMeasured = isObserved === true || owner !== undefined;
     return groups.flatMap(({ group, role, leader, committed: commit, applied, voters }) => {
       if (role === 'none') return [];
-      const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, clock.monotonicMs());
+      const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, nowMs);
+      const leftMs = this.#leaders.get(group)?.leftMs ?? Number.NEGATIVE_INFINITY;
       return {
         ...{ group, role, leader, commit, applied },
         incarnation: incarnation ?? 0,
         voters: voters.map(({ node }) => node),
         isCaughtUp: isMeasured ? isCaughtUp === true : undefined,
+        hasLeftLeader: nowMs - leftMs < limits.leaderChangeMs,
       };
     });
   }

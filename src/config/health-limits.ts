@@ -21,6 +21,8 @@ export const healthPollMs = 1_000;
 export const healthPollStartMs = 200;
 /** A node that does not report within this time counts as silent. */
 export const reportWaitMs = 2_000;
+/** A shard whose voters hear each other may be between two leaders for so long. */
+export const leaderChangeMs = 2_000;
 /** A replica has caught up when it has all that its leader had committed this long ago. */
 export const caughtUpMs = 2_500;
 /** It has fallen behind when it lacks an entry that was committed this long ago. */

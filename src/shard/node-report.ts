@@ -9,6 +9,11 @@ export interface NodeReport {
   /** One sentence for each problem. */
   readonly findings: readonly string[];
   readonly groups: readonly ReplicaReport[];
+  /**
+   * Replicas that the directory has taken from this node. They vote until their leader removes
+   * them, of which they are not told.
+   */
+  readonly outgoing?: readonly ReplicaReport[];
   /** Large values of the shards that it leads. */
   readonly shards?: readonly ShardHealthReport[];
   /** The oldest lease of the node's callers. */
@@ -39,6 +44,8 @@ export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {
   readonly voters?: readonly number[];
   /** Whether it has all that its leader had committed some seconds ago. */
   readonly isCaughtUp?: boolean | undefined;
+  /** It has stopped following a leader, or leading, within `leaderChangeMs`. */
+  readonly hasLeftLeader?: boolean;
 }
 
 export interface SplitReport {

@@ -44,6 +44,17 @@ const values = (documentsDegraded: number, redundancyLeft: number, lost = 0): Ch
   return { shards: [{ ...sumOfReports([]), ...counts, ...sizes, shardId: '1', status }] };
 };
 
+const stepsDown = { replica: { role: 'follower', leader: 3, hasLeftLeader: true } } as const;
+const starting = { groups: [], waitsFor: 'it reads its log' };
+/** Node 3 gives its replicas up, and believes that it votes. */
+const gives: Change = {
+  groups: [],
+  outgoing: [0, 1].map((group) => ({
+    ...{ group, voters: [1, 2, 3], leader: 1, incarnation: 1, commit: 500, applied: 500 },
+    role: 'follower',
+  })),
+};
+
 type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
 
 const rows: Row[] = [
@@ -95,6 +106,16 @@ const rows: Row[] = [
   [healthOf(3, {}, [1]), 'degraded', 0, [2, 3], /^Not all replicas of shard 1 are in place yet\./],
   [healthOf(3, { 3: learner }, [1, 2, 3], [1, 2]), 'degraded', 0, [3], /^Not all replicas/],
   [healthOf(4, { 4: learner }, [1, 2, 4], [1, 2, 3]), 'healthy', 1, [1, 2, 3, 4], /^Healthy/],
+  // A move: while node 4 copies, when both vote, and after node 3 was removed.
+  [healthOf(4, { 3: gives, 4: learner }, [1, 2, 4], [1, 2, 3]), 'healthy', 1, [1, 2, 3, 4], /^Hea/],
+  [healthOf(4, { 3: gives }, [1, 2, 4], [1, 2, 3, 4]), 'healthy', 1, [1, 2, 3, 4], /^Healthy/],
+  [healthOf(4, { 3: gives, 4: null }, [1, 2, 4]), 'degraded', 0, [3, 4], /^Node 4 does not/],
+  // A handover is no outage; a leader that gives up for lack of a majority is.
+  [healthOf(3, { 1: stepsDown }), 'healthy', 1, [1, 2, 3], /^Healthy/],
+  [healthOf(3, { 1: { ...stepsDown, hears: [1] } }), 'failed', 0, [1, 2, 3], /^Shard 1 cannot/],
+  [healthOf(3, { 1: stepsDown, 2: null, 3: null }), 'failed', 0, [], /^Shard 1 cannot/],
+  [healthOf(3, { 3: starting }), 'degraded', 0, [3], /^Node 3 does not serve yet: [^.]*\. All/],
+  [healthOf(3, { 2: starting, 3: starting }), 'failed', 0, [], /^Shard 1 cannot/],
   [healthOf(3, { 2: draining, 3: draining }), 'healthy', 1, [2], /^Healthy/],
   [healthOf(5, { 1: values(1, 0) }), 'degraded', 0, [], /^1 large value lacks fragments/],
   [healthOf(5, { 1: values(7, 1) }), 'degraded', 1, [1, 2, 3, 4, 5], /^7 large values lack/],
@@ -132,6 +153,7 @@ test('work in progress says how far it is, and what it waits for', () => {
       healthOf(4, { 4: null }, [1, 2, 4], [1, 2, 3]),
       'Node 4 copies shard 1: 0 of 500 entries; waits for node 4 to answer.',
     ],
+    [healthOf(3, { 3: starting }), 'Node 3 catches up in shard 1: 0 of 500 entries.'],
     [
       healthOf(3, { 3: { state: 'DRAINING' } }),
       'Node 3 leaves: 0 of 2 shards; waits for a further node to take its replicas.',

@@ -12,6 +12,9 @@ export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
   const answered = cluster.nodes.flatMap(({ node, report }) => {
     return report?.groups.map((replica) => ({ ...replica, node, report })) ?? [];
   });
+  const outgoing = cluster.nodes.flatMap(({ node, report }) => {
+    return report?.outgoing?.map((replica) => ({ ...replica, node, report })) ?? [];
+  });
   const numbers = [
     ...cluster.shards.map(({ shard }) => shard),
     ...answered.map((one) => one.group),
@@ -19,8 +22,8 @@ export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
   return [...new Set(numbers)]
     .sort((a, b) => a - b)
     .map((group) => {
-      const own = answered.filter((replica) => replica.group === group);
-      return judgeGroup(cluster, group, own);
+      const isOwn = (replica: AnsweredReplica): boolean => replica.group === group;
+      return judgeGroup(cluster, group, answered.filter(isOwn), outgoing.filter(isOwn));
     });
 }
 
@@ -32,6 +35,7 @@ function judgeGroup(
   cluster: ClusterReport,
   group: number,
   answered: readonly AnsweredReplica[],
+  outgoing: readonly AnsweredReplica[],
 ): GroupHealth {
   const placed = cluster.shards.find(({ shard }) => shard === group);
   const leader = leaderOf(answered);
@@ -40,32 +44,38 @@ function judgeGroup(
   const newest = leading ?? answered.find(({ commit }) => commit === committed);
   const voters = newest?.voters ?? placed?.nodes ?? presumedVoters(cluster, answered);
   const nodes = placed?.nodes ?? voters;
+  const present = [...answered, ...outgoing.filter(({ node }) => voters.includes(node))];
   const members = new Set([...nodes, ...voters, ...answered.map(({ node }) => node)]);
   const replicas = [...members]
     .sort((a, b) => a - b)
     .map((node): ReplicaHealth => {
       const isVoter = voters.includes(node);
-      const own = answered.find((one) => one.node === node);
-      const isSilent = (cluster.nodes.find((one) => one.node === node)?.report ?? null) === null;
-      const absence = isSilent ? 'silent' : 'copying';
-      const problem = own === undefined ? absence : problemOf(own, { isVoter, leading, committed });
+      const own = present.find((one) => one.node === node);
+      const report = cluster.nodes.find((one) => one.node === node)?.report ?? null;
+      const problem =
+        own === undefined
+          ? absenceOf(report, isVoter)
+          : problemOf(own, { isVoter, leading, committed });
       const { role = 'stopped', applied = 0 } = own ?? {};
       const lag = Math.max(0, committed - applied);
       return { node, role, applied, lag, isVoter, counts: problem === null, problem };
     });
   const majority = majorityOf({ replicas });
+  const running = replicas.filter(({ role }) => role !== 'stopped');
   const having = (...problems: ReplicaHealth['problem'][]): number => {
-    return replicas.filter(({ problem }) => problem === null || problems.includes(problem)).length;
+    return running.filter(({ problem }) => problem === null || problems.includes(problem)).length;
   };
-  const lags = replicas.filter(({ role }) => role !== 'stopped').map(({ applied }) => applied);
+  const lags = running.map(({ applied }) => applied);
+  const isLed =
+    leader !== null || changesLeader(present.filter(({ node }) => voters.includes(node)));
   return {
     group,
     leader,
     nodes,
     slots: placed?.slots ?? 0,
     committed,
-    isReadable: leader !== null && having('behind', 'not storing') >= majority,
-    isWritable: leader !== null && having('behind') >= majority,
+    isReadable: isLed && having('behind', 'not storing') >= majority,
+    isWritable: isLed && having('behind') >= majority,
     mayFail: having() - majority,
     behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
     replicas,
@@ -80,6 +90,20 @@ function leaderOf(answered: readonly AnsweredReplica[]): number | null {
   });
   const votes = (leader: number): number => named.filter((one) => one === leader).length;
   return named.toSorted((a, b) => votes(b) - votes(a))[0] ?? null;
+}
+
+/** Calls wait for the end of a handover, and reports from both sides of it name no leader. */
+function changesLeader(voters: readonly AnsweredReplica[]): boolean {
+  const hearsAll = ({ report: { hears } }: AnsweredReplica): boolean => {
+    return voters.every(({ node }) => hears?.includes(node) !== false);
+  };
+  return voters.some(({ hasLeftLeader }) => hasLeftLeader === true) && voters.every(hearsAll);
+}
+
+/** The problem of a replica that its node does not report. A node that starts has yet to read it. */
+function absenceOf(report: NodeReport | null, isVoter: boolean): ReplicaHealth['problem'] {
+  if (report === null) return 'silent';
+  return isVoter && report.waitsFor !== undefined ? 'behind' : 'copying';
 }
 
 /** Nodes of version 0.1 do not name the voters of the metadata shard; silent ones may be some. */
