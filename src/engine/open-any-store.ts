@@ -81,10 +81,15 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
 
 /** Lets other processes use the store through this one, until it is closed. */
 function shared({ location }: ValidatedOptions, store: EmbeddedStore): EmbeddedStore {
+  let isOpen = true;
   const answer = (connection: Socket): void => {
-    serveStore(store, socketFramePort(connection));
+    serveStore(store, socketFramePort(connection), () => isOpen);
   };
-  useWhileLocked(location, answerCalls(location, lockFileIn(location), answer));
+  const stopAnswering = answerCalls(location, lockFileIn(location), answer);
+  useWhileLocked(location, () => {
+    isOpen = false;
+    stopAnswering();
+  });
   return store;
 }
 

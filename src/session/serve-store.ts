@@ -18,8 +18,11 @@ import { unfinishedOf } from './unfinished-of.js';
 
 const timers = nodeTimers();
 
-/** Serves a connection until its caller ends it, or is silent for too long. */
-export function serveStore(store: PublicStore, port: FramePort): void {
+/**
+ * Serves a connection until its caller ends it, or is silent for too long. A connection outlives
+ * its store, which would go on answering questions with its last state: `isOpen` ends that.
+ */
+export function serveStore(store: PublicStore, port: FramePort, isOpen = () => true): void {
   const shard = wholeStoreAsShard(store);
   const client = 'another process';
   const calls = new ServedCalls({ shardOf: () => shard, leases: () => store.leases, client });
@@ -27,7 +30,7 @@ export function serveStore(store: PublicStore, port: FramePort): void {
     ...calls.handlers,
     ...valueHandlers(store, calls),
     ...leaseHandlers(() => store.arbitration),
-    ...storeHandlers(store, calls, port),
+    ...storeHandlers(store, calls, port, isOpen),
   };
   new Answerer(port, {
     timers,
@@ -45,7 +48,12 @@ function refuse(method: number): never {
   throw new ThemisError('THEMIS_MESSAGE_INVALID', `${text}; ${advice}`);
 }
 
-function storeHandlers(store: PublicStore, calls: ServedCalls, port: FramePort): Handlers {
+function storeHandlers(
+  store: PublicStore,
+  calls: ServedCalls,
+  port: FramePort,
+  isOpen: () => boolean,
+): Handlers {
   const { resources } = calls;
   return {
     [methods.hold]: (body) => calls.hold(body, true),
@@ -74,6 +82,12 @@ function storeHandlers(store: PublicStore, calls: ServedCalls, port: FramePort):
     [methods.ask]: async (body) => {
       const { name, argument } = body.json() as { name: QuestionName; argument: never };
       if (!Object.hasOwn(questions, name)) refuse(methods.ask);
+      if (!isOpen() && name !== 'greet' && name !== 'rest') {
+        throw new ThemisError(
+          'THEMIS_CLOSED',
+          'The process that had the store open has closed it.',
+        );
+      }
       return jsonBody(await questions[name](store, argument, port));
     },
   };

@@ -213,6 +213,9 @@ test('a store that closes ends its callers with an error, and waits for none', a
   await owner.close();
   assert.is(await codeOfFailure(caller.get('a')), 'THEMIS_CLOSED');
   assert.is(await codeOfFailure(caller.put('a', 'c')), 'THEMIS_CLOSED');
+  for (const name of ['health', 'events', 'metrics', 'slo'] as const) {
+    assert.is(await codeOfFailure(caller[name]()), 'THEMIS_CLOSED', name);
+  }
   await caller.close();
 });
 

@@ -128,7 +128,7 @@ async function withFolder(context: CommandContext, use: TargetUse): Promise<void
   const target = targetOf(() => store.get());
   const health = async () => {
     const attached = await store.get();
-    // A store that its program has closed still reports its last health, but no size.
+    // In version 0.1, a store that its program has closed still reports its health, but no size.
     await attached.approximateSize('a', 'b').catch(() => store.close());
     return target.health();
   };
