@@ -14,14 +14,16 @@ const stateTexts: Readonly<Record<NodeState, string>> = {
 
 export class NodeEvents {
   readonly #events: EventRecorder;
+  readonly #zone: string;
   readonly #leaders = new Map<number, number | null>();
   readonly #away = new Set<number>();
   #directory: NodeMembership | null;
   #problems: readonly string[] = [];
 
-  /** `directory`: as the node's folder has it. */
-  constructor(events: EventRecorder, directory: NodeMembership | null) {
+  /** `directory`: as the node's folder has it. `zone`: this node's. */
+  constructor(events: EventRecorder, directory: NodeMembership | null, zone: string) {
     this.#events = events;
+    this.#zone = zone;
     this.#directory = directory;
   }
 
@@ -49,7 +51,11 @@ export class NodeEvents {
     const isFirst = before === null || before.revision === 0;
     for (const record of next.nodes) {
       const known = isFirst ? undefined : before.nodes.find(({ node }) => node === record.node);
-      if (!isFirst || record.node === next.self.node) this.#node(known, record);
+      // The directory learns the zones of its founders later.
+      if (record.node === next.self.node) {
+        const zone = this.#zone;
+        this.#node(known && { ...known, zone }, { ...record, zone });
+      } else if (!isFirst) this.#node(known, record);
     }
     if (isFirst) return;
     for (const { shard, members } of next.shards) {
@@ -105,6 +111,9 @@ export class NodeEvents {
     if (address !== before.address) {
       const message = `Node ${peer} moved from ${before.address} to ${address}.`;
       this.#events.record('info', 'node moved', message, details);
+    }
+    if (zone !== before.zone) {
+      this.#events.record('info', 'zone listed', `Node ${peer} is in zone ${zone}.`, details);
     }
     if (record.isSpare && !before.isSpare) {
       this.#events.record('info', 'spare ready', `Node ${peer} waits as a spare.`, details);

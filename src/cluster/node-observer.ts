@@ -25,6 +25,7 @@ import { RestoreWatch } from './restore-watch.js';
 export interface NodeObserverDeps {
   readonly environment: NodeEnvironment;
   readonly record: MembershipRecord;
+  readonly zone: string;
   readonly gossip: Gossip;
   readonly slots: NodeSlots;
   readonly openSession: HealthWatchDeps['openSession'];
@@ -56,7 +57,7 @@ export class NodeObserver {
   constructor(deps: NodeObserverDeps) {
     const { environment, record } = deps;
     this.#deps = deps;
-    this.#events = new NodeEvents(environment.events, record.current);
+    this.#events = new NodeEvents(environment.events, record.current, deps.zone);
     environment.events.node = record.current?.self.node ?? null;
     this.#hasCaughtUp = environment.isObserved !== true;
     this.#watch = new HealthWatch({

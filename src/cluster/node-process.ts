@@ -151,7 +151,7 @@ export class NodeProcess implements RunningNode {
       isServing: () => this.#phase === 'ready',
     });
     this.observer = new NodeObserver({
-      ...{ environment, record, gossip, slots: this.#slots, node: this },
+      ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },
       state: () => ({ waitsFor: this.#waitsFor, engine: this.#engine }),
       openSession: (peer) => this.#openSession(peer),
     });

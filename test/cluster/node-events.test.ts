@@ -1,0 +1,26 @@
+/** The events that a node derives from the revisions of the directory. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { NodeEvents } from '../../src/cluster/node-events.js';
+import { EventLog } from '../../src/events/index.js';
+import type { NodeMembership } from '../../src/metadata/index.js';
+
+function directory(revision: number, zones: readonly string[]): NodeMembership {
+  const nodes = zones.map((zone, at) => {
+    return { node: at + 1, incarnation: 1, address: `n${at + 1}:1`, zone, state: 'ACTIVE' };
+  });
+  return { revision, self: { node: 1 }, nodes, shards: [] } as unknown as NodeMembership;
+}
+
+test('a founder joins in its own zone, which the directory lists later', () => {
+  const log = new EventLog({ wallMs: () => 0 });
+  const events = new NodeEvents(log, null, 'a');
+  events.directory(directory(1, ['default', 'default']));
+  events.directory(directory(2, ['a', 'b']));
+  assert.equal(
+    log.all.map(({ message }) => message),
+    ['Node 1 joined at n1:1, in zone a.', 'Node 2 is in zone b.'],
+  );
+});
+
+test.run();
