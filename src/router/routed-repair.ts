@@ -1,5 +1,6 @@
 /** Repairs and scrubs of a cluster's large values, step by step at the leaders of its shards. */
 
+import { isThemisError } from '../base/index.js';
 import { type JobProgress, type RepairJob, RepairJobs } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
@@ -31,26 +32,43 @@ export class RoutedRepair {
     this.#jobs = new RepairJobs(deps.clock, '');
   }
 
-  /** Resolves when the job has ended, with or without success. Throws THEMIS_OVERLOADED. */
-  run(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
-    return this.#jobs.run(request, onChange, async (progress) => {
-      const sum = { documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0, bytes: 0 };
-      let why: string | null = null;
-      const onStep: StepListener = (step) => {
-        sum.documentsScanned += step.values;
-        sum.documentsRepaired += step.repaired;
-        sum.documentsFailed += step.failed;
-        sum.bytes += step.bytes;
-        why = step.why ?? why;
-        progress(sum);
-      };
-      if (request.kind === 'key') await this.#repairKey(request.key, onStep);
-      else {
-        progress(await this.#count(request));
-        await this.#runOnAll(request.kind, request.shard, onStep);
-      }
-      return why;
+  /**
+   * Resolves when the job has ended, with or without success. Throws THEMIS_OVERLOADED and
+   * THEMIS_PERMISSION_DENIED.
+   */
+  async run(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
+    const refusals: unknown[] = [];
+    const job = await this.#jobs.run(request, onChange, (progress) => {
+      return this.#work(request, progress).catch((error: unknown) => {
+        if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) refusals.push(error);
+        throw error;
+      });
     });
+    if (refusals.length > 0) throw refusals[0];
+    return job;
+  }
+
+  /** Resolves with the reason why the last failed value failed, or null. */
+  async #work(
+    request: RepairRequest,
+    progress: (changes: JobProgress) => void,
+  ): Promise<string | null> {
+    const sum = { documentsScanned: 0, documentsRepaired: 0, documentsFailed: 0, bytes: 0 };
+    let why: string | null = null;
+    const onStep: StepListener = (step) => {
+      sum.documentsScanned += step.values;
+      sum.documentsRepaired += step.repaired;
+      sum.documentsFailed += step.failed;
+      sum.bytes += step.bytes;
+      why = step.why ?? why;
+      progress(sum);
+    };
+    if (request.kind === 'key') await this.#repairKey(request.key, onStep);
+    else {
+      progress(await this.#count(request));
+      await this.#runOnAll(request.kind, request.shard, onStep);
+    }
+    return why;
   }
 
   async #count({
