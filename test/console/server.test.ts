@@ -7,8 +7,10 @@ import * as assert from 'uvu/assert';
 import { must, ThemisError } from '../../src/base/index.js';
 import { type ConsoleTarget, serveConsole } from '../../src/console/index.js';
 import type { ConsoleAction } from '../../src/console/model.js';
+import { clusterForecast } from '../../src/console/server/cluster-forecasts.js';
 import type { Themis } from '../../src/engine/index.js';
 import { nodeClock, nodeTimers } from '../../src/io/index.js';
+import { type Role, roles } from '../../src/security/index.js';
 import type { GroupHealth, Health, NodeHealth } from '../../src/shard/index.js';
 import { Machine } from '../admin/cli/in-process.js';
 import { PageClient, type Sent } from './page-client.js';
@@ -22,6 +24,8 @@ interface Served {
   readonly changes: readonly ConsoleAction[];
   /** The nodes that do not answer. */
   readonly silent: Set<number>;
+  /** Those of the console's certificate. */
+  readonly held: Set<Role>;
 }
 
 /** Nodes 1 to 3 hold shard 1 and the metadata; node 4 is empty, in the zone of node 1. */
@@ -72,10 +76,12 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
   };
   return machine.use(async (store) => {
     const [urls, changes, silent] = [[] as string[], [] as ConsoleAction[], new Set<number>()];
+    const held = new Set(roles);
     const target: ConsoleTarget = {
       location: 'n1:1',
       flags: ['--endpoints', 'n1:1'],
       cluster: {
+        roles: async () => held,
         change: async (action) => void changes.push(action),
         async rehearseFence(node) {
           if (node === 3) throw new ThemisError('THEMIS_FENCE_REFUSED', 'It has the only copy.');
@@ -101,6 +107,7 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
         urls,
         changes,
         silent,
+        held,
       });
     } finally {
       await running.close();
@@ -286,6 +293,26 @@ test('a plan runs once, and not after its consequences have changed', () => {
     assert.is(await run(harmless.id), 409);
     assert.equal(changes, [{ kind: 'split', shard: 1 }]);
   });
+});
+
+test('a plan names the role that the certificate lacks', () => {
+  return served(async ({ page, held }) => {
+    held.clear();
+    held.add('read');
+    assert.match((await page.plan({ kind: 'fence', node: 2 })).refusal ?? '', 'the role admin;');
+    assert.match((await page.plan({ kind: 'scrub' })).refusal ?? '', 'the role write;');
+    assert.is((await page.plan({ kind: 'backup', folder: '/work/new' })).refusal, null);
+  });
+});
+
+test('the plan to keep a node holds while its replicas move away', () => {
+  const { nodes, groups } = clusterHealth(new Set());
+  const [before, after] = [[1, 2], [2]].map((holds) => {
+    const leaving = nodes.map((node) => ({ ...node, state: 'DRAINING', holds }));
+    const health = { nodes: leaving, groups } as unknown as Health;
+    return clusterForecast({ kind: 'stay', node: 1 }, health);
+  });
+  assert.equal([after, after?.refusal], [before, null]);
 });
 
 test('a transaction is resolved as its plan says', () => {

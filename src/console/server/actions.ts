@@ -3,6 +3,7 @@ import { isThemisError, must, ThemisError } from '../../base/index.js';
 import type { RepairJob } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import type { Clock, FileSystem } from '../../io/index.js';
+import type { Role } from '../../security/index.js';
 import type {
   ActionForecast,
   ActionPlan,
@@ -36,6 +37,21 @@ const accepted = {
   fence: 'It is fenced.',
   move: 'The move has begun.',
   split: 'The split has begun.',
+};
+
+/** For plans only: the nodes check the calls themselves. */
+const rolesNeeded: Readonly<Record<ConsoleAction['kind'], readonly Role[]>> = {
+  drain: ['admin'],
+  leave: ['admin'],
+  stay: ['admin'],
+  fence: ['admin'],
+  move: ['admin'],
+  split: ['admin'],
+  repair: ['write'],
+  scrub: ['write'],
+  resolve: ['read', 'write'],
+  resume: ['read', 'write'],
+  backup: ['read'],
 };
 
 export class ConsoleActions {
@@ -90,11 +106,20 @@ export class ConsoleActions {
 
   async #forecast(action: ConsoleAction): Promise<ActionForecast> {
     const { target, fileSystem } = this.#deps;
-    if (!('node' in action || 'shard' in action)) return storeForecast(action, target, fileSystem);
+    const roles = await target.cluster?.roles();
+    const missing = rolesNeeded[action.kind].filter((role) => roles?.has(role) === false);
+    const permitted = (forecast: ActionForecast): ActionForecast => {
+      if (missing.length === 0) return forecast;
+      const refusal = `This needs a certificate with the role ${missing.join(' and ')}; start the console with one.`;
+      return { ...forecast, effects: [], warnings: [], refusal };
+    };
+    if (!('node' in action || 'shard' in action)) {
+      return permitted(await storeForecast(action, target, fileSystem));
+    }
     if (target.cluster === null) {
       throw new ThemisError('THEMIS_USAGE', 'An embedded store has no nodes to act on.');
     }
-    const forecast = clusterForecast(action, await target.health());
+    const forecast = permitted(clusterForecast(action, await target.health()));
     if (action.kind !== 'fence' || forecast.refusal !== null) return forecast;
     try {
       await target.cluster.rehearseFence(action.node);

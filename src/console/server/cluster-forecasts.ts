@@ -84,10 +84,10 @@ function ofLeave({ node, state, holds }: NodeHealth, { nodes, groups }: Health):
   };
 }
 
-function ofStay({ node, state, holds }: NodeHealth): Consequences {
+/** Names no number of replicas: each move would outdate the plan while the node goes on leaving. */
+function ofStay({ node, state }: NodeHealth): Consequences {
   if (state !== 'DRAINING') return { refusal: `Node ${node} is not leaving.` };
-  const kept = counted(holds.length, 'replica');
-  return { effects: [`Node ${node} stops leaving, and keeps the ${kept} that it still holds.`] };
+  return { effects: [`Node ${node} stops leaving, and keeps the replicas that it still holds.`] };
 }
 
 function ofFence({ node, condition, holds }: NodeHealth, { groups }: Health): Consequences {

@@ -1,6 +1,7 @@
 /** The store or cluster that a console shows. */
 import type { Themis } from '../../engine/index.js';
 import type { ThemisEvent } from '../../events/index.js';
+import type { Role } from '../../security/index.js';
 import type { Health } from '../../shard/index.js';
 import type { NodeAction, ShardAction } from '../model.js';
 
@@ -19,6 +20,8 @@ export interface ConsoleTarget {
 }
 
 export interface ClusterControl {
+  /** Of the certificate that the nodes are shown; all roles for that of a node, and without one. */
+  roles(): Promise<ReadonlySet<Role>>;
   change(action: NodeAction | ShardAction): Promise<void>;
   /** Throws the error that fencing this node would throw, and changes nothing. */
   rehearseFence(node: number): Promise<void>;

@@ -200,7 +200,7 @@ function endpointsOf({ settings }: CommandContext): string[] {
 }
 
 /** A node's folder may have no certificate of a client. */
-async function openCertificates(context: CommandContext): Promise<CertificateFolder | null> {
+export async function openCertificates(context: CommandContext): Promise<CertificateFolder | null> {
   const path = certificatesOf(context);
   if (path === null) return null;
   const { fileSystem, clock, timers } = context.environment;

@@ -3,7 +3,8 @@ import { isThemisError, ThemisError } from '../../../base/index.js';
 import { observeCluster } from '../../../client/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../../console/index.js';
 import type { Themis } from '../../../engine/index.js';
-import { changeCluster, drainNode, fenceNode } from '../cluster/read.js';
+import { roles } from '../../../security/index.js';
+import { changeCluster, drainNode, fenceNode, openCertificates } from '../cluster/read.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
 import { endpointsOf, readStore, storeFolder, untilAborted } from '../common/with-store.js';
@@ -87,6 +88,12 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
 
 function controlOf(context: () => CommandContext): ClusterControl {
   return {
+    async roles() {
+      const certificates = await openCertificates(context());
+      certificates?.close();
+      const identity = certificates?.material.identity;
+      return identity?.kind === 'client' ? identity.roles : new Set(roles);
+    },
     async change(action) {
       if ('shard' in action) return changeCluster(context(), action);
       const { kind, node } = action;
