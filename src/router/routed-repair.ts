@@ -14,11 +14,13 @@ import {
 } from '../shard/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
+type RepairedShard = Pick<ShardLeader, 'group' | 'call'>;
+
 export interface RoutedRepairDeps {
   readonly clock: Clock;
   /** Of all shards. */
-  readonly leaders: () => readonly ShardLeader[];
-  readonly leaderOf: (key: Uint8Array) => ShardLeader;
+  readonly leaders: () => readonly RepairedShard[];
+  readonly leaderOf: (key: Uint8Array) => RepairedShard;
 }
 
 type StepListener = (step: RepairStepReport) => void;
@@ -118,7 +120,7 @@ export class RoutedRepair {
 }
 
 async function stepAt(
-  leader: ShardLeader,
+  leader: RepairedShard,
   step: RepairStep,
   at: RepairPlace,
   onStep: StepListener,

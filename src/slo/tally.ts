@@ -139,8 +139,8 @@ export class Tally {
 }
 
 /**
- * The tally of a cluster. Calls add up, but all nodes watch the same shards in the same time. A mean
- * would dilute an outage by the nodes that were dead in it, so the longest time counts.
+ * The tally of a cluster. Calls add up, but all nodes watch the same shards in the same time. A
+ * mean would dilute an outage by the nodes that were dead in it, so the longest time counts.
  */
 export function tallyOfNodes(nodes: readonly Tally[]): Tally {
   const all = nodes.reduce((sum, tally) => sum.include(tally), new Tally());

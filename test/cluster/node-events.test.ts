@@ -3,13 +3,15 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { NodeEvents } from '../../src/cluster/node-events.js';
 import { EventLog } from '../../src/events/index.js';
-import type { NodeMembership } from '../../src/metadata/index.js';
+import type { NodeMembership, NodeRecord } from '../../src/metadata/index.js';
 
 function directory(revision: number, zones: readonly string[]): NodeMembership {
-  const nodes = zones.map((zone, at) => {
+  const nodes = zones.map((zone, at): NodeRecord => {
     return { node: at + 1, incarnation: 1, address: `n${at + 1}:1`, zone, state: 'ACTIVE' };
   });
-  return { revision, self: { node: 1 }, nodes, shards: [] } as unknown as NodeMembership;
+  const self = { node: 1, incarnation: 1, boot: 1 };
+  const founding = { clusterId: 'c', groups: 1, founders: 2, starts: [] };
+  return { ...founding, phase: 'member', revision, self, nodes, shards: [], slots: null };
 }
 
 test('a founder joins in its own zone, which the directory lists later', () => {

@@ -306,13 +306,14 @@ test('a plan names the role that the certificate lacks', () => {
 });
 
 test('the plan to keep a node holds while its replicas move away', () => {
-  const { nodes, groups } = clusterHealth(new Set());
-  const [before, after] = [[1, 2], [2]].map((holds) => {
-    const leaving = nodes.map((node) => ({ ...node, state: 'DRAINING', holds }));
-    const health = { nodes: leaving, groups } as unknown as Health;
-    return clusterForecast({ kind: 'stay', node: 1 }, health);
+  return served(async ({ store }) => {
+    const health = { ...(await store.health()), ...clusterHealth(new Set()) };
+    const [before, after] = [[1, 2], [2]].map((holds) => {
+      const nodes = health.nodes.map((node): NodeHealth => ({ ...node, state: 'DRAINING', holds }));
+      return clusterForecast({ kind: 'stay', node: 1 }, { ...health, nodes });
+    });
+    assert.equal([after, after?.refusal], [before, null]);
   });
-  assert.equal([after, after?.refusal], [before, null]);
 });
 
 test('a transaction is resolved as its plan says', () => {

@@ -3,12 +3,11 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, type ErrorCode, ThemisError } from '../../src/base/index.js';
 import { RoutedRepair } from '../../src/router/routed-repair.js';
-import type { ShardLeader } from '../../src/router/shard-leader.js';
 import { ManualClock } from '../doubles/index.js';
 
 function outcomeOf(code: ErrorCode): Promise<unknown> {
   const call = () => Promise.reject(new ThemisError(code, 'refused'));
-  const leader = { group: 1, call } as unknown as ShardLeader;
+  const leader = { group: 1, call };
   const deps = { clock: new ManualClock(), leaders: () => [leader], leaderOf: () => leader };
   const job = new RoutedRepair(deps).run({ kind: 'scrub' }, () => undefined);
   return job.then(({ success }) => success, codeOf);
