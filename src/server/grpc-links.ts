@@ -102,7 +102,7 @@ export class GrpcLinks implements NodeLinks {
     this.#audit = new AuditLog({ path: auditPath, files, clock });
     if (certificates !== null && options.events) recordCertificates(certificates, options.events);
     const places = (): NodePlaces => must(this.#places, 'a node that is called has a network');
-    this.#network = new GrpcNetwork({ client, timers, places });
+    this.#network = new GrpcNetwork({ client, timers, places, isExpired: () => this.isExpired() });
   }
 
   /** The parts that the admin API shares with the gRPC server. Call it after `listen`. */

@@ -23,7 +23,7 @@ interface Node {
   stop(): Promise<void>;
 }
 
-async function start(node: number, port = 0): Promise<Node> {
+async function start(node: number, port = 0, isExpired = () => false): Promise<Node> {
   const boot = (boots.get(node) ?? 0) + 1;
   boots.set(node, boot);
   const places = {
@@ -35,7 +35,7 @@ async function start(node: number, port = 0): Promise<Node> {
       return isFormer;
     },
   };
-  const network = new GrpcNetwork({ client, timers, places: () => places });
+  const network = new GrpcNetwork({ client, timers, places: () => places, isExpired });
   const { methods } = network;
   const interceptors = [] as const;
   const options = {
@@ -111,6 +111,31 @@ test('packets to nobody are lost, and a node that comes back or moves is reached
   await reach(one.transport, 2, two.transport);
   await one.stop();
   await two.stop();
+});
+
+test('a node neither sends nor receives while its certificate has expired', async () => {
+  for (const expired of [1, 2]) {
+    let isRenewed = false;
+    let dropped = (): void => undefined;
+    const wasDropped = new Promise<void>((resolve) => {
+      dropped = resolve;
+    });
+    const isExpiredAt = (node: number) => () => {
+      if (node !== expired || isRenewed) return false;
+      dropped();
+      return true;
+    };
+    const [one, two] = [await start(1, 0, isExpiredAt(1)), await start(2, 0, isExpiredAt(2))];
+    const received = collect(two.transport, 1);
+    one.transport.send(2, Uint8Array.of(1));
+    await Promise.race([wasDropped, received]);
+    isRenewed = true;
+    one.transport.send(2, Uint8Array.of(2));
+    const bytes = (await received).flat().map(([byte]) => byte);
+    await one.stop();
+    await two.stop();
+    assert.equal(bytes, [2]);
+  }
 });
 
 test('an urgent packet overtakes bulk data', async () => {

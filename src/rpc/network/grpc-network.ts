@@ -17,6 +17,11 @@ export interface GrpcNetworkOptions {
   readonly timers: Timers;
   /** Called once this node takes part. */
   readonly places: () => NodePlaces;
+  /**
+   * While this node's certificate has expired, no packet passes. Links of an earlier certificate
+   * would let it lead shards that it cannot serve, since it gets no new connection.
+   */
+  readonly isExpired: () => boolean;
 }
 
 export class GrpcNetwork implements Network {
@@ -62,6 +67,7 @@ class GrpcTransport implements Transport {
   }
 
   receive(packets: readonly Uint8Array[], sender: NodeStart | null): void {
+    if (this.#options.isExpired()) return;
     if (sender === null || !this.#places.isReplaced(sender)) this.receiver(packets);
   }
 
@@ -72,7 +78,7 @@ class GrpcTransport implements Transport {
       this.#disconnect(to, peer);
       peer = undefined;
     }
-    if (address === null) return;
+    if (address === null || this.#options.isExpired()) return;
     peer ??= this.#connect(to, address);
     if (isUrgent) peer.urgent.send(packet);
     else peer.others.send(packet);
