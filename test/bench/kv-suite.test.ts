@@ -1,4 +1,5 @@
 /** Suite kv: every workload runs over a store in memory, and catches a store that lies. */
+// real-time: each workload must complete an operation within 40 ms
 import fs from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';

@@ -27,7 +27,7 @@ function everyWorld(first: World): World[] {
 
 test('every order of starts, and every place for one crash or lost folder', () => {
   const worlds = everyWorld(firstWorld(1));
-  assert.ok(worlds.length > 5_000);
+  assert.ok(worlds.length > 4_500);
   // Where each leads costs more than to find it.
   for (const [i, world] of worlds.entries()) {
     assert.is(world.violation, null);

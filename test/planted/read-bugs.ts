@@ -8,8 +8,8 @@ export const readBugs: readonly PlantedBug[] = [
   {
     name: 'the checksum of a record in the state is not looked at',
     file: 'src/state/state-record.js',
-    find: `if (hasValidCrc(kernel, record, keyCrc))`,
-    replace: `if (keyCrc !== null)`,
+    find: `if (!isValid(kernel, key, record, headerBytes))`,
+    replace: `if (kernel === null)`,
     test: memory,
     expects: 'a value that rots in the state is refused',
   },

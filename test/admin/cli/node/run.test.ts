@@ -198,7 +198,7 @@ test('settings come from a file as editors save it, the environment and flags', 
     assert.is(err, '');
     const { directory, listen, peers, engine } = options ?? {};
     assert.equal([directory, listen, peers], ['/work/d', 'y:2', ['a:1', 'b:2']]);
-    assert.equal(engine, { cacheBytes: 8 * 1024 ** 2 });
+    assert.is(JSON.stringify(engine), `{"cacheBytes":${8 * 1024 ** 2}}`);
   }
 });
 
