@@ -110,6 +110,13 @@ const rows: Row[] = [
   [healthOf(4, { 3: gives, 4: learner }, [1, 2, 4], [1, 2, 3]), 'healthy', 1, [1, 2, 3, 4], /^Hea/],
   [healthOf(4, { 3: gives }, [1, 2, 4], [1, 2, 3, 4]), 'healthy', 1, [1, 2, 3, 4], /^Healthy/],
   [healthOf(4, { 3: gives, 4: null }, [1, 2, 4]), 'degraded', 0, [3, 4], /^Node 4 does not/],
+  [
+    healthOf(4, { 3: gives, 4: { replica: { role: 'learner' } } }, [1, 2, 4], [1, 2, 3, 4]),
+    'healthy',
+    1,
+    [1, 2, 3, 4],
+    /^Healthy/,
+  ],
   // A handover is no outage; a leader that gives up for lack of a majority is.
   [healthOf(3, { 1: stepsDown }), 'healthy', 1, [1, 2, 3], /^Healthy/],
   [healthOf(3, { 1: { ...stepsDown, hears: [1] } }), 'failed', 0, [1, 2, 3], /^Shard 1 cannot/],

@@ -119,7 +119,9 @@ function problemOf(
   group: { isVoter: boolean; leading: AnsweredReplica | undefined; committed: number },
 ): ReplicaHealth['problem'] {
   const { isVoter, leading, committed } = group;
-  if (!isVoter || own.role === 'learner') return 'copying';
+  // A replica learns of its promotion after its leader, which counts its vote from then on.
+  const isPromoted = leading?.voters !== undefined && own.commit > 0;
+  if (!isVoter || (own.role === 'learner' && !isPromoted)) return 'copying';
   if (own.report.isExpired === true) return 'expired';
   if (leading !== undefined && leading !== own) {
     const isUnheard = leading.report.hears?.includes(own.node) === false;
