@@ -81,7 +81,7 @@ export {
   readStateMeta,
   type StateFolderDeps,
 } from './state-folder.js';
-export { type Expiry, toStoredKey } from './state-key.js';
+export { type Expiry, historyBound, toStoredKey, versionsKey } from './state-key.js';
 export type { BlobEntry, StateMeta } from './state-record.js';
 export { StateLoop } from './state-thread.js';
 export { filtered, pagesOf, readBy, type StoreCursor, type StoreEntry } from './store-cursor.js';

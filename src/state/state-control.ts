@@ -18,6 +18,7 @@ const words = {
   syncDone: 96,
   stop: 112,
   failed: 128,
+  pruned: 129,
 } as const;
 const longs = { appliedIndex: 72, syncedIndex: 80 } as const;
 const controlBytes = 88 * 8;
@@ -100,6 +101,11 @@ export class StateControl {
     return Number(Atomics.load(this.#longs, longs.syncedIndex));
   }
 
+  /** The count of released snapshots at the start of the last complete pass of pruning. */
+  get pruned(): number {
+    return Atomics.load(this.words, words.pruned);
+  }
+
   get failed(): boolean {
     return Atomics.load(this.words, words.failed) !== 0;
   }
@@ -128,6 +134,10 @@ export class StateControl {
     Atomics.store(this.#longs, longs.appliedIndex, BigInt(index));
     Atomics.store(this.words, words.applied, position | 0);
     this.#report();
+  }
+
+  publishPruned(released: number): void {
+    Atomics.store(this.words, words.pruned, released);
   }
 
   publishSynced(request: number, index: number): void {

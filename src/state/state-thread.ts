@@ -44,6 +44,7 @@ export class StateLoop {
     this.#deps = deps;
     this.#position = deps.control.appliedPosition;
     this.#prunedAt = deps.liveSnapshots.released;
+    deps.control.publishPruned(this.#prunedAt);
     this.#replay = deps.replay ?? null;
   }
 
@@ -166,6 +167,7 @@ export class StateLoop {
     if (!this.#pruneWanted()) return;
     if (!this.#pruning) this.#prunedAt = liveSnapshots.released;
     this.#pruning = await applier.prune();
+    if (!this.#pruning) this.#deps.control.publishPruned(this.#prunedAt);
   }
 
   #pruneWanted(): boolean {

@@ -303,7 +303,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
     writer,
     checkpoint,
     expiries,
-    space: spaceOf(recovered, backend),
+    space: spaceOf(recovered, backend, liveSnapshots),
     observation,
     measured: observation.metrics,
     metrics,
@@ -359,9 +359,11 @@ function createObservation(
   });
 }
 
-function spaceOf({ readHandle: store, state, replicated }: Recovered, { kernel }: Backend) {
+function spaceOf(recovered: Recovered, { kernel }: Backend, liveSnapshots: LiveSnapshots) {
+  const { readHandle: store, state, replicated } = recovered;
+  const pruned = () => state.whenPruned(liveSnapshots);
   const applied = () => state.whenApplied(replicated.committedIndex);
-  return new ShardSpace({ store, kernel: kernel.kernel, applied });
+  return new ShardSpace({ store, kernel: kernel.kernel, applied, pruned });
 }
 
 /** A value that fits no command of this log goes to the devices, whatever the options say. */

@@ -3,7 +3,13 @@ import { compareBytes } from '../base/index.js';
 import { decodeManifest } from '../blob/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { KeyTotals, StoreContents, StoreSpace } from '../shard/index.js';
-import { type KeyValueStore, reservedKeysStart, toStoredKey } from '../state/index.js';
+import {
+  historyBound,
+  type KeyValueStore,
+  reservedKeysStart,
+  toStoredKey,
+  versionsKey,
+} from '../state/index.js';
 import { BlobCatalog } from './blob-catalog.js';
 
 export interface ShardSpaceDeps {
@@ -12,6 +18,8 @@ export interface ShardSpaceDeps {
   readonly kernel: Kernel;
   /** Resolves when everything that is committed now is applied. */
   readonly applied: () => Promise<void>;
+  /** Resolves when the values that only closed snapshots read are deleted. */
+  readonly pruned: () => Promise<void>;
 }
 
 /** Keys that are counted one by one, in about 50 ms. The rest is estimated from its size. */
@@ -41,10 +49,14 @@ export class ShardSpace implements StoreSpace {
   }
 
   async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
-    const { store, applied } = this.#deps;
+    const { store, applied, pruned } = this.#deps;
     if (compareBytes(start, end) >= 0) return;
     await applied();
-    await store.compact(toStoredKey(start), toStoredKey(end));
+    await pruned();
+    // Values that were kept for snapshots lie apart from their keys, in the same order.
+    for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
+      await store.compact(boundOf(start), boundOf(end));
+    }
   }
 
   async totals(): Promise<KeyTotals> {

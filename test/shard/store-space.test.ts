@@ -1,4 +1,5 @@
 /** Sizes, counts and compaction of a store, whole and in parts. */
+import { readdirSync, statSync } from 'node:fs';
 import * as path from 'node:path';
 import { Readable } from 'node:stream';
 import { test } from 'uvu';
@@ -10,7 +11,8 @@ import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();
 /** So that LevelDB cannot make it smaller. */
-const value = Array.from({ length: 40 }, () => Math.random().toString(36)).join('');
+const randomValue = () => Array.from({ length: 40 }, () => Math.random().toString(36)).join('');
+const value = randomValue();
 const count = 1_000;
 const bytes = count * value.length;
 
@@ -37,6 +39,25 @@ for (const [name, options] of Object.entries({
     await logs.compactRange('', '~');
     assert.ok((await logs.approximateSize('k', 'l')) < 4 * KiB);
     assert.ok((await db.approximateSize('k', 'l')) > bytes / 2);
+    await db.close();
+  });
+
+  test(`${name}: compaction frees the values that a closed snapshot kept`, async () => {
+    const folder = path.join(root, `${name} with a snapshot`);
+    const db = await open(folder, options);
+    const tableBytes = (): number =>
+      readdirSync(folder, { recursive: true, encoding: 'utf8' })
+        .filter((file) => file.endsWith('.ldb'))
+        .reduce((sum, file) => sum + statSync(path.join(folder, file)).size, 0);
+    await Promise.all(Array.from({ length: count }, (_, i) => db.put(`k${i}`, randomValue())));
+    const snapshot = db.snapshot();
+    await db.get('k0', { snapshot });
+    await db.clear();
+    await db.compactRange('k', 'l');
+    assert.ok(tableBytes() > bytes / 2, `${tableBytes()} of ${bytes}`);
+    await snapshot.close();
+    await db.compactRange('k', 'l');
+    assert.ok(tableBytes() < bytes / 10, `${tableBytes()} of ${bytes}`);
     await db.close();
   });
 }

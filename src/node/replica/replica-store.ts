@@ -88,6 +88,7 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
       store,
       kernel: backend.kernel.kernel,
       applied: () => client.whenApplied(log.committedIndex),
+      pruned: () => client.whenPruned(liveSnapshots),
     }),
     observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
     measured: null,

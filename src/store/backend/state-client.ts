@@ -6,7 +6,7 @@
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { holdProcess, isTransient, queueMicrotask } from '../../io/index.js';
-import type { BlobReference, StateControl } from '../../state/index.js';
+import type { BlobReference, LiveSnapshots, StateControl } from '../../state/index.js';
 import { unitBytes, unitsBetween } from '../../wal/index.js';
 import { isStateBroken } from './corruption-marker.js';
 
@@ -167,6 +167,15 @@ export class StateClient {
     this.#watch();
     await done;
     return this.#control.syncedIndex;
+  }
+
+  /** Resolves when the history of the snapshots that are closed now has been removed. */
+  async whenPruned(snapshots: LiveSnapshots): Promise<void> {
+    const { released } = snapshots;
+    // The loop prunes after each sync, whose answer is the only progress that can be awaited.
+    while (snapshots.historyRecords > 0 && ((this.#control.pruned - released) | 0) < 0) {
+      await this.sync();
+    }
   }
 
   /** Before a close: ends restarts that wait for disk space, which rejects their waiters. */
