@@ -66,6 +66,7 @@ export {
   type PublicStore,
   type RemoteClock,
   type StoreUse,
+  skipLostVersions,
   writeVersionFloor,
 } from './public-store.js';
 export { RemoteTransactions } from './remote-transactions.js';

@@ -9,6 +9,7 @@ import type { SagaMeter } from '../saga/index.js';
 import type { CallMeter, Observable } from '../slo/index.js';
 import {
   type BlobReference,
+  floorAbove,
   type KeyRange,
   type StoreCursor,
   versionFloorKey,
@@ -98,6 +99,13 @@ export interface PublicStore extends Observable {
 }
 export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promise<void> {
   return store.writeFloor?.(value) ?? store.write([{ type: 'put', key: versionFloorKey, value }]);
+}
+
+/** After the end of a log was given up: its versions must not be handed out again. */
+export async function skipLostVersions(store: PublicStore, wallMs: number): Promise<void> {
+  const record = await store.get(versionFloorKey);
+  const target = { record, splits: false, logIndex: (await store.status()).committedIndex };
+  await writeVersionFloor(store, floorAbove(record, target, wallMs));
 }
 
 /** The wall clock of other machines, as this one estimates it. */

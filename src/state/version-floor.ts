@@ -8,7 +8,7 @@
  *
  *   offset  size  field
  *        0     8  floor
- *        8     8  reach: how far splits may raise the store's versions above the clock
+ *        8     8  reach: how far splits, or an older log, put the versions ahead of the clock
  *       16     8  when the floor was set, in milliseconds since 1970
  *
  * Integers are little-endian; readers ignore further bytes.
@@ -42,6 +42,8 @@ export interface FloorTarget {
   readonly record: Uint8Array | undefined;
   /** Whether its shards can be split. */
   readonly splits: boolean;
+  /** The end of its log, where the store goes on in a log that has grown already. */
+  readonly logIndex?: number;
 }
 
 /** The record of a store that continues `source`. Throws THEMIS_VERSIONS_EXHAUSTED. */
@@ -56,7 +58,7 @@ export function floorAbove(
   // A clock that has not advanced gives no bound for the log of the source.
   const lead = Math.max(from.reach, setMs > from.setMs ? 0 : logIndexesMax);
   const floor = Math.max(floorAt(from, setMs) + lead, own === null ? 0 : floorAt(own, setMs));
-  const reach = target.splits ? splitReach : 0;
+  const reach = target.splits ? splitReach : (target.logIndex ?? 0);
   if (floor + Math.max(reach, logIndexesMax) > Number.MAX_SAFE_INTEGER) {
     const message =
       'No versions are left above those of the source. Check the clock; if it is right, copy the ' +

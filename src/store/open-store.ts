@@ -17,6 +17,7 @@ import {
   createLeases,
   type RecoveryReport,
   type SnapshotLeases,
+  skipLostVersions,
   ValueWriter,
 } from '../shard/index.js';
 import { CallMeter } from '../slo/index.js';
@@ -312,15 +313,26 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   });
   observation.health = () => store.health();
   if (options.readOnly) return store;
-  if (recovered.verdict.snapshotWanted) {
+  await settleDamage(opening, recovered, store, checkpoint);
+  expiries.start();
+  return store;
+}
+
+async function settleDamage(
+  { options, backend }: StoreOpening,
+  { verdict, state }: Recovered,
+  store: Store,
+  checkpoint: Checkpoint,
+): Promise<void> {
+  if (verdict.snapshotWanted) {
     // Until the snapshot is written, only the state has the records that the log lacks.
     await state.sync();
     checkpoint.want();
   }
-  // Without a record after the gap, the next open would refuse the log again.
-  if (recovered.verdict.isLossAccepted) await committer.write([]);
-  expiries.start();
-  return store;
+  const isCut = options.recovery === 'accept-loss' && verdict.notes.length > 0;
+  if (!isCut && !verdict.isLossAccepted) return;
+  // This also writes a record after the gap, without which the next open would refuse the log.
+  await skipLostVersions(store, backend.clock.wallMs());
 }
 
 function createObservation(

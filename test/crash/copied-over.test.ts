@@ -5,6 +5,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { assert as check, isThemisError } from '../../src/base/index.js';
+import { userRange } from '../../src/state/index.js';
 import type { Store } from '../../src/store/store.js';
 import type { MemoryFileSystem } from '../doubles/index.js';
 import {
@@ -93,7 +94,7 @@ function copyFile(from: MemoryFileSystem, to: MemoryFileSystem, path: string): v
 /** Everything that a scan finds; null for a large value that is refused as lost. */
 async function foundIn(store: Store): Promise<Map<string, string | null>> {
   const found = new Map<string, string | null>();
-  const cursor = store.iterate({});
+  const cursor = store.iterate(userRange({}));
   for (;;) {
     const entries = await cursor.nextv(100);
     if (entries.length === 0) break;

@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
+import { floorOf, versionFloorKey } from '../../src/state/index.js';
 import {
   bytesOf,
   copyOf,
@@ -40,6 +41,7 @@ test('a loss is accepted once: later opens are plain, also when nothing was writ
   const refused = await openOn(machine).then(({ store }) => store.close(), codeOf);
   assert.is(refused, 'THEMIS_LOG_CORRUPT');
   const accepting = await openOn(machine, { recovery: 'accept-loss' });
+  assert.ok(floorOf(await accepting.store.get(versionFloorKey)) > 2 ** 40, 'no version recurs');
   await accepting.store.close();
   for (let i = 0; i < 2; i++) {
     const { store } = await openOn(machine);

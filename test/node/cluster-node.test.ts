@@ -218,6 +218,17 @@ test('a lost majority is refused, and unsafe-recover goes on and says so', async
     store.health().findings.join(),
     /A majority was lost: group 1 goes on from what node 2/,
   );
+  const request = {
+    kind: 'acquire',
+    name: 'job',
+    id: 'a',
+    holder: 'a',
+    ttlMs: 100,
+    waitMs: 0,
+  } as const;
+  const grant = await store.arbitration.ask(request);
+  assert.ok(grant.kind === 'held' && grant.token > 2 ** 40, 'above all tokens of the lost logs');
+  await store.arbitration.ask({ kind: 'withdraw', name: 'job', id: 'a' });
   await fill(store, 50, 10);
   await whole(store);
   await store.close();

@@ -4,7 +4,12 @@ import { checkReplicasObjective, type ValidatedOptions } from '../../config/inde
 import { backgroundFilesOver, systemFailure } from '../../io/index.js';
 import { SlotMap } from '../../metadata/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes } from '../../node/index.js';
-import { ArchiveSlot, createLeases, type RecoveryReport } from '../../shard/index.js';
+import {
+  ArchiveSlot,
+  createLeases,
+  type RecoveryReport,
+  skipLostVersions,
+} from '../../shard/index.js';
 import { type ClusterBackends, damageText } from '../../store/index.js';
 import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
@@ -57,7 +62,8 @@ async function openAll(
   const telemetry = nodeTelemetry(manifest.groups, backend.clock, 'database');
   const machine = machineOf(backends, options);
   const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
-  await new ClusterStart(deps).run();
+  const start = new ClusterStart(deps);
+  await start.run();
   const leases = createLeases(backend, options, telemetry.metrics);
   let store: ClusterStore | null = null;
   const nodes = () => cluster.nodes.filter((node) => node !== null);
@@ -96,6 +102,7 @@ async function openAll(
     shutDown: () => undo.run(),
   });
   await store.whenServed();
+  if (start.wasUnsafe && !options.readOnly) await skipLostVersions(store, backend.clock.wallMs());
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;

@@ -55,6 +55,8 @@ export class ClusterStart {
   readonly #deps: ClusterStartDeps;
   readonly #changes = new Waiters();
   #manifest: ClusterManifest;
+  /** Acknowledged writes may have been discarded. */
+  wasUnsafe = false;
 
   constructor(deps: ClusterStartDeps) {
     this.#deps = deps;
@@ -139,6 +141,7 @@ export class ClusterStart {
       stored: (node) => this.#unlink(node, [memberName]),
       notes,
     });
+    this.wasUnsafe = options.recovery === 'unsafe-recover' && !this.#manifest.isTakenOver;
     const after = this.#find();
     const missing = after.missing.map((now) => {
       return { ...now, why: before.find(({ node }) => node === now.node)?.why ?? now.why };
