@@ -68,6 +68,7 @@ export async function restoreFrom<K, V>(
   const beganMs = clock.monotonicMs();
   const pace = new Pace({ clock, timers }, options);
   try {
+    await source.requireWhole?.(range ?? {});
     if (typeof target === 'string') {
       const ports = { openStore: openAnyStore, fileSystem: nodeFileSystem(), clock, timers };
       const folder = wholePath(target);

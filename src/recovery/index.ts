@@ -7,6 +7,7 @@
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
 export { openArchive, restorePointAt } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
+export { keysText, lackingKeys } from './archive/lacking-values.js';
 export { rehearse } from './archive/rehearsal.js';
 export { type ArchiveSpan, parseTime, readContents, timeText } from './archive/spans.js';
 export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';

@@ -25,6 +25,8 @@ export interface RestoreSource {
   /** In ascending order, reserved keys included. */
   iterate(range: KeyRange): StoreCursor;
   readLarge(reference: BlobReference): AsyncIterable<Buffer>;
+  /** Throws THEMIS_BLOB_LOST with the keys of a range whose values it is known to lack. */
+  requireWhole?(range: KeyRange): Promise<void>;
   /** The record under `versionFloorKey`. */
   floorRecord(): Promise<Uint8Array | undefined>;
 }

@@ -118,7 +118,8 @@ export class ArchiveWriter {
       gap('the store has lost writes that the archive has');
     }
     this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
-    const deps = { archive, logs, author: { owner, writer: this.#id, term }, shipped };
+    const { lacking } = this.keeper;
+    const deps = { archive, logs, lacking, author: { owner, writer: this.#id, term }, shipped };
     return { archive, shipper: new Shipper(deps, head, continues), seenMs: clock.monotonicMs() };
   }
 

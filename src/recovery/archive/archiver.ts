@@ -157,6 +157,7 @@ export class Archiver implements RunningArchive {
       const why = error === undefined ? (problem ?? this.#whyLagging()) : messageOf(error);
       problem = `The archive lags by ${Math.floor(lagMs / 1_000)} s. ${why}`;
     }
+    problem ??= this.#writer?.keeper.lacking.problem ?? null;
     return { location, state: this.#state(), lagMs, archivedMs, ...times, problem };
   }
 

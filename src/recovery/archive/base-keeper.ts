@@ -1,4 +1,4 @@
-/** The background work of a writer, one job at a time: bases, hashes of the state, expiry. */
+/** The background work of a writer, one job at a time: bases, late values, hashes, expiry. */
 import { messageOf } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { EventRecorder } from '../../events/index.js';
@@ -13,6 +13,7 @@ import {
   readBase,
   writeBase,
 } from './bases.js';
+import { LackingValues } from './lacking-values.js';
 import type { ArchiveSegment, StateCheck } from './segments.js';
 import type { HeldCut } from './store-cuts.js';
 
@@ -26,7 +27,13 @@ export interface BaseKeeperDeps {
 }
 
 /** A job that reads the store at a moment. */
-export type CutJob = 'base' | 'check';
+export type CutJob = 'base' | 'retry' | 'check';
+
+const jobNames = {
+  base: 'Writing a base',
+  retry: 'Copying large values',
+  check: 'Hashing the state',
+} as const;
 
 /** First and longest delay after a job has failed, in milliseconds. */
 const [retryMs, retryMsMax] = [2_000, 300_000];
@@ -41,6 +48,7 @@ export class BaseKeeper {
   /** Why the last job failed, as a sentence. */
   problem: string | null = null;
   running: Promise<void> | null = null;
+  readonly lacking: LackingValues;
   readonly #deps: BaseKeeperDeps;
   #newest: BaseDescriptor | null = null;
   #failures = 0;
@@ -50,11 +58,13 @@ export class BaseKeeper {
 
   constructor(deps: BaseKeeperDeps) {
     this.#deps = deps;
+    this.lacking = new LackingValues(deps);
     this.#checked = { nextMs: deps.clock.monotonicMs(), chain: 0, chainBytes: 0, check: null };
   }
 
   async load(archive: ArchiveObjects): Promise<void> {
     this.bases = await listBases(archive);
+    await this.lacking.load(archive);
     const newest = this.bases.at(-1);
     // A base that cannot be read is replaced.
     this.#newest = newest === undefined ? null : await readBase(archive, newest).catch(() => null);
@@ -79,6 +89,7 @@ export class BaseKeeper {
     const ageMsMax = Math.min(limits.archiveBaseMsMax, retentionMs / 2);
     if (chainBytes - newest.chainBytes > bytesMax || timeMs - newest.timeMs > ageMsMax)
       return 'base';
+    if (this.lacking.isDue) return 'retry';
     const checked = this.#checked.chain === chain ? this.#checked.chainBytes : 0;
     if (chainBytes <= Math.max(checked, newest.chainBytes)) return null;
     return clock.monotonicMs() >= this.#checked.nextMs + (isQuiet ? 0 : busyCheckMs)
@@ -88,10 +99,13 @@ export class BaseKeeper {
 
   /** `held` is the last moment of `segment`; the job releases it. */
   begin(job: CutJob, archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): void {
-    const work = job === 'base' ? this.#base(archive, held, segment) : this.#check(held, segment);
-    const what = job === 'base' ? 'Writing a base' : 'Hashing the state';
+    const work = {
+      base: () => this.#base(archive, held, segment),
+      retry: () => this.lacking.retry(archive, held),
+      check: () => this.#check(held, segment),
+    }[job]();
     this.#run(
-      what,
+      jobNames[job],
       work.finally(() => held.release()),
     );
   }
@@ -131,8 +145,9 @@ export class BaseKeeper {
   }
 
   async #base(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {
-    const base = await writeBase(archive, held, segment, this.#deps.shipped);
+    const base = await writeBase(archive, held, segment, this.lacking);
     const { entries, bytes } = base.run;
+    this.#deps.shipped(bytes);
     this.#newest = base;
     this.bases = [...this.bases.filter((one) => one.segment < base.segment), base];
     const message = `The archive has a new base of ${entries} entries.`;

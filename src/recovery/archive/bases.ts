@@ -8,13 +8,16 @@ import { inLanes, must } from '../../base/index.js';
 import { partialFolder } from '../../io/index.js';
 import type { CommandOperation } from '../../transaction/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
+import type { LackingValues } from './lacking-values.js';
 import {
   identityOfManifest,
   largeAtOnce,
+  listNotes,
   listValueParts,
   manifestIn,
+  noteNameOf,
   referenceOf,
-  writeValue,
+  valueNameOf,
 } from './large-values.js';
 import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.js';
 import { type ArchiveSegment, digitsOf, segmentName, segmentNumbers } from './segments.js';
@@ -58,19 +61,28 @@ export async function writeBase(
   archive: ArchiveObjects,
   held: HeldCut,
   { number, header, fingerprint }: ArchiveSegment,
-  shipped: (bytes: number) => void,
+  lacking: LackingValues,
 ): Promise<BaseDescriptor> {
   const { timeMs, chain, chainBytes } = header;
   const parts = await listValueParts(archive);
-  const whole = parts.filter(({ index, segment }) => index === 0 && segment >= chain);
-  const known = new Map(whole.map(({ identity, segment }) => [identity, segment]));
+  const whole = parts.filter(({ index }) => index === 0);
+  const segmentsOf = (values: readonly { identity: string; segment: number }[]) => {
+    return new Map(values.map(({ identity, segment }) => [identity, segment]));
+  };
+  // A noted value keeps its name, so that one late copy completes every moment.
+  const named = [...(await listNotes(archive)), ...whole];
+  const known = segmentsOf(named.filter(({ segment }) => segment >= chain));
+  const copies = segmentsOf(whole);
   const hash = new MomentHash(timeMs);
   const archived = async (operation: CommandOperation): Promise<CommandOperation> => {
     if (operation.type !== 'blob') return operation;
-    const segment = known.get(identityOfManifest(operation.value));
+    const identity = identityOfManifest(operation.value);
+    const segment = known.get(identity);
     const value = referenceOf(segment ?? number, operation.value);
     if (segment === undefined) {
-      shipped(await writeValue(archive, value, held.readLarge(operation.value)));
+      const copy = copies.get(identity);
+      const earlier = copy === undefined ? copy : valueNameOf(referenceOf(copy, operation.value));
+      await lacking.copy(archive, held, { key: operation.key, value }, earlier);
     }
     return { ...operation, value };
   };
@@ -89,7 +101,6 @@ export async function writeBase(
   const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
   const base = { segment: number, timeMs, fingerprint, chainBytes, run, hash: hash.end() };
   await archive.write(objectNameOf(base), [Buffer.from(JSON.stringify(base))]);
-  shipped(run.bytes);
   return base;
 }
 
@@ -133,9 +144,11 @@ export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): P
   }
   const parts = (await store.list('parts')).filter((name) => isOld(Number.parseInt(name, 10)));
   await remove(parts.map((name) => `parts/${name}`));
-  const unnamed = (await listValueParts(archive)).filter(({ segment, identity }) => {
+  const isUnnamed = ({ segment, identity }: { segment: number; identity: string }): boolean => {
     return segment <= oldest.segment && !named.has(identity);
-  });
+  };
+  await remove((await listNotes(archive)).filter(isUnnamed).map(({ name }) => noteNameOf(name)));
+  const unnamed = (await listValueParts(archive)).filter(isUnnamed);
   await remove(unnamed.filter(({ index }) => index === 0).map(({ objectName }) => objectName));
   await remove(unnamed.filter(({ index }) => index > 0).map(({ objectName }) => objectName));
   await remove((await store.list(partialFolder)).map((name) => `${partialFolder}/${name}`));

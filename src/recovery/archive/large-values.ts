@@ -5,10 +5,11 @@
  *
  *   values/<name>-<index>   in an envelope: 4 MiB of the value; the last part is shorter
  *
- * Part 0 is written last and removed first, so a value that has it is whole.
+ * Part 0 is written last and removed first, so a value that has it is whole. One that the store could
+ * not read has a note instead: see lacking-values.ts.
  */
 import { createHash } from 'node:crypto';
-import { bufferOf, MiB } from '../../base/index.js';
+import { bufferOf, isThemisError, MiB, ThemisError } from '../../base/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
 import { digitsOf } from './segments.js';
 
@@ -23,6 +24,13 @@ export interface ValuePart {
   readonly segment: number;
   readonly identity: string;
   readonly index: number;
+}
+
+export interface ValueNote {
+  /** Of the value. */
+  readonly name: string;
+  readonly segment: number;
+  readonly identity: string;
 }
 
 export function referenceOf(segment: number, manifest: Uint8Array): Buffer {
@@ -77,13 +85,41 @@ export async function writeValue(
   return bytes;
 }
 
-/** Throws THEMIS_ARCHIVE_CORRUPT. */
+/** Throws THEMIS_ARCHIVE_CORRUPT, and THEMIS_BLOB_LOST for a value that has only a note. */
 export async function* readValue(archive: ArchiveObjects, name: string): AsyncGenerator<Buffer> {
   for (let index = 0; ; index++) {
-    const { contents } = await archive.read(`values/${name}-${index}`);
+    const { contents } = await readPart(archive, name, index);
     if (contents.length > 0) yield contents;
     if (contents.length < partBytes) return;
   }
+}
+
+async function readPart(archive: ArchiveObjects, name: string, index: number) {
+  const read = () => archive.read(`values/${name}-${index}`);
+  try {
+    return await read();
+  } catch (error) {
+    if (index > 0 || !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+    // The value may have replaced its note meanwhile.
+    if (!(await isLacking(archive, name))) return read();
+    const message = `${archive.location} lacks the value ${name}, which its store could not read.`;
+    throw new ThemisError('THEMIS_BLOB_LOST', message);
+  }
+}
+
+export function noteNameOf(name: string): string {
+  return `lacking/${name}`;
+}
+
+export async function isLacking({ store }: ArchiveObjects, name: string): Promise<boolean> {
+  return (await store.has(noteNameOf(name))) && !(await store.has(`values/${name}-0`));
+}
+
+export async function listNotes({ store }: ArchiveObjects): Promise<ValueNote[]> {
+  return (await store.list('lacking')).flatMap((name) => {
+    const [, segment, identity] = /^(\d{12})-(\w{32})$/.exec(name) ?? [];
+    return identity === undefined ? [] : [{ name, identity, segment: Number(segment) }];
+  });
 }
 
 export async function listValueParts({ store }: ArchiveObjects): Promise<ValuePart[]> {

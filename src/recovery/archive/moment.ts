@@ -11,6 +11,7 @@ import { type CommandOperation, isInRange, nameOf } from '../../transaction/inde
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import { type BaseDescriptor, type BaseName, readBase } from './bases.js';
+import { keysAmong, keysText, lackingNames } from './lacking-values.js';
 import { manifestIn, readValue, valueNameOf } from './large-values.js';
 import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
 import { readSegment, requireLink } from './segments.js';
@@ -87,12 +88,25 @@ export class ArchiveMoment {
         assert(value instanceof ArchivedValue, 'the value is from this source');
         return readValue(this.#archive, value.name);
       },
+      requireWhole: (range) => this.#requireWhole(range),
       floorRecord: async () => (floor === null ? undefined : Buffer.from(floor, 'base64')),
     };
   }
 
   close(): Promise<void> {
     return this.#log.close();
+  }
+
+  async #requireWhole(range: KeyRange): Promise<void> {
+    const names = await lackingNames(this.#archive);
+    if (names.size === 0) return;
+    const keys: Buffer[] = [];
+    for await (const page of this.entries(range)) keys.push(...keysAmong(page, names));
+    if (keys.length === 0) return;
+    const message =
+      `At ${timeText(this.timeMs)} the archive lacks large values that its store could not ` +
+      `read: ${keysText(keys)}. Nothing was written; another time may have them.`;
+    throw new ThemisError('THEMIS_BLOB_LOST', message);
   }
 
   async #replay({ atMs, lastSegment }: MomentChoice): Promise<void> {

@@ -2,11 +2,12 @@
  * Rehearses restores without writing a store. The results are compared with hashes that were taken
  * from the running store's own state, so they test the log as well as its checksums.
  */
-import { inLanes, must } from '../../base/index.js';
+import { inLanes, isThemisError, must } from '../../base/index.js';
 import { isReserved } from '../../state/index.js';
 import { type CommandOperation, readCommand } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
 import { type BaseName, readBase } from './bases.js';
+import { keysAmong } from './lacking-values.js';
 import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.js';
 import { ArchiveMoment } from './moment.js';
 import { commandsIn, MomentHash, readAhead } from './runs.js';
@@ -21,6 +22,8 @@ export interface RehearsalReport {
   /** At the newest moment. */
   readonly entries: number;
   readonly largeValues: number;
+  /** The keys whose values that moment lacks. */
+  readonly lacking: readonly Buffer[];
 }
 
 /** Reads everything that a restore may need. Throws THEMIS_ARCHIVE_CORRUPT and _SPAN. */
@@ -38,10 +41,11 @@ export async function rehearse(
 }
 
 class Rehearsal {
-  readonly report = { hashes: 0, hashedMs: 0, entries: 0, largeValues: 0 };
+  readonly report = { hashes: 0, hashedMs: 0, entries: 0, largeValues: 0, lacking: [] as Buffer[] };
   readonly #archive: ArchiveObjects;
   readonly #onStep: (timeMs: number) => void;
   readonly #readValues = new Set<string>();
+  readonly #lacking = new Set<string>();
 
   constructor(archive: ArchiveObjects, onStep: (timeMs: number) => void) {
     this.#archive = archive;
@@ -86,7 +90,7 @@ class Rehearsal {
     this.#onStep(choice.atMs);
     const moment = await ArchiveMoment.read(archive, { ...choice, range: null });
     const hash = new MomentHash(moment.timeMs);
-    [report.entries, report.largeValues] = [0, 0];
+    [report.entries, report.largeValues, report.lacking] = [0, 0, []];
     try {
       for await (const page of moment.entries()) {
         hash.add(page);
@@ -96,6 +100,7 @@ class Rehearsal {
         report.entries += live.length;
         report.largeValues += live.filter(({ type }) => type === 'blob').length;
         await this.#readLarge(page);
+        report.lacking.push(...keysAmong(page, this.#lacking));
       }
     } finally {
       await moment.close();
@@ -116,7 +121,12 @@ class Rehearsal {
     const unread = names.filter((name) => !this.#readValues.has(name));
     await inLanes(unread.length, largeAtOnce, async (at) => {
       const name = must(unread[at], 'a value for each lane');
-      for await (const _ of readValue(this.#archive, name));
+      try {
+        for await (const _ of readValue(this.#archive, name));
+      } catch (error) {
+        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
+        this.#lacking.add(name);
+      }
       this.#readValues.add(name);
     });
   }

@@ -17,7 +17,8 @@ import {
 } from '../../state/index.js';
 import { type CommandOperation, nameOf, readCommand } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
-import { largeAtOnce, referenceOf, writeValue } from './large-values.js';
+import type { LackingValues } from './lacking-values.js';
+import { largeAtOnce, referenceOf } from './large-values.js';
 import { commandOf } from './runs.js';
 import {
   type ArchiveHeader,
@@ -31,6 +32,7 @@ import { type CommandSpan, type CutVersions, type HeldCut, ShardLogReader } from
 export interface ShipperDeps {
   readonly archive: ArchiveObjects;
   readonly logs: WatchedLogs;
+  readonly lacking: LackingValues;
   readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
   /** Called for each object that is durable. */
   readonly shipped: (bytes: number) => void;
@@ -218,7 +220,7 @@ export class Shipper {
 
   /** Follows each manifest with an operation that names the value in the archive. */
   async #shipLarge(cut: CutVersions, held: HeldCut): Promise<boolean> {
-    const { archive, shipped } = this.#deps;
+    const { archive, lacking } = this.#deps;
     if (this.#lostLarge !== null && held.cut !== cut) return false;
     this.#lostLarge = null;
     const waiting = [...this.#large];
@@ -232,7 +234,7 @@ export class Shipper {
       }
       if (entry.type === 'blob') {
         const value = referenceOf((this.head?.number ?? 0) + 1, entry.value);
-        shipped(await writeValue(archive, value, held.readLarge(entry.value)));
+        await lacking.copy(archive, held, { key: entry.key, value });
         entry = { ...entry, value };
       }
       named.push(entry);

@@ -4,6 +4,8 @@ import { holdProcess } from '../../../io/index.js';
 import {
   type ArchiveObjects,
   type ArchiveSpan,
+  keysText,
+  lackingKeys,
   openArchive,
   readContents,
   rehearse,
@@ -52,9 +54,14 @@ export function status(context: CommandContext): Promise<Answer> {
       pairs.push(['newest', `${durationText(Math.max(0, ageMs))} ago`]);
       pairs.push(['bases', `${bases.length}, the newest of ${bases.at(-1)}`]);
     }
+    const keys = await lackingKeys(archive);
+    if (keys.length > 0) pairs.push(['lacks', `at some moments, ${keysText(keys)}`]);
     if (problem !== null) pairs.push(['problem', problem]);
     return {
-      value: { location, isEncrypted, owner, spans: spans.map(timesOf), ageMs, bases, problem },
+      value: {
+        ...{ location, isEncrypted, owner, spans: spans.map(timesOf), ageMs, bases, problem },
+        lacking: keys.map(textOf),
+      },
       text: renderPairs(pairs, context.terminal.columns),
       exitCode: problem === null ? exitCodes.ok : exitCodes.unhealthy,
     };
@@ -75,11 +82,22 @@ export function verify(context: CommandContext): Promise<Answer> {
       ['newest', `${plural(entries, 'entry', 'entries')}, ${plural(largeValues, 'large value')}`],
     ];
     const { location } = archive;
+    const isWhole = report.lacking.length === 0;
+    if (!isWhole) pairs.push(['lacks', `at the newest moment, ${keysText(report.lacking)}`]);
+    const verdict = isWhole ? terminal.style.good('verified') : terminal.style.bad('incomplete');
     return {
-      value: { location, spans: spans.map(timesOf), hashes, hashedAt, entries, largeValues },
-      text: `${terminal.style.good('verified')} ${location}\n${renderPairs(pairs, terminal.columns)}`,
+      value: {
+        ...{ location, spans: spans.map(timesOf), hashes, hashedAt, entries, largeValues },
+        lacking: report.lacking.map(textOf),
+      },
+      exitCode: isWhole ? exitCodes.ok : exitCodes.unhealthy,
+      text: `${verdict} ${location}\n${renderPairs(pairs, terminal.columns)}`,
     };
   });
+}
+
+function textOf(key: Uint8Array): string {
+  return Buffer.from(key).toString();
 }
 
 function timesOf({ fromMs, toMs }: ArchiveSpan): { from: string; to: string } {
