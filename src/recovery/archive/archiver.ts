@@ -169,6 +169,11 @@ export class Archiver implements RunningArchive {
     return this.#metrics.sampled(this.status(), this.#deps.clock.wallMs());
   }
 
+  /** The background job that runs: see BaseKeeper. */
+  get job(): Promise<void> | null {
+    return this.#writer?.keeper.running ?? null;
+  }
+
   /** Ships the newest writes, for `archiveCloseMs` at most. */
   flush(): Promise<void> {
     return this.#within(limits.archiveCloseMs, this.#shipLast());
@@ -184,7 +189,7 @@ export class Archiver implements RunningArchive {
   abort(): Promise<void> {
     this.#timer?.cancel();
     this.#stop.abort();
-    return this.#within(unwindMs, Promise.all([this.#running, this.#writer?.keeper.running]));
+    return this.#within(unwindMs, Promise.all([this.#running, this.job]));
   }
 
   #state(): ArchiveStatus['state'] {

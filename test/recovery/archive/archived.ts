@@ -5,7 +5,7 @@ import { codeOf, MiB, must } from '../../../src/base/index.js';
 import { type ThemisOptions, validateOptions } from '../../../src/config/index.js';
 import { openAnyStore } from '../../../src/engine/open-any-store.js';
 import { EventLog } from '../../../src/events/index.js';
-import { nodeClock, nodeTimers, pause, systemRandom } from '../../../src/io/index.js';
+import { nodeClock, nodeTimers, systemRandom } from '../../../src/io/index.js';
 import type { ArchiveOptions } from '../../../src/recovery/archive/archiver.js';
 import { Archiver, openArchive, restorePointAt } from '../../../src/recovery/index.js';
 import type { PublicStore } from '../../../src/shard/index.js';
@@ -80,10 +80,11 @@ export class Stepped {
     return this.time.nowMs + 1;
   }
 
+  /** The clock stands still while a job runs, so the speed of the machine changes no outcome. */
   async stepUntil(holds: () => boolean): Promise<void> {
     while (!holds()) {
       await this.step(3_000);
-      await pause(nodeTimers(), 5);
+      await this.archiver.job;
     }
   }
 
