@@ -13,6 +13,7 @@ export {
   type PutStreamOptions,
   type RepairOptions,
   type RestoreOptions,
+  type RestoreReport,
   restore,
   type SignalOptions,
   type StreamOptions,

@@ -13,7 +13,7 @@ export type { PutStreamOptions, StreamOptions } from './level-options.js';
 export { open, opened } from './open.js';
 export { RemoteThemis } from './remote-themis.js';
 export type { RepairOptions } from './repair-options.js';
-export { type RestoreOptions, restore, restoreFrom } from './restore.js';
+export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
 export type { SignalOptions } from './signals.js';
 export type { ThemisSnapshot } from './snapshot.js';

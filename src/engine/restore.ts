@@ -1,6 +1,5 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
 import { ThemisError } from '../base/index.js';
-import { needsMigration } from '../cluster/index.js';
 import { archiveOptionNames, type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
 import {
@@ -25,8 +24,15 @@ export interface RestoreOptions extends BackupOptions {
   readonly store?: ThemisOptions;
 }
 
+/** Result of a restore. */
+export interface RestoreReport extends BackupReport {
+  /** Of the source's health, such as a damaged state that had to be rebuilt. */
+  readonly findings: readonly string[];
+}
+
 /**
- * Restores a backup, or any closed store. Nothing is written before the source is verified.
+ * Restores a backup, or any closed store, which is only read.
+ * Nothing is written before the source is verified.
  *
  * A folder must be new or empty, and gets its name when the store is complete. A database of
  * `connect` must be empty, or have an unfinished restore, which this call continues.
@@ -35,16 +41,15 @@ export async function restore<K, V>(
   backup: string,
   target: string | Themis<K, V>,
   options: RestoreOptions = {},
-): Promise<BackupReport> {
+): Promise<RestoreReport> {
   checkTarget(target, options);
   const location = wholePath(backup);
-  // Otherwise the source may be written to, so that a damaged state can be rebuilt.
-  const readOnly = needsMigration(nodeFileSystem(), location);
-  const closed = validateOptions(location, { createIfMissing: false, readOnly });
+  const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     refuseHalfRestored(await unfinishedRestore(store));
-    return await restoreFrom(sourceOfStore(store, location), target, options);
+    const report = await restoreFrom(sourceOfStore(store, location), target, options);
+    return { ...report, findings: (await store.health()).findings };
   } finally {
     await store.close();
   }

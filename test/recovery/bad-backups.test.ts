@@ -61,12 +61,28 @@ test('of a damaged backup everything is restored, or nothing and a reason', asyn
     const hit = files.filter((file) => name.test(file));
     assert.ok(hit.length > 0, String(name));
     for (const file of hit) damage(path.join(damaged, file));
-    const result = await restore(damaged, restored).then(() => 'ok', codeOf);
+    const before = stampsOf(damaged);
+    const report = restore(damaged, restored);
+    const result = await report.then(() => 'ok', codeOf);
+    assert.equal(stampsOf(damaged), before, `${hit}: the backup is only read`);
+    if (name.source.startsWith('^state')) assert.match(`${(await report).findings}`, 'rebuilt');
     assert.is(result, outcome, `${hit}`);
     assert.is(fs.existsSync(restored), outcome === 'ok', `${hit}`);
     if (outcome === 'ok') await assertWhole(restored);
     fs.rmSync(damaged, { recursive: true });
     fs.rmSync(restored, { recursive: true, force: true });
+  }
+});
+
+test('a sound source has no findings, and stays as it is', async () => {
+  const cluster = path.join(root, 'cluster');
+  const db = await open(cluster, { replicas: 3, segmentBytes: 4 * MiB, computeThreads: 1 });
+  await db.put('film', film);
+  await db.close();
+  for (const source of [path.join(root, 'backup'), cluster]) {
+    const before = stampsOf(source);
+    assert.equal((await restore(source, `${source}-restored`)).findings, []);
+    assert.equal(stampsOf(source), before);
   }
 });
 
@@ -91,6 +107,13 @@ test('a backup to a full disk is refused, and goes on when there is space', asyn
     execFileSync('umount', ['--lazy', disk]);
   }
 });
+
+function stampsOf(folder: string): string[] {
+  return fs.readdirSync(folder, { recursive: true }).map((name) => {
+    const { size, mtimeMs } = fs.statSync(path.join(folder, String(name)));
+    return `${name} ${size} ${mtimeMs}`;
+  });
+}
 
 async function assertWhole(folder: string): Promise<void> {
   const db = await open(folder, { createIfMissing: false });

@@ -19,7 +19,11 @@ export async function run(context: CommandContext): Promise<Answer> {
   if (context.environment.fileSystem.stat(backup)?.kind !== 'directory') {
     throw new ThemisError('THEMIS_FOLDER_INVALID', `there is no backup at ${backup}`);
   }
-  return restoreInto(context, (target, options) => restore(backup, target, options));
+  return restoreInto(context, async (target, options) => {
+    const report = await restore(backup, target, options);
+    for (const finding of report.findings) context.terminal.note(`note: ${backup}: ${finding}\n`);
+    return report;
+  });
 }
 
 /** `isLive`: the folder of `--dir` has a store, which is opened; otherwise it is created. */
