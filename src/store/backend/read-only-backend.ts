@@ -6,14 +6,17 @@
  *   state     a copy in a temporary folder, to which the rest of the log is applied
  *   devices   refuse writes, as a read-only disk does
  */
+import { ThemisError } from '../../base/index.js';
 import type { DeviceTasks, DeviceThreads } from '../../device/index.js';
 import {
   alignedBytes,
+  type FileSystem,
   nodeFileSystem,
   SystemError,
   setImmediate,
   unchangedFiles,
 } from '../../io/index.js';
+import { logDirectory, segmentSequence } from '../../wal/index.js';
 import type { Backend } from './backend.js';
 import { createMemoryBackend } from './backend-memory.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend-node.js';
@@ -40,6 +43,15 @@ export function readingOnly(threads: DeviceThreads): DeviceThreads {
   };
 }
 
+/** Recovery would begin a new log, which takes a write. */
+function requireSegments(fileSystem: FileSystem, directory: string): void {
+  const folder = logDirectory(directory);
+  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
+  if (names.some((name) => segmentSequence(name) !== null)) return;
+  const advice = "Put the missing files back, or open a copy with recovery: 'accept-loss'.";
+  throw new ThemisError('THEMIS_LOG_CORRUPT', `${folder} has no log files. ${advice}`);
+}
+
 export function createReadOnlyBackend(location: string, options: NodeBackendOptions): Backend {
   const node = createNodeBackend(options);
   const { clock, timers, random, kernel } = node;
@@ -61,6 +73,7 @@ export function createReadOnlyBackend(location: string, options: NodeBackendOpti
       };
     },
     startLog: async (start, { ring }) => {
+      requireSegments(fileSystem, start.directory);
       const staging = alignedBytes(Math.max(stagingBytes, start.segmentBytes ?? 0));
       const report = examineLog(start, { fileSystem, kernel: kernel.kernel, staging });
       return { log: new ReadOnlyLog(ring), report };
