@@ -5,8 +5,8 @@
  *
  *   values/<name>-<index>   in an envelope: 4 MiB of the value; the last part is shorter
  *
- * Part 0 is written last and removed first, so a value that has it is whole. One that the store could
- * not read has a note instead: see lacking-values.ts.
+ * Part 0 is written last and removed first, so a value that has it is whole. One that the store
+ * could not read has a note instead: see lacking-values.ts.
  */
 import { createHash } from 'node:crypto';
 import { bufferOf, isThemisError, MiB, ThemisError } from '../../base/index.js';
