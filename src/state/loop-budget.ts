@@ -25,6 +25,11 @@ export class LoopBudget {
     if (this.#spent >= budget) this.turn ??= this.#wait().then(this.#renew, this.#renew);
   }
 
+  /** The event loop has turned for another reason. */
+  turned(): void {
+    this.#spent = 0;
+  }
+
   readonly #renew = (): void => {
     this.#spent = 0;
     this.turn = null;

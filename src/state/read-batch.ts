@@ -24,6 +24,8 @@ export interface ReadBatchDeps {
   /** Runs a task at the end of this tick. Default: that of the event loop. */
   readonly endOfTurn?: ((task: () => void) => void) | undefined;
   readonly clock?: Clock | undefined;
+  /** Called when a thread has answered gets, so the event loop has turned. */
+  readonly answered?: () => void;
 }
 
 /** A call with fewer keys says little about one: most of its time is the thread hop. */
@@ -32,16 +34,22 @@ const measuredKeysMin = 8;
 const diskMs = 0.02;
 /** Keys of one call while they are read from a disk. */
 const diskKeysMax = 8;
+/** From so many gets in one tick on, they share a thread hop that costs less than their reads. */
+const crowdKeysMin = 12;
 
 export class ReadBatch {
+  /** Whether the last tick with gets had so many that a thread serves them best. */
+  isCrowded = false;
   readonly #store: KeyValueStore;
   readonly #endOfTurn: (task: () => void) => void;
   readonly #clock: Clock;
+  readonly #answered: () => void;
   #keys: Uint8Array[] = [];
   #waiting: PendingGet[] = [];
   #keysMax: number = limits.readBatchKeysMax;
 
-  constructor({ store, endOfTurn = atEndOfTick, clock = nodeClock() }: ReadBatchDeps) {
+  constructor({ store, endOfTurn = atEndOfTick, clock = nodeClock(), answered }: ReadBatchDeps) {
+    this.#answered = answered ?? (() => undefined);
     this.#store = store;
     this.#endOfTurn = endOfTurn;
     this.#clock = clock;
@@ -71,6 +79,7 @@ export class ReadBatch {
     const waiting = this.#waiting;
     this.#keys = [];
     this.#waiting = [];
+    this.isCrowded = keys.length >= crowdKeysMin;
     const most = this.#keysMax;
     for (let from = 0; from < keys.length; from += most) {
       this.#answer(keys.slice(from, from + most), waiting.slice(from, from + most));
@@ -80,6 +89,7 @@ export class ReadBatch {
   #answer(keys: Uint8Array[], waiting: readonly PendingGet[]): void {
     this.#read(keys).then(
       (records) => {
+        this.#answered();
         for (let i = 0; i < waiting.length; i++) waiting[i]?.resolve(records[i]);
       },
       (error: unknown) => {

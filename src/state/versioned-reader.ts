@@ -78,7 +78,7 @@ export class VersionedReader {
     this.#pending = deps.pending;
     this.#memory = deps.memory;
     this.#live = deps.liveSnapshots;
-    this.#batch = new ReadBatch(deps);
+    this.#batch = new ReadBatch({ ...deps, answered: () => this.#budget.turned() });
     this.#cache = deps.cache?.values ?? null;
     this.#ranges = deps.cache?.ranges ?? null;
     deps.pending.cache = deps.cache ?? null;
@@ -116,7 +116,9 @@ export class VersionedReader {
   ): Promise<StoredValue | undefined> {
     try {
       const hash = hashBytes(key, 0, key.length);
-      const near = this.#nearOrPeeked(key, hash, version, hasExpired);
+      const near = this.#batch.isCrowded
+        ? this.#near(key, hash, version, hasExpired)
+        : this.#nearOrPeeked(key, hash, version, hasExpired);
       if (near !== far) {
         this.#budget.spend(costs.cachedValue);
         if (this.#budget.turn !== null) await this.#budget.turn;
