@@ -2,10 +2,12 @@
  * The test runner behind `npm test`.
  *
  *   node dist/test/run.js [--filter text] [--jobs n] [--timeout seconds] [--teardown seconds]
- *                         [--root folder]
+ *                         [--root folder] [--long]
  *
  * Every `*.test.js` below the root runs in a process of its own, two at a time, the ones that
  * took longest last time first. The last line of the output is the verdict and nothing else.
+ *
+ * Files with a line `// long: <why>` run only with `--long`, which runs no others.
  *
  * Most tests wait a part of their time, for timers, processes and the disk. With more than one job,
  * one more lane uses that time for the files whose time is virtual, at the lowest priority. The
@@ -31,6 +33,7 @@ import { loadTimes, longestFirst, saveTimes } from './runner/times.js';
 interface Options {
   readonly root: string;
   readonly filter: string;
+  readonly isLong: boolean;
   readonly jobs: number;
   readonly limits: RunLimits;
 }
@@ -40,6 +43,7 @@ function readOptions(): Options {
   const { values } = parseArgs({
     options: {
       filter: { type: 'string', default: '' },
+      long: { type: 'boolean', default: false },
       jobs: { type: 'string', default: String(Math.min(2, availableParallelism())) },
       timeout: { type: 'string', default: '360' },
       teardown: { type: 'string', default: '60' },
@@ -55,7 +59,7 @@ function readOptions(): Options {
   if (!(limits.timeoutMs > 0 && limits.teardownMs > 0)) {
     throw new RangeError('--timeout and --teardown need a number of seconds');
   }
-  return { root: values.root, filter: values.filter, jobs, limits };
+  return { root: values.root, filter: values.filter, isLong: values.long, jobs, limits };
 }
 
 /** A busy machine does not explain more failures than these. */
@@ -67,7 +71,9 @@ const virtualTime =
 
 async function runAll(options: Options): Promise<Totals> {
   const times = loadTimes();
-  const files = findTestFiles(options.root).filter((file) => file.name.includes(options.filter));
+  const files = findTestFiles(options.root).filter(({ name, isLong }) => {
+    return name.includes(options.filter) && isLong === options.isLong;
+  });
   const ordered = longestFirst(files, times);
   const simulations = ordered.filter(
     (file) => file.realTime === null && virtualTime.test(file.name),

@@ -1,4 +1,5 @@
 /** Copies of the folder of a running node, which lack what it accepted since. */
+// long: each case founds a cluster and copies its folders
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';

@@ -5,6 +5,7 @@
  * messages, or slower than all of them; who was killed starts again at once, or long after. What
  * was committed must stay (the world checks that), and in the end all have the same.
  */
+// long: a restart at every step
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { votersOf } from '../../src/consensus/membership.js';

@@ -4,6 +4,7 @@
  * folder and goes on. The history of all of them is one, in which what a kill left unanswered may
  * have taken effect at any time after, or never; a checker finds an order that explains it all.
  */
+// long: each case starts and kills client processes
 import { join } from 'node:path';
 import { test } from 'uvu';
 import { KiB, MiB } from '../../src/base/index.js';

@@ -2,6 +2,7 @@
  * Clusters of three nodes in real processes that are killed, put to sleep, and find their folders
  * damaged when they come back: clients see one linearizable store all the while.
  */
+// long: two clusters live through several kills
 // real-time: node processes must elect leaders before their clients' deadlines
 import { test } from 'uvu';
 import { keyValueModel, mustBeLinearizable } from '../../src/checker/index.js';

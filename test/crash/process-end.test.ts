@@ -3,6 +3,7 @@
  * what was in flight is answered first, and nothing is left behind. And one that writes far more
  * than its memory may hold.
  */
+// long: one program writes 300 MB
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync } from 'node:fs';

@@ -9,9 +9,12 @@ export interface TestFile {
   readonly bytes: number;
   /** The cause that the file's line `// real-time: <cause>` gives; null in a deterministic file. */
   readonly realTime: string | null;
+  /** Has a line `// long: <why>`, which leaves it to `npm run test:long`. */
+  readonly isLong: boolean;
 }
 
 const realTimeMarker = /^\/\/ real-time: (\S.*)$/m;
+const longMarker = /^\/\/ long: \S/m;
 
 /**
  * Below `dist/test`, a file whose source is gone is left out: an earlier build wrote it, and it
@@ -31,8 +34,9 @@ export function findTestFiles(root: string): TestFile[] {
     if (name.includes('node_modules/')) continue;
     const source = sources === undefined ? path : join(sources, name.replace(/\.js$/, '.ts'));
     if (!existsSync(source)) continue;
-    const realTime = realTimeMarker.exec(readFileSync(source, 'utf8'))?.[1] ?? null;
-    files.push({ path, name, bytes: statSync(path).size, realTime });
+    const text = readFileSync(source, 'utf8');
+    const realTime = realTimeMarker.exec(text)?.[1] ?? null;
+    files.push({ path, name, bytes: statSync(path).size, realTime, isLong: longMarker.test(text) });
   }
   return files.sort((a, b) => (a.name < b.name ? -1 : 1));
 }

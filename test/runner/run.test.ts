@@ -66,6 +66,18 @@ test('simulations run beside the other files, at the lowest priority', async () 
   assert.is((await run(folder, '--jobs', '2')).lines.at(-1), '3 passed, 0 failed');
 });
 
+test('long files run with --long, and no others do', async () => {
+  const passing = uvuFile(`test('one', () => {});`);
+  const files = {
+    'a.test.js': passing,
+    'b.test.js': passing,
+    'c.test.js': `// long: slow\n${passing}`,
+  };
+  const folder = write('long', { 'package.json': '{"type":"module"}', ...files });
+  assert.is((await run(folder)).lines.at(-1), '2 passed, 0 failed');
+  assert.is((await run(folder, '--long')).lines.at(-1), '1 passed, 0 failed');
+});
+
 test('shows the whole output of a failing file and exits with 1', async () => {
   const folder = write('failing', {
     'package.json': '{"type":"module"}',
@@ -217,7 +229,13 @@ test('gives a test file neither the environment of the caller nor exposed intern
 });
 
 test('starts the longest file first, and survives a bad cache', () => {
-  const file = (name: string, bytes: number) => ({ path: name, name, bytes, realTime: null });
+  const file = (name: string, bytes: number) => ({
+    path: name,
+    name,
+    bytes,
+    realTime: null,
+    isLong: false,
+  });
   const files = [file('a', 10), file('big', 9000), file('crash', 10), file('known', 10)];
   const order = longestFirst(files, new Map([['known', 70_000]])).map(({ name }) => name);
   assert.equal(order, ['known', 'crash', 'big', 'a']);

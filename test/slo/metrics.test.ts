@@ -1,5 +1,6 @@
 // real-time: stores and nodes on real disks and sockets, whose probes run by the clock
 /** The documented metrics move in the forms that the manual names; the probe stays unseen. */
+// long: three forms, with restarts and an outage
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';

@@ -277,8 +277,12 @@ test('addon: a scan ends at a block that cannot be read, and skips nothing', asy
 /** Writes and reads a store of small tables, and says how many of its keys it found. */
 const manyTables = `
   import { readdirSync } from 'node:fs';
-  import { AddonStore } from ${JSON.stringify(addonStore)};
-  import { loadLevelCalls } from ${JSON.stringify(kernels)};
+  import { createRequire } from 'node:module';
+  import { fileURLToPath } from 'node:url';
+  // An import opens many modules at once, and would meet the limit by itself.
+  const load = (url) => createRequire(url)(fileURLToPath(url));
+  const { AddonStore } = load(${JSON.stringify(addonStore)});
+  const { loadLevelCalls } = load(${JSON.stringify(kernels)});
   const calls = loadLevelCalls();
   const store = new AddonStore(calls, await calls.open(process.argv[1], 1e6, 65_536, 1_048_576));
   const value = new Uint8Array(70_000);

@@ -1,4 +1,5 @@
 /** abstract-level's compliance suite on stores in memory behind connections in memory. */
+// long: the whole suite of abstract-level a third time
 import { memoryFramePorts } from '../../../src/io/index.js';
 import { newMachine, openOn } from '../../crash/memory-machine.js';
 import { runLevelSuite } from '../level-suite.js';

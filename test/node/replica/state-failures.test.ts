@@ -62,7 +62,8 @@ class FailingStores extends MemoryStores {
 async function openFailing(options: ThemisOptions = {}) {
   const stores = new FailingStores();
   const fileSystem = new MemoryFileSystem();
-  const store = await openOnDisk({ fileSystem, stores }, clusterOptions(options));
+  // With ticks, since a log in memory looks for free space only then.
+  const store = await openOnDisk({ fileSystem, stores }, clusterOptions(options), fileSystem, true);
   const { node } = await store.cluster.whenServed(1);
   return { store, stores, fileSystem, leader: node.self.node };
 }

@@ -1,4 +1,5 @@
 /** A client that is slow, far, stopped or dead adds at most 50 ms to a write of other keys. */
+// long: a simulated cluster for each protocol
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { loadKernel } from '../../../src/kernel/index.js';
