@@ -5,6 +5,7 @@
 #include "environment.h"
 
 #ifdef THEMIS_LEVELDB
+#include <algorithm>
 #include <cstring>
 #include <vector>
 
@@ -40,8 +41,9 @@ THEMIS_EXPOSE(system_lock_member, pthread_mutex_t, PortMutex, mu_);
 
 namespace {
 
-// Entries that a scan passes over, deleted and replaced ones included, before it gives up.
-constexpr size_t kStepsMax = 4096;
+// Entries that a scan passes over, deleted and replaced ones included, before it gives up. The
+// cache of ranges keeps what a thread then reads, so the head of a queue is not searched each time.
+size_t steps_for(size_t count) { return std::min<size_t>(4096, 128 + 4 * count); }
 
 pthread_mutex_t* lock_of(DBImpl& db) { return &(db.*lock_member().*system_lock_member()); }
 
@@ -185,9 +187,9 @@ bool peek_entries(const Snapshot& snapshot, Range& range, size_t count, size_t b
   // The versions of a key follow each other, the newest first.
   std::string last;
   bool has_last = false;
-  for (size_t steps = 0; all->Valid(); all->Next()) {
+  for (size_t steps = steps_for(count); all->Valid(); all->Next()) {
     leveldb::ParsedInternalKey key;
-    if (++steps > kStepsMax || !leveldb::ParseInternalKey(all->key(), &key)) return false;
+    if (steps-- == 0 || !leveldb::ParseInternalKey(all->key(), &key)) return false;
     if (range.has_end && key.user_key.compare(range.to) >= 0) break;
     if (key.sequence > sequence || (has_last && key.user_key == Slice(last))) continue;
     if (count == 0 || answer.size() > bytes) {

@@ -21,6 +21,17 @@ export function bufferOf(bytes: Uint8Array): Buffer {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+/** Below this, a loop beats making a view of the source. */
+const loopBytesMax = 192;
+
+/** A copy of a part of some bytes. */
+export function copiedPart(bytes: Uint8Array, at: number, length: number): Buffer {
+  const copy = Buffer.allocUnsafe(length);
+  if (length > loopBytesMax) copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + at, length));
+  else for (let i = 0; i < length; i++) copy[i] = bytes[at + i] as number;
+  return copy;
+}
+
 const slabBytes = 8 * 1024;
 const pieceBytesMax = 1024;
 let slab = new ArrayBuffer(slabBytes);

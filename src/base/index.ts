@@ -8,6 +8,7 @@ export { ByteReader, invalidMessage, tryRead } from './byte-reader.js';
 export {
   bufferOf,
   compareBytes,
+  copiedPart,
   isZero,
   readU64,
   smallBytes,

@@ -40,6 +40,8 @@ export class LeasedCursor implements StoreCursor {
   }
 
   async close(): Promise<void> {
+    // The collector would otherwise move the last page to its old generation.
+    this.#reading = done;
     if (this.#lease.close()) await this.#cursor.close();
   }
 }

@@ -96,5 +96,5 @@ export {
 export { SwitchedStore } from './switched-store.js';
 export { floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { VersionedCursor } from './versioned-cursor.js';
-export { far, VersionedReader } from './versioned-reader.js';
+export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export type { HasExpired } from './versioned-records.js';

@@ -2,7 +2,7 @@
  * LevelDB through the addon: all entries of a call cross in one buffer. Errors are LevelDB's own
  * (see `levelStores`).
  */
-import { readU64, viewOf } from '../base/index.js';
+import { copiedPart, readU64, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { LevelCalls } from '../kernel/index.js';
 import { intervalOf } from './key-interval.js';
@@ -56,9 +56,7 @@ export class AddonStore implements KeyValueStore {
     copyBytes(peeked, 0, key, 0, key.length);
     const length = this.#calls.peek(this.#level, peeked, key.length);
     if (length < 0) return length === -1 ? undefined : null;
-    const record = Buffer.allocUnsafe(length);
-    peeked.copy(record, 0, 0, length);
-    return record;
+    return copiedPart(peeked, 0, length);
   }
 
   async getMany(keys: Uint8Array[]): Promise<(Buffer | undefined)[]> {

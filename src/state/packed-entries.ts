@@ -3,7 +3,7 @@
  * (native/leveldb/store.h): the bytes of the key and of the value, each a little-endian u32, then
  * both. `none` stands for the length of a missing value.
  */
-import { viewOf } from '../base/index.js';
+import { copiedPart, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { KeyValueBatch, KeyValueEntry } from './key-value-store.js';
 import { copyBytes } from './scratch-bytes.js';
@@ -56,7 +56,7 @@ export class PackedEntries implements KeyValueBatch {
   }
 }
 
-const nothing = Buffer.alloc(0);
+const nothing = new Uint8Array(0);
 
 /** The values of entries, each in its own memory, so that one does not retain the others. */
 export function readValues(bytes: Buffer): (Buffer | undefined)[] {
@@ -70,16 +70,10 @@ export function readValues(bytes: Buffer): (Buffer | undefined)[] {
       continue;
     }
     const isAlone = at === headerBytes && at + length === bytes.length;
-    values.push(isAlone ? bytes.subarray(at) : copyOf(bytes, at, length));
+    values.push(isAlone ? bytes.subarray(at) : copiedPart(bytes, at, length));
     at += length;
   }
   return values;
-}
-
-function copyOf(bytes: Buffer, at: number, length: number): Buffer {
-  const copy = Buffer.allocUnsafe(length);
-  bytes.copy(copy, 0, at, at + length);
-  return copy;
 }
 
 export interface PackedRead {
@@ -94,22 +88,25 @@ export interface PackedRead {
 export function readEntries(bytes: Buffer): PackedRead {
   const view = viewOf(bytes);
   const entries: KeyValueEntry[] = [];
-  let part = bytes.length <= limits.rangePageBytes ? bytes : nothing;
-  let partAt = 0;
+  const isOnePart = bytes.length <= limits.rangePageBytes;
+  // `subarray` would ask V8's runtime for the memory each time, at twice the cost.
+  let { buffer: part, byteOffset: shift } = bytes;
+  let partEnd = isOnePart ? bytes.length : 0;
   for (let at = 0; at < bytes.length; ) {
     const keyBytes = view.getUint32(at, true);
     if (keyBytes === none) return { entries, isEnd: true };
+    const valueBytes = view.getUint32(at + 4, true);
     const keyAt = at + headerBytes;
-    const valueAt = keyAt + keyBytes;
-    at = valueAt + view.getUint32(at + 4, true);
-    if (at > partAt + part.length) {
-      const length = Math.max(at - keyAt, Math.min(limits.rangePageBytes, bytes.length - keyAt));
-      part = copyOf(bytes, keyAt, length);
-      partAt = keyAt;
+    at = keyAt + keyBytes + valueBytes;
+    if (at > partEnd) {
+      partEnd = Math.max(at, Math.min(keyAt + limits.rangePageBytes, bytes.length));
+      const copy = copiedPart(bytes, keyAt, partEnd - keyAt);
+      part = copy.buffer;
+      shift = copy.byteOffset - keyAt;
     }
     entries.push([
-      part.subarray(keyAt - partAt, valueAt - partAt),
-      part.subarray(valueAt - partAt, at - partAt),
+      Buffer.from(part, shift + keyAt, keyBytes),
+      Buffer.from(part, shift + keyAt + keyBytes, valueBytes),
     ]);
   }
   return { entries, isEnd: false };

@@ -1,6 +1,10 @@
-/** The caches of recent reads, in one budget: half for values, half for short ranges. */
+/** The caches of recent reads, in one budget: an eighth for short ranges, the rest for values. */
+import { limits } from '../config/index.js';
 import { RangeCache } from './range-cache.js';
 import { type CacheMeter, RecordCache } from './record-cache.js';
+
+/** A small cache gives ranges up to half, so that they have some whole pages. */
+const rangeBytesMin = 16 * limits.rangePageBytes;
 
 export interface ReadCacheMeter {
   readonly values: CacheMeter;
@@ -12,8 +16,9 @@ export class ReadCache {
   readonly ranges: RangeCache;
 
   constructor(bytesMax: number, meter?: ReadCacheMeter) {
-    this.values = new RecordCache(bytesMax / 2, meter?.values);
-    this.ranges = new RangeCache(bytesMax / 2, meter?.ranges);
+    const forRanges = Math.max(bytesMax / 8, Math.min(bytesMax / 2, rangeBytesMin));
+    this.values = new RecordCache(bytesMax - forRanges, meter?.values);
+    this.ranges = new RangeCache(forRanges, meter?.ranges);
   }
 
   get bytes(): number {

@@ -23,6 +23,7 @@
  * A record is here only while it is the newest that left the pending index. `replaced` keeps that
  * true for writes that leave it, and the mark of `begin` for reads that are in flight meanwhile.
  */
+import { copiedPart } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Counter } from '../telemetry/index.js';
 import {
@@ -52,6 +53,11 @@ const keyMask = flags.kind - 1;
 const bucketBytes = 128;
 /** A record takes this share of the memory at most. */
 const recordShare = 1 / 64;
+/**
+ * Past this share the memory takes its whole size, because growing copies on the event loop. The
+ * system gives its pages as they are written.
+ */
+const doubledShareMax = 1 / 8;
 /** Records that one new record moves to the front at most. */
 const movesMax = 8;
 /** Number of key groups whose last write is tracked, for `begin`. */
@@ -79,14 +85,14 @@ export class RecordCache {
   #emptied = 0;
   #isPaused = false;
 
-  /** The memory grows as records come, to a power of two of up to `bytesMax`. */
+  /** The memory grows as records come, up to `bytesMax`. */
   constructor(bytesMax: number, meter?: CacheMeter) {
-    this.#bytesMax = 2 ** Math.floor(Math.log2(bytesMax));
+    this.#bytesMax = bytesMax - (bytesMax % bucketBytes);
     this.#meter = meter;
   }
 
   get bytes(): number {
-    return this.#memory.length;
+    return this.#used;
   }
 
   /** Place of the key's record, or -1. It holds until the next call that changes the cache. */
@@ -111,10 +117,8 @@ export class RecordCache {
 
   /** A copy of the value. */
   valueAt(at: number): StoredValue {
-    const start = this.#valueStart(at);
-    const bytes = Buffer.allocUnsafe(this.#words[(at >> 2) + fields.value] as number);
-    this.#memory.copy(bytes, 0, start, start + bytes.length);
-    return storedValue(this.#kindAt(at), bytes);
+    const length = this.#words[(at >> 2) + fields.value] as number;
+    return storedValue(this.#kindAt(at), copiedPart(this.#memory, this.#valueStart(at), length));
   }
 
   /** To be called when a read of the state begins whose record is to be added. */
@@ -177,11 +181,11 @@ export class RecordCache {
   #find(keys: Uint8Array, from: number, keyBytes: number, hash: number): number {
     if (this.#used === 0) return none;
     const words = this.#words;
-    const end = this.#memory.length - 1;
+    const { length } = this.#memory;
     let at = this.#heads[hash & (this.#heads.length - 1)] as number;
     let youngest = this.#used;
     while (at !== none) {
-      const age = (at - this.#oldest) & end;
+      const age = at < this.#oldest ? at - this.#oldest + length : at - this.#oldest;
       if (age >= youngest) return none;
       youngest = age;
       const word = at >> 2;
@@ -246,7 +250,7 @@ export class RecordCache {
 
   #advance(bytes: number): number {
     const at = this.#next;
-    this.#next = (at + bytes) & (this.#memory.length - 1);
+    this.#next = at + bytes === this.#memory.length ? 0 : at + bytes;
     this.#used += bytes;
     return at;
   }
@@ -264,7 +268,7 @@ export class RecordCache {
     const word = this.#words[(at >> 2) + fields.key] as number;
     const isEnd = at + headerBytes > length || (word & flags.isEnd) !== 0;
     const bytes = isEnd ? length - at : this.#bytesAt(at);
-    this.#oldest = (at + bytes) & (length - 1);
+    this.#oldest = at + bytes === length ? 0 : at + bytes;
     this.#used -= bytes;
     if (isEnd) return false;
     const hash = this.#words[at >> 2] as number;
@@ -294,11 +298,12 @@ export class RecordCache {
   #grow(): void {
     const [memory, used] = [this.#memory, this.#used];
     const least = Math.min(this.#bytesMax, limits.recordCacheBytesMin);
-    const length = Math.max(least, 2 * memory.length);
+    const doubled = Math.max(least, 2 * memory.length);
+    const length = doubled > this.#bytesMax * doubledShareMax ? this.#bytesMax : doubled;
     this.#memory = Buffer.from(new ArrayBuffer(length));
     this.#words = new Int32Array(this.#memory.buffer);
     this.#versions = new Float64Array(this.#memory.buffer);
-    this.#heads = new Int32Array(length / bucketBytes);
+    this.#heads = new Int32Array(2 ** Math.ceil(Math.log2(length / bucketBytes)));
     this.#empty();
     memory.copy(this.#memory, 0, 0, used);
     while (this.#next < used) {

@@ -130,7 +130,8 @@ export function expiryAt(kind: number, bytes: Uint8Array, offset: number): numbe
 
 /** The bytes of a current record's value, whatever they mean. */
 export function valueBytes(record: Buffer): Buffer {
-  return record.subarray(currentHeaderBytes);
+  const { buffer, byteOffset, length } = record;
+  return Buffer.from(buffer, byteOffset + currentHeaderBytes, length - currentHeaderBytes);
 }
 
 /** The kind of the value of a current or history record. */

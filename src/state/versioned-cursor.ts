@@ -135,13 +135,14 @@ export class VersionedCursor {
       version,
       hasHistory: this.#hasHistory,
       hasExpired,
-      verified: (records) => this.#verified(records),
+      verified: (records, wasPeeked) => this.#verified(records, wasPeeked),
     });
   }
 
   /** Records follow each other without a gap; none means that there are no more. */
-  #verified(records: readonly KeyValueEntry[]): void {
+  #verified(records: readonly KeyValueEntry[], wasPeeked: boolean): void {
     const { cache, newest } = this.#deps;
+    if (wasPeeked) this.#cacheable = 0;
     if (cache === null || this.#cacheable <= 0 || this.#rest === null) return;
     this.#cacheable -= Math.max(1, records.length);
     const { from, to } = this.#rest;

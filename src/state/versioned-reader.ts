@@ -59,6 +59,8 @@ export interface VersionedReaderDeps {
 /** Stands for a value that has to be read from the store. */
 export const far = Symbol('far');
 
+export type ValueOrPromise = StoredValue | undefined | Promise<StoredValue | undefined>;
+
 export class VersionedReader {
   readonly #store: KeyValueStore;
   readonly #kernel: Kernel;
@@ -109,35 +111,15 @@ export class VersionedReader {
     return this.#nearOrPeeked(key, hashBytes(key, 0, key.length), version, hasExpired);
   }
 
-  async get(
-    key: Uint8Array,
-    version: number,
-    hasExpired?: HasExpired,
-  ): Promise<StoredValue | undefined> {
-    try {
-      const hash = hashBytes(key, 0, key.length);
-      const near = this.#batch.isCrowded
-        ? this.#near(key, hash, version, hasExpired)
-        : this.#nearOrPeeked(key, hash, version, hasExpired);
-      if (near !== far) {
-        this.#budget.spend(costs.cachedValue);
-        if (this.#budget.turn !== null) await this.#budget.turn;
-        return near;
-      }
-      if (this.#live.holds(version)) {
-        const [value] = await this.#getManyHeld([key], version, hasExpired);
-        return value;
-      }
-      const begun = this.#cache?.begin() ?? 0;
-      const record = await this.#batch.get(toStoredKey(key));
-      if (record === undefined) return undefined;
-      checkCurrent(this.#kernel, key, record);
-      this.#cache?.add(key, hash, record, begun);
-      return this.#valueOf(key, record, hasExpired);
-    } catch (error) {
-      this.#failed(error);
-      throw error;
-    }
+  /** No promise where the value is in memory. */
+  get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
+    const hash = hashBytes(key, 0, key.length);
+    const near = this.#batch.isCrowded
+      ? this.#near(key, hash, version, hasExpired)
+      : this.#nearOrPeeked(key, hash, version, hasExpired);
+    if (near === far) return this.#getFar(key, hash, version, hasExpired);
+    this.#budget.spend(costs.cachedValue);
+    return this.#budget.turn === null ? near : after(this.#budget.turn, near);
   }
 
   async getMany(
@@ -216,6 +198,29 @@ export class VersionedReader {
       wallMs ??= this.#wallMs();
       return expiresMs <= wallMs;
     };
+  }
+
+  async #getFar(
+    key: Uint8Array,
+    hash: number,
+    version: number,
+    hasExpired?: HasExpired,
+  ): Promise<StoredValue | undefined> {
+    try {
+      if (this.#live.holds(version)) {
+        const [value] = await this.#getManyHeld([key], version, hasExpired);
+        return value;
+      }
+      const begun = this.#cache?.begin() ?? 0;
+      const record = await this.#batch.get(toStoredKey(key));
+      if (record === undefined) return undefined;
+      checkCurrent(this.#kernel, key, record);
+      this.#cache?.add(key, hash, record, begun);
+      return this.#valueOf(key, record, hasExpired);
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
   }
 
   #nearOrPeeked(
@@ -402,4 +407,9 @@ export class VersionedReader {
     value.set(bytes);
     return kind === operationKinds.blob ? new BlobReference(value) : value;
   }
+}
+
+async function after<T>(turn: Promise<void>, value: T): Promise<T> {
+  await turn;
+  return value;
 }

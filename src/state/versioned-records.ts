@@ -44,7 +44,7 @@ export interface VersionedRecordsDeps {
   readonly hasHistory: boolean;
   readonly hasExpired: HasExpired;
   /** Gets the current records of each read by user key, verified; none at the end. */
-  readonly verified: (records: readonly KeyValueEntry[]) => void;
+  readonly verified: (records: readonly KeyValueEntry[], wasPeeked: boolean) => void;
 }
 
 export class VersionedRecords {
@@ -56,6 +56,7 @@ export class VersionedRecords {
   #currentDone = false;
   #historyAhead: VersionedEntry[] = [];
   #historyDone = false;
+  #wasPeeked = false;
 
   constructor(deps: VersionedRecordsDeps) {
     const { snapshot, interval, isReverse: reverse, hasHistory } = deps;
@@ -95,6 +96,8 @@ export class VersionedRecords {
   #read(iterator: KeyValueIterator, count: number): KeyValueEntry[] | Promise<KeyValueEntry[]> {
     const { budget } = this.#deps;
     const entries = budget.turn === null ? (iterator.peek?.(count) ?? null) : null;
+    // A read that only waits for the event loop's turn could have been peeked.
+    this.#wasPeeked = entries !== null || (budget.turn !== null && iterator.peek !== undefined);
     if (entries === null) return iterator.nextv(count);
     budget.spend(costs.scan + costs.entry * entries.length);
     return entries;
@@ -156,7 +159,7 @@ export class VersionedRecords {
       entry[0] = toUserKey(entry[0]);
       checkCurrent(kernel, entry[0], entry[1]);
     }
-    verified(read);
+    verified(read, this.#wasPeeked);
     const decoded: VersionedEntry[] = read;
     let kept = 0;
     for (let i = 0; i < read.length; i++) {

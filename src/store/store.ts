@@ -231,7 +231,8 @@ export class Store {
     hasExpired?: HasExpired,
   ): Promise<Buffer | undefined> {
     this.#count.get.inc();
-    const value = await this.#deps.reader.get(key, version, hasExpired);
+    const found = this.#deps.reader.get(key, version, hasExpired);
+    const value = found instanceof Promise ? await found : found;
     return value instanceof BlobReference ? this.#versions.readLarge(key, version, value) : value;
   }
 

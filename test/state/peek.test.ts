@@ -121,6 +121,16 @@ testAddon('a damaged block is neither served nor skipped', async () => {
   await store.close();
 });
 
+testAddon('the deleted entries before the head of a queue are passed over once', async () => {
+  const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
+  const keys = Array.from({ length: 1_000 }, (_, at) => String(keyOf(at)));
+  await db.batch(keys.map((key) => ({ type: 'put', key, value: key })));
+  await db.batch(keys.slice(0, 500).map((key) => ({ type: 'del', key })));
+  for (let i = 0; i < 10; i++) assert.equal(await db.keys({ limit: 1 }).all(), [keys[500]]);
+  assert.match(await db.metrics(), 'cache_scans_total{result="hit"} 9');
+  await db.close();
+});
+
 test('readers in a circle let the event loop turn, however many they are', async () => {
   const db = await open(temporaryFolder(), { segmentBytes: 1 << 20 });
   const keys = Array.from({ length: 100 }, (_, at) => String(keyOf(at)));

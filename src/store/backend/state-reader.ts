@@ -22,6 +22,7 @@ import {
   type PendingIndex,
   type StoreCursor,
   type StoredValue,
+  type ValueOrPromise,
   type VersionedReader,
 } from '../../state/index.js';
 import { LogReader } from '../../wal/index.js';
@@ -146,7 +147,7 @@ export class StateReader {
     return this.#backlog === null ? this.#reader.getNear(key, version, hasExpired) : far;
   }
 
-  get(key: Uint8Array, version: number, hasExpired?: HasExpired): Promise<StoredValue | undefined> {
+  get(key: Uint8Array, version: number, hasExpired?: HasExpired): ValueOrPromise {
     const backlog = this.#backlogFor(key, version);
     if (backlog?.mayHold(key) !== true) return this.#reader.get(key, version, hasExpired);
     return this.#getThroughBacklog(key, version, hasExpired);

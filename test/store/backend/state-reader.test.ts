@@ -164,7 +164,7 @@ test('a batch that rotted is an error of the read, told, and never another value
   handle.close();
   const key = Buffer.from('a');
   assert.throws(() => reader.getSync(key, latest), hasCode('THEMIS_LOG_CORRUPT'));
-  assert.is(await reader.get(key, latest).catch(codeOf), 'THEMIS_LOG_CORRUPT');
+  assert.is(await Promise.resolve(reader.get(key, latest)).catch(codeOf), 'THEMIS_LOG_CORRUPT');
   assert.is(await reader.getMany([key], latest).catch(codeOf), 'THEMIS_LOG_CORRUPT');
   assert.is(failures.length, 3);
   assert.is(reader.getSync(Buffer.from('b'), latest)?.toString(), '1');
