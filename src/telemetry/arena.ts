@@ -20,8 +20,8 @@ import {
 
 export class MetricsArena {
   readonly #series: SeriesLayout[] = [];
-  /** The first series of each name, and the label values of all. */
-  readonly #families = new Map<string, { first: SeriesLayout; labels: Set<string> }>();
+  /** The series of each name, and their label values. */
+  readonly #families = new Map<string, { series: SeriesLayout[]; labels: Set<string> }>();
   readonly #buffer: SharedArrayBuffer;
   readonly #lanes: Float64Array[];
   readonly #main: Float64Array;
@@ -86,12 +86,12 @@ export class MetricsArena {
 
   /** Names of all families, in the order of definition. */
   names(): string[] {
-    return [...new Set(this.#series.map((series) => series.name))];
+    return [...this.#families.keys()];
   }
 
   /** The family's current values, summed over lanes. Threads may keep counting meanwhile. */
   read(name: string): MetricFamily {
-    const own = this.#series.filter((series) => series.name === name);
+    const own = this.#families.get(name)?.series ?? [];
     const first = own[0];
     assert(first !== undefined, `metric ${name} is defined`);
     const series = own.map((one) => this.#readSeries(one));
@@ -123,8 +123,8 @@ export class MetricsArena {
 
   #join(series: SeriesLayout): void {
     const { name, labels } = series;
-    const family = this.#families.get(name) ?? { first: series, labels: new Set<string>() };
-    assertFamily(family.first, series);
+    const family = this.#families.get(name) ?? { series: [], labels: new Set<string>() };
+    assertFamily(family.series[0] ?? series, series);
     const values = JSON.stringify(
       Object.keys(labels)
         .sort()
@@ -132,6 +132,7 @@ export class MetricsArena {
     );
     assert(!family.labels.has(values), `metric ${name} is defined twice`);
     family.labels.add(values);
+    family.series.push(series);
     this.#families.set(name, family);
   }
 }

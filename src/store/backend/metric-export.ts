@@ -1,8 +1,4 @@
-/**
- * Hands metrics to prom-client: to a Registry of our own that writes the text, or to that of an
- * application. The first text loads prom-client, which would add a third to the load time.
- */
-import type { Metric } from 'prom-client';
+/** Metrics as text, and in the prom-client Registry of an application. */
 import { ThemisError } from '../../base/index.js';
 import type { MetricsRegistry } from '../../config/index.js';
 import { setImmediate } from '../../io/index.js';
@@ -27,28 +23,33 @@ export function scrapeOf(arena: MetricsArena, others: readonly MetricFamily[] = 
 
 /** The Prometheus text format, version 0.0.4. */
 export async function scrapeText(scrape: Scrape): Promise<string> {
-  const { Registry } = await import('prom-client');
-  const registry = new Registry();
-  let [text, lines] = ['', linesAtOnce];
-  for (const [name, collect] of scrape) {
-    const { values, ...family } = collect();
-    for (let at = 0; at === 0 || at < values.length; at += linesAtOnce) {
-      const slice = { ...family, values: values.slice(at, at + linesAtOnce) };
-      lines += 2 + slice.values.length;
-      if (lines > linesAtOnce) {
-        lines = slice.values.length;
-        await new Promise((resolve) => setImmediate(resolve));
-      }
-      const metric: object = { name, get: async () => slice };
-      registry.removeSingleMetric(name);
-      registry.registerMetric(metric as Metric);
-      const part = await registry.getSingleMetricAsString(name);
-      // Only the first slice keeps the lines HELP and TYPE.
-      text += at === 0 ? part : part.slice(part.indexOf('\n', part.indexOf('\n') + 1));
+  const parts: string[] = [];
+  let lines: string[] = [];
+  for (const collect of scrape.values()) {
+    const { name, help, type, values } = collect();
+    lines.push(`# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`);
+    for (const value of values) {
+      if (lines.push(lineOf(name, value)) < linesAtOnce) continue;
+      parts.push(lines.join(''));
+      lines = [];
+      await new Promise((resolve) => setImmediate(resolve));
     }
-    text += '\n\n';
+    lines.push('\n');
   }
-  return text.slice(0, -1);
+  return [...parts, ...lines].join('').slice(0, -1);
+}
+
+function lineOf(family: string, { metricName = family, labels, value }: SampleValue): string {
+  let pairs = '';
+  for (const name in labels) {
+    pairs += `${pairs === '' ? '{' : ','}${name}="${escaped(`${labels[name]}`, /[\\\n"]/g)}"`;
+  }
+  const number = Math.abs(value) === Infinity ? `${value < 0 ? '-' : '+'}Inf` : value;
+  return `${metricName}${pairs}${pairs === '' ? '' : '}'} ${number}\n`;
+}
+
+function escaped(text: string, special = /[\\\n]/g): string {
+  return text.replace(special, (one) => (one === '\n' ? '\\n' : `\\${one}`));
 }
 
 /** The series of an arena alone. */
