@@ -1,4 +1,5 @@
 /** The judges of chaos on written histories, its figures and page, and its refusals. */
+
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { chaosPage, chaosScenarios } from '../../src/chaos/index.js';
@@ -6,6 +7,7 @@ import { checkOf, figuresOf, inconclusive, worstOf } from '../../src/chaos/repor
 import { timelineOf } from '../../src/chaos/report/timeline.js';
 import { placeIn } from '../../src/chaos/workloads/all-workloads.js';
 import { findLeaseViolations } from '../../src/chaos/workloads/leases.js';
+import { watch } from '../../src/chaos/workloads/lists-and-bank.js';
 import { sagas } from '../../src/chaos/workloads/sagas.js';
 import { type CallTiming, isDefect } from '../../src/chaos/workloads/workload.js';
 import { findInCopy, writes } from '../../src/chaos/workloads/writes.js';
@@ -136,6 +138,19 @@ test('a wrong command line is refused before anything starts', async () => {
     assert.match(err, expected);
     assert.equal(machine.files.list('/work'), []);
   }
+});
+
+test('watch: records that cannot be judged are no pass', async () => {
+  await new Machine().use(async (db) => {
+    const judged = watch.judge([], {
+      ...placeIn(db, { name: 'run', protocol: 'two-phase', originMs: 0 }),
+      generation: () => 0,
+      records: (source) => (source === 'watch' ? JSON.parse('[torn') : []),
+      // In a run, a failure is a reason to wait.
+      comesTrue: (holds) => (async () => holds())().catch(() => false),
+    });
+    assert.instance(await judged.catch((error) => error), SyntaxError);
+  });
 });
 
 test.run();

@@ -67,14 +67,16 @@ export const watch: Workload<WatchedCommit> = {
   open: () => async () => undefined,
   async judge(_, ending) {
     const calls = callsOf([...ending.records<ClientRecord>('lists'), ...(await lastReads(ending))]);
-    let anomalies: Anomaly[] = [];
-    await ending.comesTrue(() => {
+    const find = (): Anomaly[] => {
       const changes = ending.records<WatchedCommit>('watch').flatMap((commit) => commit.changes);
-      anomalies = findWatchAnomalies(calls, changes);
+      return findWatchAnomalies(calls, changes);
+    };
+    await ending.comesTrue(() => {
+      const anomalies = find();
       // A gap closes if the watch is only behind.
       return anomalies.length === 0 || anomalies.some(({ name }) => name !== 'watch-gap');
     });
-    return textsOf(anomalies);
+    return textsOf(find());
   },
 };
 

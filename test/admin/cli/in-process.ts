@@ -55,6 +55,7 @@ export interface RunOptions {
   readonly commands?: readonly Command[];
   readonly signal?: AbortSignal;
   readonly startNode?: CommandEnvironment['startNode'];
+  readonly onOpen?: (store: Themis) => void;
 }
 
 async function noNode(): Promise<never> {
@@ -118,6 +119,7 @@ export class Machine {
         openStore: async (folder, engine) => {
           const store = await this.#open(folder, engine);
           this.opened.push(store);
+          options.onOpen?.(store);
           return store;
         },
         connectStore: async (endpoints) => {

@@ -14,7 +14,7 @@ import {
 import { refuseHalfRestored, unfinishedRestore } from '../../../shard/index.js';
 import { BlobReference, type KeyRange, userRange } from '../../../state/index.js';
 import type { CommandContext } from '../common/command.js';
-import { rangeOf } from '../common/key-range.js';
+import { rangeOf, type StoreRange } from '../common/key-range.js';
 import { readStore, throwIfAborted } from '../common/with-store.js';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
@@ -28,16 +28,25 @@ export async function run(context: CommandContext): Promise<void> {
   await written.catch(adviseOnLost);
 }
 
+type ExportRange = KeyRange & Pick<StoreRange, 'limit' | 'reverse'>;
+
+/** The part of a range that follows its first entry. */
+function restOf({ limit, ...range }: ExportRange, first: Uint8Array): ExportRange {
+  const { gte: _, ...upwards } = range;
+  const rest = range.reverse === true ? { ...range, lt: first } : { ...upwards, gt: first };
+  return limit === undefined ? rest : { ...rest, limit: limit - 1 };
+}
+
 class Exporter {
   readonly #context: CommandContext;
   readonly #store: CopiedStore;
   /** The keys that are not written yet. */
-  #range: KeyRange;
+  #range: ExportRange;
   #entries = 0;
   /** Snapshots that entries were written of. */
   #moments = 0;
 
-  constructor(context: CommandContext, store: CopiedStore, range: KeyRange) {
+  constructor(context: CommandContext, store: CopiedStore, range: ExportRange) {
     this.#context = context;
     this.#store = store;
     this.#range = range;
@@ -68,7 +77,6 @@ class Exporter {
     const { terminal, signal } = this.#context;
     const { onLost } = lostListener(this.#context);
     const source = onLost === undefined ? whole : withoutLost(whole, onLost);
-    const { gte: _, ...bounds } = this.#range;
     const first = this.#entries;
     await new EntryReader(source.iterate(this.#range), async (entries) => {
       if (this.#entries === first && ++this.#moments > 1) {
@@ -82,7 +90,7 @@ class Exporter {
           await this.#writeLarge(key, source.readLarge(value), expiresMs);
         } else await terminal.write(entryText(key, value, { expiresMs }));
         this.#entries++;
-        this.#range = { ...bounds, gt: key };
+        this.#range = restOf(this.#range, key);
       }
     }).readAll();
   }

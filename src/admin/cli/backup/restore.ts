@@ -27,7 +27,7 @@ export async function run(context: CommandContext): Promise<Answer> {
 }
 
 /** `isLive`: the folder of `--dir` has a store, which is opened; otherwise it is created. */
-function restoreInto(
+async function restoreInto(
   given: CommandContext,
   work: (target: string | Themis, options: RestoreOptions) => Promise<BackupReport>,
   { isLive = false } = {},

@@ -22,8 +22,7 @@ export class Ledger {
   }
 
   inFlight(key: string, value: Uint8Array | null): void {
-    const [before = null] = this.#entries.get(key) ?? [];
-    this.#entries.set(key, [before, digestOf(value)]);
+    this.#entries.set(key, [...(this.#entries.get(key) ?? [null]), digestOf(value)]);
   }
 
   /** Existing keys with a prefix. */

@@ -53,11 +53,14 @@ async function killUnderLoad(scene: Scene, store: Themis, nodes: NodeProcesses) 
     await waitFor(scene, async () => now(scene) > until && load.writes > before);
     return load.writes;
   };
-  await run();
-  const { node, led } = await leaderOf(store);
-  await nodes.kill(node);
-  await run();
-  await load.stop();
+  const killLeader = async () => {
+    await run();
+    const leader = await leaderOf(store);
+    await nodes.kill(leader.node);
+    await run();
+    return leader;
+  };
+  const { node, led } = await killLeader().finally(() => load.stop());
   const { writes, failed, longestMs } = load;
   const shards = plural(led, 'shard');
   await say(scene, `   killed node ${node}, which led ${shards}, while ${writers} clients wrote`);

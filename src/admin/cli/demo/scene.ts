@@ -1,5 +1,6 @@
 /** State and helpers that the acts of the demo share. */
 
+import { ThemisError } from '../../../base/index.js';
 import type { Themis } from '../../../engine/index.js';
 import { pause } from '../../../io/index.js';
 import type { CommandContext } from '../common/command.js';
@@ -37,12 +38,18 @@ export function onStore<T>(
 }
 
 const pollMs = 20;
+/** Beyond the budget of the whole demo. */
+const waitMsMax = 120_000;
 
-/** Polls until `isDone`. Reaching the timeout means that something is broken. */
+/** Polls until `isDone`. Throws THEMIS_DEADLINE_EXCEEDED, which means that something is broken. */
 export async function waitFor(scene: Scene, isDone: () => Promise<boolean>): Promise<void> {
   const { signal, environment } = scene.context;
-  while (!(await isDone())) {
+  for (const endMs = now(scene) + scene.budgetMs + waitMsMax; !(await isDone()); ) {
     throwIfAborted(signal);
+    if (now(scene) > endMs) {
+      const message = 'the demo makes no progress; themis doctor checks this machine';
+      throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
+    }
     await pause(environment.timers, pollMs);
   }
 }

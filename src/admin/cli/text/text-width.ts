@@ -46,7 +46,7 @@ export function pad(text: string, width: number, align: 'left' | 'right' = 'left
  * UTF-8 as `\xNN`, so that output never moves the cursor and two different values never look alike.
  */
 export function printable(bytes: Uint8Array): string {
-  const text = new TextDecoder('utf-8').decode(bytes);
+  const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
   if (!text.includes('\ufffd') && !text.startsWith('\ufeff')) {
     emojiOrHidden ??= new RegExp(
       '(\\p{RGI_Emoji})|[\\p{Control}\\p{Format}\\u2028\\u2029\\\\]',
