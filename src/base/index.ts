@@ -34,4 +34,5 @@ export { KeyOrder } from './key-order.js';
 export { SerialQueue } from './serial-queue.js';
 export { Undo } from './undo.js';
 export { alignUp, GiB, KiB, MiB } from './units.js';
+export { untilAborted } from './until-aborted.js';
 export { Waiters } from './waiters.js';

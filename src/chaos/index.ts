@@ -12,7 +12,9 @@ export {
   tablesOf,
 } from './report/report-text.js';
 export { type ChaosReport, type ChaosVerdict, worstOf } from './report/run-report.js';
-export { type ChaosDeps, replaceFile, type ThemisProgram } from './rig/site.js';
+export { ChildProgram, type ThemisProgram } from './rig/child-program.js';
+export { freePorts } from './rig/proxies.js';
+export type { ChaosDeps } from './rig/site.js';
 export { runAgainst } from './run-against.js';
 export { runScenario } from './run-scenario.js';
 export type { ChaosSettings } from './run-settings.js';

@@ -1,7 +1,7 @@
 /** Runs workloads and checkers against a cluster of the user, who causes the faults. */
-import { isThemisError, messageOf } from '../base/index.js';
+import { isThemisError, messageOf, untilAborted } from '../base/index.js';
 import { connectWithin } from '../client/index.js';
-import { machineMs, pause } from '../io/index.js';
+import { machineMs, within } from '../io/index.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
 import { type ChaosCheck, checkOf, inconclusive } from './report/run-report.js';
@@ -33,10 +33,13 @@ export async function runAgainst(
   try {
     const access = certificates === null ? { insecure: true } : { certificates };
     const options = { ...access, timeoutMs: chaosWaitMsMax };
-    const db = await site.untilInterrupted(connectWithin<string, string>(endpoints, options, 0));
+    const db = await untilAborted(
+      deps.signal,
+      connectWithin<string, string>(endpoints, options, 0),
+    );
     place = placeIn(db, shared);
     // Fails at once for a certificate that may not write.
-    await site.untilInterrupted(place.keys.del('none'));
+    await untilAborted(deps.signal, place.keys.del('none'));
     await Promise.all(clientHosts.map((host) => clients.start(host)));
     const startMs = machineMs();
     await clients.work();
@@ -48,7 +51,8 @@ export async function runAgainst(
     const folder = settings.isKept ? site.folder : null;
     const about = { scenario: null, summary: endpoints, seed, seconds, folder };
     const run = { about, site, clients, place, workloads, startMs, endMs, course };
-    return await site.untilInterrupted(
+    return await untilAborted(
+      deps.signal,
       judgeRun({ ...run, spans: [], events: [], isSmooth: false }),
     );
   } finally {
@@ -74,8 +78,10 @@ async function settle(site: Site, clients: Clients, { keys }: WorkloadPlace): Pr
 }
 
 async function removeKeys({ db, name }: WorkloadPlace, { timers, note }: ChaosDeps): Promise<void> {
-  const removed = db.sublevel(name).clear();
-  const late = pause(timers, removalMsMax).then(() => 'the cluster does not answer');
-  const problem = await Promise.race([removed.then(() => null, messageOf), late]);
+  const removed = db
+    .sublevel(name)
+    .clear()
+    .then(() => null, messageOf);
+  const problem = await within(timers, removalMsMax, removed, () => 'the cluster does not answer');
   if (problem !== null) note(`keys that begin with !${name}! may be left: ${problem}`);
 }

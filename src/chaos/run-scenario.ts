@@ -1,12 +1,14 @@
 /** Plays a scenario on a cluster of its own: start, rounds of faults, recovery, verdict. */
-import { messageOf } from '../base/index.js';
+
+import { messageOf, untilAborted } from '../base/index.js';
 import { machineMs } from '../io/index.js';
 import { judgeRun } from './judge-run.js';
 import type { ChaosResult } from './report/page.js';
 import { checkOf } from './report/run-report.js';
+import type { ThemisProgram } from './rig/child-program.js';
 import { Clients, clientHosts } from './rig/clients.js';
 import { founders, OwnCluster } from './rig/own-cluster.js';
-import type { ChaosDeps, ThemisProgram } from './rig/site.js';
+import type { ChaosDeps } from './rig/site.js';
 import { beginRun, type ChaosSettings } from './run-settings.js';
 import { type ChaosScenario, Stage, type StageDeps } from './scenarios/stage.js';
 import { placeIn } from './workloads/all-workloads.js';
@@ -66,7 +68,7 @@ export async function runScenario(
       isSmooth,
       course,
     });
-    return await site.untilInterrupted(judging);
+    return await untilAborted(deps.signal, judging);
   } finally {
     await cluster?.close();
     await site.close();

@@ -1,6 +1,8 @@
 /** A node's part in failover: its vitals, its disk, fences, and the power switch. */
+
 import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { within } from '../io/index.js';
 import type {
   FenceRequest,
   Introduction,
@@ -188,13 +190,7 @@ export class Failover {
       const answer = await links.callsOf(address).introduce(own);
       if (answer.membership?.clusterId === own.membership?.clusterId) answers.push(answer);
     });
-    await new Promise<void>((resolve) => {
-      const timer = timers.after(limits.fenceAnswersMs, resolve);
-      void Promise.allSettled(calls).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await within(timers, limits.fenceAnswersMs, Promise.allSettled(calls));
     return [...answers];
   }
 

@@ -3,7 +3,7 @@
  * damaged lines are skipped, and a failed write is made up for by the next one.
  */
 import { limits } from '../config/index.js';
-import { type BackgroundFiles, pause, type Timers } from '../io/index.js';
+import { type BackgroundFiles, type Timers, within } from '../io/index.js';
 import { eventLevels, type ThemisEvent } from './event.js';
 import type { EventLog } from './event-log.js';
 
@@ -51,7 +51,7 @@ export class EventFile {
     this.#unsubscribe();
     this.#isClosed = true;
     const written = this.#writing.then(() => this.#write());
-    await Promise.race([written, pause(this.#deps.timers, limits.eventFileCloseMs)]);
+    await within(this.#deps.timers, limits.eventFileCloseMs, written);
   }
 
   #writeSoon(): void {

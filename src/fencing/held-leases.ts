@@ -1,6 +1,8 @@
 /** The leases that one open database holds or waits for. */
+
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { within } from '../io/index.js';
 import { acquire } from './acquire.js';
 import { HeldLease, type HeldLeaseDeps, type Lease } from './held-lease.js';
 import type { AcquireRequest } from './lease-request.js';
@@ -50,13 +52,7 @@ export class HeldLeases {
     for (const lease of [...this.#held.values()]) ends.push(lease.release());
     if (ends.length === 0) return;
     const release = hold();
-    await new Promise<void>((resolve) => {
-      const timer = timers.after(limits.leaseReleaseMs, resolve);
-      void Promise.allSettled(ends).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await within(timers, limits.leaseReleaseMs, Promise.allSettled(ends));
     release();
   }
 

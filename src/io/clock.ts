@@ -23,3 +23,16 @@ export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> 
     timers.after(ms, resolve);
   });
 }
+
+/** Waits for `work`, which goes on, for `ms` at most. After that it settles as `late` does. */
+export function within<T, Late = undefined>(
+  timers: Pick<Timers, 'after'>,
+  ms: number,
+  work: Promise<T>,
+  late?: () => Late,
+): Promise<T | Late> {
+  return new Promise((resolve, reject) => {
+    const timer = timers.after(ms, () => resolve((async () => late?.() as Late)()));
+    work.finally(() => timer.cancel()).then(resolve, reject);
+  });
+}

@@ -7,8 +7,14 @@
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  */
 import { dirname, relative, sep } from 'node:path';
-import { codeOf, ThemisError } from '../base/index.js';
-import { copyFolder, type FileSystem, isIgnoredName, removeFolder } from '../io/index.js';
+import { ThemisError } from '../base/index.js';
+import {
+  copyFolder,
+  type FileSystem,
+  isIgnoredName,
+  makeFolder,
+  removeFolder,
+} from '../io/index.js';
 import { acquireFolderLock, type FolderLock } from '../store/index.js';
 import { backupName } from './copied-values.js';
 
@@ -99,14 +105,6 @@ export function workFolderOf(folder: string): string {
 /** LevelDB writes its tables once, and removes them. */
 function isNeverChanged(name: string): boolean {
   return name.endsWith('.ldb');
-}
-
-function makeFolder(fileSystem: FileSystem, path: string): void {
-  try {
-    fileSystem.makeDirectory(path);
-  } catch (error) {
-    if (codeOf(error) !== 'EEXIST') throw error;
-  }
 }
 
 function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): void {

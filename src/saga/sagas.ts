@@ -5,8 +5,10 @@
  * Where several processes use one database, each writes heartbeats to its sagas. Clocks are not
  * compared: a saga is abandoned when a process has long seen it unchanged.
  */
+
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { within } from '../io/index.js';
 import { Closing } from './closing.js';
 import { Coordinator, type CoordinatorDeps, planOf } from './coordinator.js';
 import {
@@ -155,13 +157,7 @@ export class Sagas<Tx> {
       await database.update((records) => this.#release(records, id));
     });
     const endHold = this.#deps.hold();
-    await new Promise<void>((resolve) => {
-      const timer = this.#deps.timers.after(limits.sagaReleaseMs, resolve);
-      void Promise.allSettled(released).then(() => {
-        timer.cancel();
-        resolve();
-      });
-    });
+    await within(this.#deps.timers, limits.sagaReleaseMs, Promise.allSettled(released));
     endHold();
   }
 

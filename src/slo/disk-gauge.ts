@@ -1,6 +1,6 @@
 /** The disk space and the data of one folder. A disk that hangs delays a caller briefly at most. */
 import { limits } from '../config/index.js';
-import type { Clock, DiskSpace, HostMeter, Timers } from '../io/index.js';
+import { type Clock, type DiskSpace, type HostMeter, type Timers, within } from '../io/index.js';
 
 export interface DiskGaugeDeps {
   readonly host: Pick<HostMeter, 'space' | 'dataBytes'>;
@@ -31,11 +31,7 @@ export class DiskGauge {
       .finally(() => {
         this.#measuring = null;
       });
-    const measuring = this.#measuring;
-    await new Promise<void>((resolve) => {
-      const timer = this.#deps.timers.after(waitMs, resolve);
-      void measuring.then(resolve).then(() => timer.cancel());
-    });
+    await within(this.#deps.timers, waitMs, this.#measuring);
   }
 
   async #measure(): Promise<void> {

@@ -48,7 +48,7 @@ export function shardAt(shard: number): number {
   return shardsAt + shard * shardWidth;
 }
 
-export function histogramAt(kind: KindNumber): number {
+function histogramAt(kind: KindNumber): number {
   return histogramsAt + kind * buckets;
 }
 

@@ -1,14 +1,15 @@
 /** Nodes that announce themselves in a real etcd, and clients that find them there. */
 // real-time: etcd must start, elect itself and answer within deadlines
+
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync, writeFileSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { createSecureContext } from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
+import { freePorts } from '../../src/chaos/index.js';
 import {
   Discovery,
   EtcdAnnouncement,
@@ -37,15 +38,6 @@ test.before(() => {
 test.after(() => release());
 
 const deps = { calls, files: nodeBackgroundFiles(), names: systemNames(), timers };
-
-/** Distinct ports: all are taken before the first one is free again. */
-async function freePorts(count: number): Promise<number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return ports;
-}
 
 /** With users, etcd's gateway refuses a certificate that has a common name. */
 const issued = issueFor(node(1), { name: '' });

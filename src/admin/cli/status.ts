@@ -125,13 +125,6 @@ function groupTable(groups: readonly GroupStatus[]): string {
       return [name, String(node), role, countText(applied), countText(lag)];
     }),
   );
-  const numbers = { align: 'right' } as const;
-  const columns = [
-    { title: 'Group' },
-    { title: 'Node', ...numbers },
-    { title: 'Role' },
-    { title: 'Applied', ...numbers },
-    { title: 'Behind', ...numbers },
-  ];
+  const columns = ['Group', '>Node', 'Role', '>Applied', '>Behind'];
   return renderTable(columns, rows);
 }

@@ -12,7 +12,7 @@ export function timeText(ms: number): string {
 }
 
 /** Rounds down, so that an outage never shows as 100 %. */
-export function shareText(share: number): string {
+function shareText(share: number): string {
   return `${(Math.floor(share * 1000) / 10).toFixed(1)} %`;
 }
 

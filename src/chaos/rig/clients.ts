@@ -1,16 +1,18 @@
 /** The client processes of a run, and their records, which outlast them in files. */
+
 import { must } from '../../base/index.js';
-import { pause, readWhole } from '../../io/index.js';
+import { readWhole, within } from '../../io/index.js';
 import type { ClientJob, ClientOrder, ClientReply } from '../workloads/client.js';
 import type { RecordSource } from '../workloads/workload.js';
-import type { Site, SiteProcess } from './site.js';
+import type { ChildProgram } from './child-program.js';
+import type { Site } from './site.js';
 
 export const clientHosts: readonly string[] = ['client-1', 'client-2', 'client-3'];
 
 export type SharedJob = Omit<ClientJob, 'seat' | 'life' | 'file' | 'since'>;
 
 interface ClientLife {
-  readonly child: SiteProcess;
+  readonly child: ChildProgram;
   /** Called with the next reply of that kind. */
   readonly listeners: Map<string, () => void>;
 }
@@ -71,7 +73,7 @@ export class Clients {
       const resting = new Promise<void>((resolve) => listeners.set('resting', resolve));
       return Promise.race([resting, child.closed]);
     });
-    await Promise.race([Promise.all(rests), pause(this.#site.deps.timers, ms)]);
+    await within(this.#site.deps.timers, ms, Promise.all(rests));
   }
 
   signal(host: string, signal: 'SIGSTOP' | 'SIGCONT'): void {

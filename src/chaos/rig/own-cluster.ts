@@ -1,11 +1,13 @@
 /** The nodes of a run: processes of `themis node` on loopback, with mutual TLS. */
+
 import { must, ThemisError } from '../../base/index.js';
 import { connect } from '../../client/index.js';
 import type { Themis } from '../../engine/index.js';
-import { copyFolder, machineMs, pause, systemRandom } from '../../io/index.js';
+import { copyFolder, machineMs, systemRandom, within } from '../../io/index.js';
 import type { GroupStatus } from '../../shard/index.js';
+import type { ChildProgram, ThemisProgram } from './child-program.js';
 import { freePorts, loopback, Proxies } from './proxies.js';
-import { chaosWaitMsMax, type Site, type SiteProcess, type ThemisProgram } from './site.js';
+import { chaosWaitMsMax, type Site } from './site.js';
 
 /** A line of a node's log. */
 export interface HostEvent {
@@ -37,10 +39,6 @@ export function numberOfNode(host: string): number {
   return Number(host.slice('node-'.length));
 }
 
-function portsFor(count: number): Promise<number[]> {
-  return freePorts(count, systemRandom().stream('ports'));
-}
-
 export class OwnCluster {
   readonly links: Proxies;
   readonly certificates: string;
@@ -51,8 +49,8 @@ export class OwnCluster {
   /** The host that listens, or listened last, at each of the ports. */
   readonly #owners: string[] = [];
   readonly #flags = new Map<string, readonly string[]>();
-  readonly #processes = new Map<string, SiteProcess>();
-  readonly #mayExit = new Set<SiteProcess>();
+  readonly #processes = new Map<string, ChildProgram>();
+  readonly #mayExit = new Set<ChildProgram>();
   readonly #stores = new Set<Themis>();
   readonly #routed = new Set<string>();
   readonly #others: OwnCluster[] = [];
@@ -61,7 +59,7 @@ export class OwnCluster {
   /** `addresses`: how many the nodes may take in all. */
   static async prepare(site: Site, addresses: number): Promise<OwnCluster> {
     await site.command('cert', 'init', '--certs', site.path('certs'));
-    return new OwnCluster(site, founders, await portsFor(addresses), []);
+    return new OwnCluster(site, founders, await freePorts(addresses), []);
   }
 
   private constructor(
@@ -81,7 +79,7 @@ export class OwnCluster {
 
   /** Founds a second cluster, which shares the certificates and closes with this one. */
   async foundAnother(hosts: readonly string[]): Promise<OwnCluster> {
-    const other = new OwnCluster(this.#site, hosts, await portsFor(hosts.length), this.events);
+    const other = new OwnCluster(this.#site, hosts, await freePorts(hosts.length), this.events);
     this.#others.push(other);
     await other.start(hosts);
     return other;
@@ -200,7 +198,7 @@ export class OwnCluster {
   async close(): Promise<void> {
     this.links.close();
     const closed = Promise.allSettled([...this.#stores, ...this.#others].map((one) => one.close()));
-    await Promise.race([closed, pause(this.#site.deps.timers, closeMsMax)]);
+    await within(this.#site.deps.timers, closeMsMax, closed);
   }
 
   async #start(host: string, { flags, program }: NodeLaunch): Promise<void> {

@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { codeOf, MiB } from '../../base/index.js';
-import { machineMs, type RandomStream, type Timers } from '../../io/index.js';
+import { machineMs, type RandomStream, systemRandom, type Timers } from '../../io/index.js';
 
 /** The state of one direction of a link. */
 export interface LinkFault {
@@ -30,7 +30,8 @@ const queuedBytesMax = 4 * MiB;
 const ports = { first: 10_000, count: 22_000 };
 
 /** Ports that were free a moment ago: nodes need each other's addresses before they listen. */
-export async function freePorts(count: number, random: RandomStream): Promise<number[]> {
+export async function freePorts(count: number): Promise<number[]> {
+  const random = systemRandom().stream('ports');
   const free = new Set<number>();
   while (free.size < count) {
     const port = ports.first + random.below(ports.count);

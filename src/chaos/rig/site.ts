@@ -1,7 +1,6 @@
 /** The folder, the child processes and the waits of one run. Closing it ends them all. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
+
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { messageOf, ThemisError } from '../../base/index.js';
 import {
   type FileSystem,
@@ -12,9 +11,7 @@ import {
   writeWhole,
 } from '../../io/index.js';
 import { workerUrls } from '../../pool/index.js';
-
-/** A program and its first words, which start a command line of Themis. */
-export type ThemisProgram = readonly [program: string, ...words: string[]];
+import { ChildProgram, type ThemisProgram } from './child-program.js';
 
 export interface ChaosDeps {
   readonly fileSystem: FileSystem;
@@ -29,40 +26,6 @@ export interface ChaosDeps {
 /** A cluster that has not done something by then never will. */
 export const chaosWaitMsMax = 60_000;
 const pollMs = 50;
-const errorCharactersMax = 2_000;
-
-export class SiteProcess {
-  /** Resolves when it has exited, with its code or signal. */
-  readonly closed: Promise<number | string>;
-  /** The end of its stderr. */
-  errors = '';
-  isRunning = true;
-  readonly #child: ChildProcessWithoutNullStreams;
-
-  constructor(child: ChildProcessWithoutNullStreams, onLine: (line: string) => void) {
-    this.#child = child;
-    createInterface({ input: child.stdout }).on('line', onLine);
-    const keep = (text: unknown): void => {
-      this.errors = `${this.errors}${text}`.slice(-errorCharactersMax);
-    };
-    child.on('error', keep).stderr.on('data', keep);
-    child.stdin.on('error', () => undefined); // It has exited, which `closed` reports.
-    this.closed = new Promise((resolve) => {
-      child.once('close', (code, signal) => {
-        this.isRunning = false;
-        resolve(signal ?? code ?? 0);
-      });
-    });
-  }
-
-  signal(name: NodeJS.Signals): void {
-    this.#child.kill(name);
-  }
-
-  tell(line: string): void {
-    this.#child.stdin.write(`${line}\n`);
-  }
-}
 
 export class Site {
   readonly deps: ChaosDeps;
@@ -72,7 +35,7 @@ export class Site {
   /** False while histories are judged, which a crash must not prevent. */
   endsAtCrash = true;
   readonly #isKept: boolean;
-  readonly #processes = new Set<SiteProcess>();
+  readonly #processes = new Set<ChildProgram>();
   readonly #faults = new Map<string, InjectedFaults>();
   #isClosed = false;
 
@@ -108,18 +71,16 @@ export class Site {
     words: readonly string[],
     onLine: (line: string) => void,
     { host = 'operator', program = this.deps.self } = {},
-  ): SiteProcess {
+  ): ChildProgram {
     this.throwIfEnded();
     this.inject(host, {});
-    // Settings of the user must not redirect these processes to another store.
-    const own = Object.entries(this.deps.env).filter(([name]) => !name.startsWith('THEMIS_'));
-    const env = { ...Object.fromEntries(own), CHAOS_FAULTS: this.path(`${host}.faults`) };
+    const env = { ...this.deps.env, CHAOS_FAULTS: this.path(`${host}.faults`) };
     const [command, ...first] = program;
     const all = ['--import', workerUrls.faults.href, ...first, ...words];
     // In a session of its own: Ctrl-C reaches only this process, which ends the others. Linux also
     // shares the processor among sessions, so busy nodes do not starve the proxies.
     const options = { env, cwd: this.folder, detached: true };
-    const child = new SiteProcess(spawn(command, all, options), onLine);
+    const child = new ChildProgram([command, ...all], options, onLine);
     this.#processes.add(child);
     void child.closed.then(() => this.#processes.delete(child));
     return child;
@@ -140,17 +101,6 @@ export class Site {
       this.throwIfEnded();
       await pause(this.deps.timers, Math.max(1, Math.min(pollMs, endMs - machineMs())));
     }
-  }
-
-  /** Stops waiting for the work at Ctrl-C: THEMIS_ABORTED. */
-  untilInterrupted<T>(work: Promise<T>): Promise<T> {
-    const { signal } = this.deps;
-    return new Promise((resolve, reject) => {
-      const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'interrupted'));
-      if (signal.aborted) abort();
-      signal.addEventListener('abort', abort, { once: true });
-      work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-    });
   }
 
   /** Waits for work that has no limit of its own. Throws THEMIS_DEADLINE_EXCEEDED. */
@@ -210,8 +160,8 @@ export class Site {
   };
 }
 
-/** Readers see the old text or the new one. */
-export function replaceFile(fileSystem: FileSystem, path: string, text: string): void {
+/** Readers see the old text or the new one. No sync holds up the proxies. */
+function replaceFile(fileSystem: FileSystem, path: string, text: string): void {
   const partial = `${path}.${process.pid}.partial`;
   const file = fileSystem.open(partial, { access: 'read-write', create: true });
   try {

@@ -16,7 +16,7 @@ import {
   ThemisError,
 } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { HttpReply, Timers } from '../../io/index.js';
+import { type HttpReply, type Timers, within } from '../../io/index.js';
 import { type AuditEntry, rolesFor } from '../../security/index.js';
 import { AdminJobs } from './admin-jobs.js';
 import type { AdminNode } from './admin-node.js';
@@ -114,12 +114,9 @@ export class AdminApi {
   }
 
   #inTime<T>(work: Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
-      const timer = this.#deps.timers.after(limits.adminCallMs, () => {
-        const message = `No answer within ${limits.adminCallMs} ms; see /admin/health for the cause.`;
-        reject(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
-      });
-      work.then(resolve, reject).finally(() => timer.cancel());
+    return within(this.#deps.timers, limits.adminCallMs, work, () => {
+      const message = `No answer within ${limits.adminCallMs} ms; see /admin/health for the cause.`;
+      throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
     });
   }
 

@@ -1,8 +1,10 @@
 /** Checks a request to the admin API: where it comes from, its query and its body. */
+
 import type { IncomingMessage } from 'node:http';
 import { isIP } from 'node:net';
 import { hostPortOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { readJsonBody } from '../json-body.js';
 import type { AdminRoute } from './routes.js';
 
 /**
@@ -36,36 +38,13 @@ export async function readBody(
   request: IncomingMessage,
   route: AdminRoute,
 ): Promise<Record<string, unknown>> {
-  const text = await readText(request);
-  let body: unknown;
-  try {
-    body = text.trim() === '' ? {} : JSON.parse(text);
-  } catch (error) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The body is no JSON.', error);
-  }
-  if (typeof body !== 'object' || body === null || Array.isArray(body)) {
-    throw new ThemisError('THEMIS_CONFIG_INVALID', 'The body must be a JSON object.');
-  }
-  checkNames(Object.keys(body), Object.keys(route.body?.properties ?? {}), 'body');
-  return { ...body };
-}
-
-/** Discards the rest of a body that is too long: a client may read nothing before it has sent all. */
-function readText(request: IncomingMessage): Promise<string> {
-  return new Promise((resolve, reject) => {
-    const chunks: Buffer[] = [];
-    let bytes = 0;
-    request.on('data', (chunk: Buffer) => {
-      bytes += chunk.length;
-      if (bytes <= limits.adminBodyBytesMax) return void chunks.push(chunk);
-      const message = `The body is longer than ${limits.adminBodyBytesMax} bytes.`;
-      reject(new ThemisError('THEMIS_REQUEST_TOO_LARGE', message));
-    });
-    request.on('end', () => resolve(Buffer.concat(chunks).toString()));
-    request.on('error', (error) =>
-      reject(new ThemisError('THEMIS_ABORTED', 'The caller left.', error)),
-    );
+  const body = await readJsonBody(request, {
+    bytesMax: limits.adminBodyBytesMax,
+    tooLarge: 'THEMIS_REQUEST_TOO_LARGE',
+    invalid: 'THEMIS_CONFIG_INVALID',
   });
+  checkNames(Object.keys(body), Object.keys(route.body?.properties ?? {}), 'body');
+  return body;
 }
 
 function checkNames(given: readonly string[], known: readonly string[], where: string): void {

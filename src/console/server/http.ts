@@ -1,4 +1,5 @@
 /** The console's HTTP server on loopback: it refuses foreign requests, and bounds the others. */
+
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -11,6 +12,7 @@ import {
   ThemisError,
 } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { readJsonBody } from '../json-body.js';
 import { failureOf } from './failure.js';
 
 export interface ConsoleRequest {
@@ -156,20 +158,10 @@ async function jsonOf(request: IncomingMessage): Promise<Record<string, unknown>
   if (!/^application\/json\b/i.test(request.headers['content-type'] ?? '')) {
     throw new ThemisError('THEMIS_USAGE', 'The body must have the type application/json.');
   }
-  const chunks: Buffer[] = [];
-  let bytes = 0;
-  for await (const chunk of request.iterator({ destroyOnReturn: false })) {
-    chunks.push(chunk);
-    bytes += chunk.length;
-    if (bytes <= limits.consoleBodyBytesMax) continue;
-    const message = `A body may have ${limits.consoleBodyBytesMax} bytes at most.`;
-    throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
-  }
-  try {
-    const value = JSON.parse(Buffer.concat(chunks).toString());
-    if (typeof value === 'object' && value !== null) return value;
-  } catch (error) {
-    throw new ThemisError('THEMIS_USAGE', 'The body is no JSON.', error);
-  }
-  throw new ThemisError('THEMIS_USAGE', 'The body must be a JSON object.');
+  const bytesMax = limits.consoleBodyBytesMax;
+  return readJsonBody(request, {
+    bytesMax,
+    tooLarge: 'THEMIS_VALUE_TOO_LARGE',
+    invalid: 'THEMIS_USAGE',
+  });
 }

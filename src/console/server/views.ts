@@ -1,7 +1,7 @@
 /** The views of the page: each is one bounded call of the target. */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { packageVersion, type Timers } from '../../io/index.js';
+import { packageVersion, type Timers, within } from '../../io/index.js';
 import type { ConsoleJob, ConsoleViews } from '../model.js';
 import { listKeys, showKey } from './keys.js';
 import type { ConsoleTarget } from './target.js';
@@ -57,12 +57,9 @@ export class SharedCalls {
   /** Throws THEMIS_DEADLINE_EXCEEDED after `consoleViewMs`; the call goes on. */
   call(name: string, start: () => Promise<unknown>): Promise<unknown> {
     const running = this.#running.get(name) ?? this.#start(name, start);
-    return new Promise((resolve, reject) => {
-      const timer = this.#timers.after(limits.consoleViewMs, () => {
-        const message = `No answer within ${limits.consoleViewMs / 1000} s: a shard has no leader, or a node hangs.`;
-        reject(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
-      });
-      running.then(resolve, reject).finally(() => timer.cancel());
+    return within(this.#timers, limits.consoleViewMs, running, () => {
+      const message = `No answer within ${limits.consoleViewMs / 1000} s: a shard has no leader, or a node hangs.`;
+      throw new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
     });
   }
 

@@ -19,6 +19,7 @@ import {
   type TimerHandle,
   type Timers,
   wholePath,
+  within,
 } from '../../io/index.js';
 import type { ArchiveStatus, RunningArchive } from '../../shard/index.js';
 import { arenaText } from '../../store/index.js';
@@ -317,17 +318,7 @@ export class Archiver implements RunningArchive {
   }
 
   async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
-    const release = holdProcess();
-    let timer: TimerHandle | undefined;
-    const late = new Promise<void>((resolve) => {
-      timer = this.#deps.timers.after(ms, resolve);
-    });
-    try {
-      await Promise.race([work, late]);
-    } finally {
-      timer?.cancel();
-      release();
-    }
+    if (work !== null) await within(this.#deps.timers, ms, work).finally(holdProcess());
   }
 }
 

@@ -93,10 +93,6 @@ export class Shipper {
     return this.#bytes > 0;
   }
 
-  get hasMoments(): boolean {
-    return this.#moments.length > 0;
-  }
-
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
   begin(cut: CutVersions): void {
     for (const [group, marked] of cut.versions) this.#addShard(group, marked).marked = marked;

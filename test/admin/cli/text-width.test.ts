@@ -1,7 +1,9 @@
 /** Widths, cutting, escaping. */
+
 import * as fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { renderTable } from '../../../src/admin/cli/text/table.js';
 import { fit, pad, printable, textWidth, wrap } from '../../../src/admin/cli/text/text-width.js';
 
 const red = '\u001b[31mred\u001b[39m';
@@ -49,6 +51,7 @@ test('printable shows text as it is and everything else as escapes', () => {
   assert.is(printable(Buffer.from('Grüße 日本 👨‍👩‍👧')), 'Grüße 日本 👨‍👩‍👧');
   assert.is(printable(Buffer.from('a\tb\n\u001b[31m')), 'a\\x09b\\x0a\\x1b[31m');
   assert.is(printable(Buffer.from([0xff, 0x41, 0x00])), '\\xffA\\x00');
+  assert.is(printable(Buffer.from('\ufeffa')), '\\xef\\xbb\\xbfa');
   assert.is(printable(Buffer.from('\\x41')), '\\\\x41');
 });
 
@@ -73,6 +76,11 @@ test('wrap keeps all words in order and within the width where words allow it', 
   assert.equal(wrap('one two three', 7), ['one two', 'three']);
   assert.equal(wrap('extraordinary x', 5), ['extraordinary', 'x']);
   assert.equal(wrap('  ', 5), []);
+});
+
+test('a table may have more rows than a call has arguments', () => {
+  const rows = new Array<string[]>(200_000).fill(['a']);
+  assert.is(renderTable([{ title: 'T' }], rows).length, 2 * (rows.length + 1));
 });
 
 test.run();

@@ -73,9 +73,6 @@ function textOf(shown: readonly ShownCertificate[]): string {
     return [file, holder, roles.join(', '), expires.slice(0, 10), serial];
   });
   const findings = shown.flatMap((one) => one.findings.map((finding) => `${finding}\n`));
-  const table = renderTable(
-    titles.map((title) => ({ title })),
-    rows,
-  );
+  const table = renderTable(titles, rows);
   return `${table}${findings.length === 0 ? '' : '\n'}${findings.join('')}`;
 }

@@ -1,4 +1,5 @@
 /** themis chaos list and run, and the client processes of a run. */
+
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isThemisError, messageOf, must, ThemisError } from '../../../base/index.js';
@@ -13,7 +14,6 @@ import {
   nameOfRun,
   overviewOf,
   problemsOf,
-  replaceFile,
   runAgainst,
   runChaosClient,
   runScenario,
@@ -24,6 +24,7 @@ import { absolute } from '../common/absolute.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
+import { openTarget, writeText } from '../object/target-file.js';
 import type { Style } from '../text/style.js';
 import { renderPairs, renderTable } from '../text/table.js';
 import { releaseOf, scenariosOf, settingsOfRun } from './choices.js';
@@ -73,7 +74,7 @@ async function runAll(context: CommandContext): Promise<Answer> {
   const unplayed: UnplayedScenario[] = [];
   const keep = (result: ChaosResult): void => {
     results.push(result);
-    replaceFile(fileSystem, page, chaosPage(results));
+    writeText(fileSystem, page, chaosPage(results));
   };
   if (scenarios === null) {
     const endpoints = settings.text('endpoints') ?? '';
@@ -139,9 +140,7 @@ function checkWritable({ environment: { fileSystem } }: CommandContext, page: st
   try {
     const kind = fileSystem.stat(page)?.kind ?? 'file';
     if (kind !== 'file') throw new ThemisError('THEMIS_USAGE', 'it is no regular file');
-    const trial = `${page}.${process.pid}`;
-    replaceFile(fileSystem, trial, '');
-    fileSystem.unlink(trial);
+    openTarget(fileSystem, page).close();
   } catch (error) {
     const message = `${page} cannot be written (${messageOf(error)}); name another file by --page`;
     throw new ThemisError('THEMIS_USAGE', message, error);

@@ -1,7 +1,6 @@
 /** themis cluster leave and stay, themis node drain and fence, themis shard move and split: the nodes carry them out. */
-import { ThemisError } from '../../../base/index.js';
+import { ThemisError, untilAborted } from '../../../base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { untilAborted } from '../common/with-store.js';
 import { changeCluster, drainNode, fenceNode } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {

@@ -39,6 +39,5 @@ function eventTable(events: readonly ThemisEvent[]): string {
   const rows = events.map(({ timeMs, level, node, message }) => {
     return [new Date(timeMs).toISOString(), level, String(node ?? '-'), message];
   });
-  const node = { title: 'Node', align: 'right' } as const;
-  return renderTable([{ title: 'Time' }, { title: 'Level' }, node, { title: 'Event' }], rows);
+  return renderTable(['Time', 'Level', '>Node', 'Event'], rows);
 }

@@ -8,6 +8,7 @@ import {
   isThemisError,
   messageOf,
   ThemisError,
+  untilAborted,
 } from '../../../base/index.js';
 import { ClusterObserver } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
@@ -26,7 +27,6 @@ import { CertificateFolder } from '../../../security/index.js';
 import type { ClusterReport, ReportedNode } from '../../../shard/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
-import { untilAborted } from '../common/with-store.js';
 
 interface ReachedCluster {
   readonly cluster: KnownCluster;

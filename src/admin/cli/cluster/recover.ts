@@ -65,12 +65,7 @@ function planText(plan: RecoveryPlan): string {
   const { clusterId, survivors, givenUp, shards, entries, lostValues, lostKeys } = plan;
   const others = givenUp.map(({ node, address }) => `node ${node} (${address})`).join(', ');
   const table = renderTable(
-    [
-      { title: 'SHARD' },
-      { title: 'FROM NODE' },
-      { title: 'LAST ENTRY' },
-      { title: 'LATER WRITES' },
-    ],
+    ['SHARD', 'FROM NODE', 'LAST ENTRY', 'LATER WRITES'],
     shards.map(({ shard, node, lastIndex, mayLoseWrites }) => [
       shard === 0 ? 'metadata' : `${shard}`,
       `${node}`,

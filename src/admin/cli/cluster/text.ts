@@ -29,8 +29,6 @@ export function activityPairs({ activities }: Health): Pair[] {
   return activities.map(({ kind, sentence }) => [kind, sentence]);
 }
 
-const right = { align: 'right' } as const;
-
 function nodeTable({ nodes }: Health): string {
   const rows = nodes.map((node) => [
     String(node.node),
@@ -41,15 +39,7 @@ function nodeTable({ nodes }: Health): string {
     String(node.leads.length),
     String(node.holds.length),
   ]);
-  const titles = [
-    { title: 'Node', ...right },
-    { title: 'Address' },
-    { title: 'Zone' },
-    { title: 'State' },
-    { title: 'Version' },
-    { title: 'Leads', ...right },
-    { title: 'Shards', ...right },
-  ];
+  const titles = ['>Node', 'Address', 'Zone', 'State', 'Version', '>Leads', '>Shards'];
   return renderTable(titles, rows);
 }
 
@@ -66,12 +56,6 @@ export function shardTable({ groups }: Health): string {
     const place = leader === null ? 'none' : `node ${leader}`;
     return [String(group), place, nodes.join(', '), countText(slots), countText(behind)];
   });
-  const titles = [
-    { title: 'Shard', ...right },
-    { title: 'Leader' },
-    { title: 'Nodes' },
-    { title: 'Slots', ...right },
-    { title: 'Behind', ...right },
-  ];
+  const titles = ['>Shard', 'Leader', 'Nodes', '>Slots', '>Behind'];
   return renderTable(titles, rows);
 }

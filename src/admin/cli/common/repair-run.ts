@@ -4,6 +4,7 @@
  *
  *   Repairing  ██████░░░░░░  34 of 120 values, 40 MiB of 150 MiB  87 MiB/s  1.3 s left
  */
+import { untilAborted } from '../../../base/index.js';
 import type { RepairJob } from '../../../blob/index.js';
 import type { Themis } from '../../../engine/index.js';
 import { escapedLine } from '../text/escapes.js';
@@ -12,7 +13,7 @@ import { bytesText, countText, durationText, plural, throughputText } from '../t
 import type { Answer, CommandContext } from './command.js';
 import { exitCodes } from './exit-codes.js';
 import { namedKey, statOf } from './key-argument.js';
-import { untilAborted, withStore } from './with-store.js';
+import { withStore } from './with-store.js';
 
 /** `scrub` reads everything; `survey` compares the index with the fragments that must exist. */
 type RepairWork =
@@ -69,7 +70,7 @@ function ratioOf(job: RepairJob): number {
   return tried + job.documentsLeft === 0 ? 0 : tried / (tried + job.documentsLeft);
 }
 
-export function progressText(job: RepairJob, elapsedMs: number): string {
+function progressText(job: RepairJob, elapsedMs: number): string {
   const { documentsRepaired, documentsLeft, documentsScanned, documentsTotal } = job;
   const { bytes, bytesTotal, etaSeconds } = job;
   const parts: string[] = [];
@@ -99,7 +100,7 @@ export function repairAnswer(
   return { value: { ...job, durationMs }, text, exitCode };
 }
 
-export function outcomeText(job: RepairJob, durationMs: number): string {
+function outcomeText(job: RepairJob, durationMs: number): string {
   const { documentsScanned, documentsRepaired, documentsFailed, bytes, errorMessage } = job;
   const values = plural(documentsScanned, 'large value');
   const took = durationText(durationMs);

@@ -1,8 +1,8 @@
 /** Sources of values that are too long for memory: a file or stdin, in chunks. */
-import { MiB, ThemisError } from '../../../base/index.js';
+import { MiB, ThemisError, untilAborted } from '../../../base/index.js';
 import { absolute } from './absolute.js';
 import type { CommandContext } from './command.js';
-import { throwIfAborted, untilAborted } from './with-store.js';
+import { throwIfAborted } from './with-store.js';
 
 const chunkBytes = 1 * MiB;
 

@@ -189,16 +189,6 @@ export async function useOpened<T>(
   }
 }
 
-/** Waits for work that cannot be stopped, but no longer than until Ctrl-C: THEMIS_ABORTED. */
-export function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'interrupted'));
-    if (signal.aborted) abort();
-    signal.addEventListener('abort', abort, { once: true });
-    work.then(resolve, reject).finally(() => signal.removeEventListener('abort', abort));
-  });
-}
-
 /** For commands whose normal end is Ctrl-C. */
 export async function untilSignal(signal: AbortSignal): Promise<void> {
   if (!signal.aborted) await once(signal, 'abort');

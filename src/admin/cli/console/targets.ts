@@ -1,5 +1,5 @@
 /** The cluster or store of a console. Both are reached again after an outage. */
-import { isThemisError, ThemisError } from '../../../base/index.js';
+import { isThemisError, ThemisError, untilAborted } from '../../../base/index.js';
 import { observeCluster } from '../../../client/index.js';
 import type { ClusterControl, ConsoleTarget } from '../../../console/index.js';
 import type { Themis } from '../../../engine/index.js';
@@ -7,7 +7,7 @@ import { roles } from '../../../security/index.js';
 import { changeCluster, drainNode, fenceNode, openCertificates } from '../cluster/read.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
-import { endpointsOf, readStore, storeFolder, untilAborted } from '../common/with-store.js';
+import { endpointsOf, readStore, storeFolder } from '../common/with-store.js';
 
 type TargetUse = (target: ConsoleTarget) => Promise<void>;
 

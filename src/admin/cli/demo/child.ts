@@ -1,64 +1,45 @@
-/** Runs this command line in a child process, and observes its output and exit. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { once } from 'node:events';
-import { createInterface } from 'node:readline';
+/** Runs this command line in a child process, which Ctrl-C kills. */
 import { ThemisError } from '../../../base/index.js';
+import { ChildProgram } from '../../../chaos/index.js';
 import type { CommandContext } from '../common/command.js';
 import { throwIfAborted } from '../common/with-store.js';
 
-const errorCharactersMax = 2000;
-
-export class Child {
-  readonly #context: CommandContext;
-  readonly #process: ChildProcess;
-  readonly #closed: Promise<unknown>;
-  #errors = '';
+export class Child extends ChildProgram {
+  readonly #signal: AbortSignal;
+  readonly #name: string | undefined;
 
   constructor(context: CommandContext, words: readonly string[], onLine: (line: string) => void) {
     const { environment, signal } = context;
-    const [program, ...first] = environment.self;
-    const child = spawn(program, [...first, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
-    this.#context = context;
-    this.#process = child;
-    this.#closed = once(child, 'close');
-    child.stderr.on('data', (chunk: Buffer) => {
-      this.#errors = `${this.#errors}${chunk}`.slice(-errorCharactersMax);
-    });
-    createInterface({ input: child.stdout }).on('line', onLine);
+    super([...environment.self, ...words], { env: environment.env }, onLine);
+    this.#signal = signal;
+    this.#name = words[0];
     const kill = (): void => this.kill();
     signal.addEventListener('abort', kill, { once: true });
-    child.once('close', () => signal.removeEventListener('abort', kill));
+    void this.closed.then(() => signal.removeEventListener('abort', kill));
     if (signal.aborted) kill();
-  }
-
-  get pid(): number | null {
-    return this.#process.pid ?? null;
   }
 
   /** As kill -9 does. */
   kill(): void {
-    this.#process.kill('SIGKILL');
+    this.signal('SIGKILL');
   }
 
   /** Resolves when the process has ended by `kill`. Throws THEMIS_TASK_FAILED for another end. */
-  async killed(): Promise<void> {
-    await this.#closed;
-    throwIfAborted(this.#context.signal);
-    if (this.#process.signalCode !== 'SIGKILL') throw this.#failure();
+  killed(): Promise<void> {
+    return this.#expect('SIGKILL');
   }
 
   /** Asks the process to end, if it does not by itself. Throws THEMIS_TASK_FAILED if it failed. */
-  async ended(signal?: 'SIGTERM'): Promise<void> {
-    if (signal !== undefined) this.#process.kill(signal);
-    await this.#closed;
-    throwIfAborted(this.#context.signal);
-    if (this.#process.exitCode !== 0) throw this.#failure();
+  ended(signal?: 'SIGTERM'): Promise<void> {
+    if (signal !== undefined) this.signal(signal);
+    return this.#expect(0);
   }
 
-  #failure(): ThemisError {
-    const { exitCode, signalCode, spawnargs } = this.#process;
-    const name = spawnargs.slice(this.#context.environment.self.length)[0];
-    const how = `ended by itself (${exitCode ?? signalCode}): ${this.#errors.trim()}`;
-    return new ThemisError('THEMIS_TASK_FAILED', `the process of themis ${name} ${how}`);
+  async #expect(wanted: number | string): Promise<void> {
+    const end = await this.closed;
+    throwIfAborted(this.#signal);
+    if (end === wanted) return;
+    const how = `ended by itself (${end}): ${this.errors.trim()}`;
+    throw new ThemisError('THEMIS_TASK_FAILED', `the process of themis ${this.#name} ${how}`);
   }
 }

@@ -1,8 +1,8 @@
 /** Nodes of a cluster as processes of this command line: on loopback, with mutual TLS. */
-import { once } from 'node:events';
-import { createServer } from 'node:net';
+
 import { join } from 'node:path';
 import { inLanes, must } from '../../../base/index.js';
+import { freePorts } from '../../../chaos/index.js';
 import type { CommandContext } from '../common/command.js';
 import { settingWords } from '../common/settings.js';
 import { nodeEngineFlags } from '../node/flags.js';
@@ -24,7 +24,7 @@ export class NodeProcesses {
 
   /** Makes certificates and nodes below a folder, and waits until all of them serve. */
   static async start(context: CommandContext, folder: string, count: number) {
-    const free = await freeAddresses(2 * count);
+    const free = (await freePorts(2 * count)).map((port) => `${host}:${port}`);
     const httpPort = Number(context.settings.text('http'));
     const http = free.slice(count).map((one, i) => (httpPort ? `${host}:${httpPort + i}` : one));
     const nodes = new NodeProcesses(context, folder, free.slice(0, count), http);
@@ -104,20 +104,4 @@ export class NodeProcesses {
     for (const child of this.#children.values()) child.kill();
     await Promise.allSettled([...this.#children.values()].map((child) => child.killed()));
   }
-}
-
-/** Addresses that were free a moment ago: nodes need each other's addresses before they listen. */
-async function freeAddresses(count: number): Promise<string[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, host));
-  const addresses = servers.map(async (server) => {
-    await once(server, 'listening');
-    const address = must(server.address(), 'a listening server has an address');
-    return typeof address === 'string' ? address : `${host}:${address.port}`;
-  });
-  const free = await Promise.all(addresses);
-  for (const server of servers) {
-    server.close();
-    await once(server, 'close');
-  }
-  return free;
 }

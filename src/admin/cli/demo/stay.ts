@@ -54,9 +54,7 @@ async function introduce(scene: Scene, nodes: NodeProcesses, url: string): Promi
     const line = JSON.stringify({ endpoints, certificates, console: url, nodes: listed });
     return terminal.write(`${line}\n`);
   }
-  const columns = ['Node', 'Zone', 'Address', 'HTTP', 'Process', 'Folder'].map((title) => ({
-    title,
-  }));
+  const columns = ['Node', 'Zone', 'Address', 'HTTP', 'Process', 'Folder'];
   const rows = listed.map(({ node, zone, address, http, pid, dir }) => {
     return [`${node}`, zone, address, http, `${pid}`, dir];
   });

@@ -5,7 +5,7 @@ import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
 import { renderTable } from '../text/table.js';
 
-const columns = ['NAME', 'HOLDER', 'TOKEN', 'EXPIRES IN', 'WAITING'].map((title) => ({ title }));
+const columns = ['NAME', 'HOLDER', 'TOKEN', 'EXPIRES IN', 'WAITING'];
 
 export async function list(context: CommandContext): Promise<Answer> {
   const leases = await readStore(context, (store) => store.leases.list());

@@ -11,7 +11,7 @@ export async function run({ settings }: CommandContext): Promise<Answer> {
     return { key, value: settings.value(key) ?? defaultText, from: settings.place(key) };
   });
   const rows = found.map(({ key, value, from }) => [key, String(value ?? '-'), from ?? 'default']);
-  const columns = [{ title: 'Setting' }, { title: 'Value' }, { title: 'From' }];
+  const columns = ['Setting', 'Value', 'From'];
   return {
     value: Object.fromEntries(found.map(({ key, ...setting }) => [key, setting])),
     text: renderTable(columns, rows),

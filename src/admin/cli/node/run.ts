@@ -7,12 +7,12 @@
  * process at once, which is as safe as any crash.
  */
 
-import { hostPortOf, must } from '../../../base/index.js';
+import { hostPortOf, messageOf, must } from '../../../base/index.js';
 import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluster/index.js';
 import { archiveOptionNames, limits } from '../../../config/index.js';
 import type { ThemisEvent } from '../../../events/index.js';
 import type { CallFailure } from '../../../frames/index.js';
-import { type HttpServer, serveHttpPages, type Timers } from '../../../io/index.js';
+import { type HttpServer, serveHttpPages, type Timers, within } from '../../../io/index.js';
 import { adminApis, nodePages } from '../../../server/index.js';
 import type { CommandContext } from '../common/command.js';
 import { type Pair, renderPairs } from '../text/table.js';
@@ -60,7 +60,7 @@ export async function run(context: CommandContext): Promise<void> {
     const stopWatching = watch(node, environment.timers, observers);
     try {
       const served = node.whenReady().then(() => {
-        remember(context, options, started.address);
+        remember(context, options, started.address, report);
         return asked;
       });
       const failure = await Promise.race([asked, node.whenStopped(), served]);
@@ -82,9 +82,10 @@ function remember(
   { environment, settings }: CommandContext,
   { directory, certificates, zone, listen, advertise, announce, engine }: NodeOptions,
   address: string,
+  report: Report,
 ): void {
   const [http, slo] = [settings.text('http'), settings.text('slo')];
-  keepSettings(environment.fileSystem, directory, {
+  const values = {
     // The address has the port that the system chose.
     listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
     ...(advertise === undefined ? {} : { advertise }),
@@ -96,7 +97,14 @@ function remember(
     ...(http === null ? {} : { http }),
     ...failoverOptions(settings),
     ...(slo === null ? {} : { slo }),
-  });
+  };
+  try {
+    keepSettings(environment.fileSystem, directory, values);
+  } catch (error) {
+    // A node with a full disk still serves reads and deletes.
+    const message = `The settings were not saved (${messageOf(error)}); give them at the next start, too.`;
+    void report({ event: 'settings not saved', level: 'warn', message }, `warning: ${message}`);
+  }
 }
 
 /** Resolves at the first signal. The process then has `limitMs` to exit. */
@@ -170,13 +178,8 @@ async function drain(
     { event: 'draining', limitMs },
     'Draining: other nodes take over. A second signal stops at once.',
   );
-  const isDone = await new Promise<boolean>((resolve, reject) => {
-    const timer = timers.after(limitMs, () => resolve(false));
-    node
-      .drain()
-      .then(() => resolve(true), reject)
-      .finally(() => timer.cancel());
-  });
+  const drained = node.drain().then(() => true);
+  const isDone = await within(timers, limitMs, drained, () => false);
   if (isDone) await report({ event: 'drained' }, 'Drained.');
   else
     await report(

@@ -15,11 +15,10 @@ export async function list(context: CommandContext): Promise<Answer> {
     return [id, name, state, step ?? '', new Date(begunMs).toISOString()];
   });
   const parked = sagas.filter(({ state }) => state === 'parked');
-  const columns = titles.map((title) => ({ title }));
   const reasons = parked.map(({ id, error }) => `${escapedLine(`${id} is parked: ${error}`)}\n`);
   return {
     value: sagas,
-    text: renderTable(columns, rows) + reasons.join(''),
+    text: renderTable(titles, rows) + reasons.join(''),
     exitCode: parked.length === 0 ? exitCodes.ok : exitCodes.unhealthy,
   };
 }

@@ -27,17 +27,12 @@ export async function run(context: CommandContext): Promise<Answer> {
   );
   const parts = [
     renderPairs([...growthPairs(report), ...planPairs(report)], terminal.columns),
-    table(['LIMIT', 'REACHED', 'FIRST AT'], report.limits.map(limitRow)),
-    table(['NODE', 'DATA', 'A DAY', 'DISK FREE', 'DISK', 'BUSY'], report.nodes.map(nodeRow)),
+    renderTable(['LIMIT', 'REACHED', 'FIRST AT'], report.limits.map(limitRow)),
+    renderTable(['NODE', 'DATA', 'A DAY', 'DISK FREE', 'DISK', 'BUSY'], report.nodes.map(nodeRow)),
     report.notes.map((note) => `note: ${printable(Buffer.from(note))}`).join('\n'),
   ];
   const text = parts.map((part) => part.trimEnd()).join('\n\n');
   return { value: report, text: text.trimEnd() };
-}
-
-function table(titles: readonly string[], rows: readonly string[][]): string {
-  const columns = titles.map((title) => ({ title }));
-  return renderTable(columns, rows);
 }
 
 function signed(change: number, text: (amount: number) => string): string {

@@ -23,15 +23,12 @@ export function sloText(report: SloReport): string {
   return [
     [verdict, ...lines].join('\n'),
     `${window}; ${spanText(report.observed_seconds)} observed${at}; ${calls}.`,
-    table(['OBJECTIVE', 'ACTUAL', 'TARGET', 'BUDGET LEFT', 'MET'], objectiveRows(report)),
-    table(['BURN RATE', '5 MIN', '30 MIN', '1 H', '6 H', '3 D', 'ALERT'], burnRows(report)),
-    table(['SHARD', 'AVAILABILITY', 'BUDGET LEFT', 'MEAN LAG'], shardRows(report)),
-  ].join('\n\n');
-}
-
-function table(titles: readonly string[], rows: readonly string[][]): string {
-  const columns = titles.map((title) => ({ title }));
-  return renderTable(columns, rows).trimEnd();
+    renderTable(['OBJECTIVE', 'ACTUAL', 'TARGET', 'BUDGET LEFT', 'MET'], objectiveRows(report)),
+    renderTable(['BURN RATE', '5 MIN', '30 MIN', '1 H', '6 H', '3 D', 'ALERT'], burnRows(report)),
+    renderTable(['SHARD', 'AVAILABILITY', 'BUDGET LEFT', 'MEAN LAG'], shardRows(report)),
+  ]
+    .map((part) => part.trimEnd())
+    .join('\n\n');
 }
 
 /** Rounded down, so that a miss never reads as 100 %. */

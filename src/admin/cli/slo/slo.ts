@@ -1,10 +1,12 @@
 /** themis slo: the objectives on the terminal, or as a report in two files. */
+
 import { join } from 'node:path';
-import { backgroundFilesOver, makeWithParents, systemFailure } from '../../../io/index.js';
+import { makeWithParents, systemFailure } from '../../../io/index.js';
 import { type SloReport, sloOf } from '../../../slo/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { exitCodes } from '../common/exit-codes.js';
+import { writeText } from '../object/target-file.js';
 import { reportSeconds } from './commands.js';
 import { withObserved } from './observed.js';
 import { sloText } from './slo-text.js';
@@ -22,16 +24,12 @@ export async function run(context: CommandContext): Promise<Answer> {
     const code = report.alert_count === 0 ? exitCodes.ok : exitCodes.unhealthy;
     return { value: report, text: sloText(report), exitCode: code };
   }
-  const files = await write(context, absolute(context, folder), report);
+  const files = write(context, absolute(context, folder), report);
   return { value: { files }, text: files.join('\n') };
 }
 
 /** Returns the paths. The time in their names is in UTC. */
-async function write(
-  context: CommandContext,
-  folder: string,
-  report: SloReport,
-): Promise<string[]> {
+function write(context: CommandContext, folder: string, report: SloReport): string[] {
   const { fileSystem } = context.environment;
   const time = new Date(report.timestamp).toISOString().slice(0, 19).replace(/[-:]/g, '');
   const path = join(folder, `slo_report_${time.replace('T', '_')}`);
@@ -41,9 +39,7 @@ async function write(
   ] as const;
   try {
     makeWithParents(fileSystem, folder);
-    for (const [file, text] of contents) {
-      await backgroundFilesOver(fileSystem).replace(file, Buffer.from(`${text}\n`));
-    }
+    for (const [file, text] of contents) writeText(fileSystem, file, `${text}\n`);
   } catch (error) {
     throw systemFailure(`Writing the report to ${folder}`, error);
   }

@@ -6,7 +6,7 @@ import type { FileSystem } from '../../../io/index.js';
 import type { DeviceStatus } from '../../../shard/index.js';
 import { escapedLine } from './escapes.js';
 import type { Style } from './style.js';
-import { type Column, renderTable } from './table.js';
+import { renderTable } from './table.js';
 import { bytesText, countText, plural } from './units-text.js';
 
 /** `healthy`, `failed, replaced`, `healthy spare`. */
@@ -20,14 +20,6 @@ function stateText({ state, role }: DeviceStatus): string {
       return `${state}, replaced`;
   }
 }
-
-const laterColumns: readonly Column[] = [
-  { title: 'Fragments', align: 'right' },
-  { title: 'Holds', align: 'right' },
-  { title: 'To free', align: 'right' },
-  { title: 'Free', align: 'right' },
-  { title: 'Folder' },
-];
 
 /** One row a device, followed by the reason for each unhealthy one. */
 export function deviceTable(devices: readonly DeviceStatus[], style: Style): string {
@@ -45,11 +37,8 @@ export function deviceTable(devices: readonly DeviceStatus[], style: Style): str
     .map(({ number, state, why }) => `device ${number} is ${state}: ${escapedLine(String(why))}\n`);
   const paint = (cell: string, row: number): string =>
     painted(must(devices[row], 'a device for each row').state, cell, style);
-  const columns: Column[] = [
-    { title: 'Device', align: 'right' },
-    { title: 'State', paint },
-    ...laterColumns,
-  ];
+  const later = ['>Fragments', '>Holds', '>To free', '>Free', 'Folder'];
+  const columns = ['>Device', { title: 'State', paint }, ...later];
   return renderTable(columns, rows) + reasons.join('');
 }
 

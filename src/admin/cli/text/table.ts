@@ -12,16 +12,22 @@ export interface Column {
 
 const gap = '  ';
 
-/** The table, ending in a line feed. */
+/** The table, ending in a line feed. A title that begins with `>` is that of a column of numbers. */
 export function renderTable(
-  columns: readonly Column[],
+  titles: readonly (string | Column)[],
   rows: readonly (readonly string[])[],
 ): string {
+  const columns = titles.map((one): Column => {
+    if (typeof one !== 'string') return one;
+    return one.startsWith('>') ? { title: one.slice(1), align: 'right' } : { title: one };
+  });
   const cells = rows.map((row, at) =>
     row.map(escapedLine).map((cell, i) => columns[i]?.paint?.(cell, at) ?? cell),
   );
   const lines = [columns.map(({ title }) => title), ...cells];
-  const widths = columns.map((_, i) => Math.max(...lines.map((line) => textWidth(line[i] ?? ''))));
+  const widths = columns.map((_, i) =>
+    lines.reduce((most, line) => Math.max(most, textWidth(line[i] ?? '')), 0),
+  );
   return lines
     .map((line) => line.map((cell, i) => pad(cell, widths[i] ?? 0, columns[i]?.align)).join(gap))
     .map((line) => `${line.trimEnd()}\n`)

@@ -14,8 +14,7 @@ export async function list(context: CommandContext): Promise<Answer> {
   const rows = transactions.map(({ id, protocol, state, shards, ageMs, waiting }) => {
     return [id, protocol, state, shards.join(', '), `${ageMs} ms`, `${waiting}`];
   });
-  const columns = titles.map((title) => ({ title }));
-  return { value: transactions, text: renderTable(columns, rows) };
+  return { value: transactions, text: renderTable(titles, rows) };
 }
 
 export async function show(context: CommandContext): Promise<Answer> {

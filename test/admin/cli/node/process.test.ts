@@ -1,31 +1,19 @@
 /** Real nodes in processes of their own: probes, metrics, signals in each phase, taken ports. */
 // real-time: node processes must elect leaders before their clients' deadlines
+
 import { type ChildProcess, spawnSync } from 'node:child_process';
-import { createServer } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setTimeout } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../../src/base/index.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
+import { freeAddresses } from '../../../server/free-ports.js';
 import { finished, runCli, startCli } from '../spawn-cli.js';
 
 const cwd = temporaryFolder();
 const running = new Set<ChildProcess>();
 const env = { THEMIS_SEGMENT_BYTES: '8MiB' };
-
-/** Addresses that were free a moment ago. */
-async function freeAddresses(count: number): Promise<string[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  const addresses = servers.map(async (server) => {
-    await new Promise((resolve) => server.once('listening', resolve));
-    const address = server.address();
-    return `127.0.0.1:${typeof address === 'object' ? address?.port : address}`;
-  });
-  const free = await Promise.all(addresses);
-  await Promise.all(servers.map((server) => new Promise((resolve) => server.close(resolve))));
-  return free;
-}
 
 interface Started {
   readonly child: ChildProcess;

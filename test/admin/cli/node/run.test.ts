@@ -250,4 +250,21 @@ test('an HTTP port that is taken stops the start before the folder is touched', 
 });
 
 test.after(release);
+test('a node whose settings cannot be saved says so, and serves', async () => {
+  const [node, machine, controller] = [
+    new PlayedNode(),
+    machineWithFolder(),
+    new AbortController(),
+  ];
+  machine.files.makeDirectory('/work/d/settings.json');
+  const outcome = machine.run(first, { signal: controller.signal, startNode: node.start });
+  while (node.looks === 0) await turn();
+  node.becomeReady();
+  await turn();
+  controller.abort();
+  const { exit, out } = await outcome;
+  assert.equal([exit, node.calls], [0, ['drain', 'stop']]);
+  assert.match(out, 'warning: The settings were not saved');
+});
+
 test.run();
