@@ -12,9 +12,9 @@ import {
   withoutLost,
 } from '../../../recovery/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../../../shard/index.js';
-import { BlobReference, type KeyRange, userRange } from '../../../state/index.js';
+import { BlobReference, type KeyRange, readBy, userRange } from '../../../state/index.js';
 import type { CommandContext } from '../common/command.js';
-import { rangeOf, type StoreRange } from '../common/key-range.js';
+import { rangeOf } from '../common/key-range.js';
 import { readStore, throwIfAborted } from '../common/with-store.js';
 import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 import { type EntryMarks, entryText, exportHeader } from './entry-line.js';
@@ -28,25 +28,22 @@ export async function run(context: CommandContext): Promise<void> {
   await written.catch(adviseOnLost);
 }
 
-type ExportRange = KeyRange & Pick<StoreRange, 'limit' | 'reverse'>;
-
-/** The part of a range that follows its first entry. */
-function restOf({ limit, ...range }: ExportRange, first: Uint8Array): ExportRange {
+/** The part of a range that follows a key. */
+function restOf(range: KeyRange, key: Uint8Array): KeyRange {
   const { gte: _, ...upwards } = range;
-  const rest = range.reverse === true ? { ...range, lt: first } : { ...upwards, gt: first };
-  return limit === undefined ? rest : { ...rest, limit: limit - 1 };
+  return range.reverse === true ? { ...range, lt: key } : { ...upwards, gt: key };
 }
 
 class Exporter {
   readonly #context: CommandContext;
   readonly #store: CopiedStore;
   /** The keys that are not written yet. */
-  #range: ExportRange;
+  #range: KeyRange;
   #entries = 0;
   /** Snapshots that entries were written of. */
   #moments = 0;
 
-  constructor(context: CommandContext, store: CopiedStore, range: ExportRange) {
+  constructor(context: CommandContext, store: CopiedStore, range: KeyRange) {
     this.#context = context;
     this.#store = store;
     this.#range = range;
@@ -74,11 +71,16 @@ class Exporter {
   }
 
   async #writeRest(whole: RestoreSource): Promise<void> {
-    const { terminal, signal } = this.#context;
+    const { terminal, signal, settings } = this.#context;
     const { onLost } = lostListener(this.#context);
     const source = onLost === undefined ? whole : withoutLost(whole, onLost);
     const first = this.#entries;
-    await new EntryReader(source.iterate(this.#range), async (entries) => {
+    const limit = settings.number('limit') ?? Infinity;
+    const cursor = source.iterate(this.#range);
+    const limited = readBy(cursor, async (count) => {
+      return this.#entries < limit ? cursor.nextv(Math.min(count, limit - this.#entries)) : [];
+    });
+    await new EntryReader(limited, async (entries) => {
       if (this.#entries === first && ++this.#moments > 1) {
         terminal.note(
           `note: a node was lost; after ${first} entries, the export is of a later moment\n`,
