@@ -123,9 +123,9 @@ class Placement {
     const next = this.#candidate(shard, kept);
     if (gone !== undefined) {
       if (next !== null) return [...kept, next];
-      // A lost node may come back; one that leaves does not.
+      // A lost node may come back. One that leaves waits for a further node, unless enough remain.
       const isLeaving = this.#nodes.get(gone)?.state === 'DRAINING';
-      return isLeaving && kept.length >= Math.max(1, wanted) ? kept : null;
+      return isLeaving && kept.length >= Math.max(replicasOfShard, wanted) ? kept : null;
     }
     if (members.length < wanted && next !== null) return [...members, next];
     return null;

@@ -92,7 +92,7 @@ test('whatever becomes of nodes, placement comes to rest with whole shards', () 
       const nodes = first.nodes.map((node, at) => ({ ...node, ...change[at] })) as NodeRecord[];
       const active = nodes.filter(({ state }) => state === 'ACTIVE').map(({ node }) => node);
       for (const { members } of placed({ ...first, nodes }).shards) {
-        assert.ok(members.length > 0);
+        assert.ok(members.length >= Math.min(3, founders), 'no node leaves a shard short');
         const whole = members.filter((node) => active.includes(node)).length;
         assert.ok(whole >= Math.min(3, active.length), JSON.stringify({ members, active }));
       }
