@@ -7,6 +7,7 @@ tests:
     input_series:
       - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 2x90 }
       - { series: 'themis_health_verdict{job="ok",instance="b"}', values: 1x90 }
+      - { series: 'themis_health_verdict{job="ok",instance="cut off"}', values: 2x90 }
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="ThemisUnavailable",alertstate="firing"})
         eval_time: 75m
@@ -25,6 +26,7 @@ tests:
     interval: 1m
     input_series:
       - { series: 'themis_health_verdict{job="bad",instance="a"}', values: 1x90 }
+      - { series: 'themis_health_verdict{job="bad",instance="cut off"}', values: 2x90 }
       - { series: 'themis_health_verdict{job="ok",instance="b"}', values: 0x69 1x5 0x20 }
     promql_expr_test:
       - expr: count by (job) (ALERTS{alertname="ThemisDegraded",alertstate="firing"})

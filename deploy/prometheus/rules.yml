@@ -3,7 +3,8 @@ groups:
   - name: themis
     rules:
       - alert: ThemisUnavailable
-        expr: max by (job) (themis_health_verdict) == 2
+        # A node that is cut off says `failed` by itself.
+        expr: min by (job) (themis_health_verdict) == 2
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -17,7 +18,7 @@ groups:
           summary: '{{ $labels.instance }} does not answer.'
           runbook: docs/RUNBOOKS.md#themisnodedown
       - alert: ThemisDegraded
-        expr: max by (job) (themis_health_verdict) == 1
+        expr: max by (job) (themis_health_verdict) > 0 and min by (job) (themis_health_verdict) < 2
         for: 15m
         labels: { severity: warning }
         annotations:
