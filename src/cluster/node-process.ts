@@ -210,7 +210,7 @@ export class NodeProcess implements RunningNode {
   }
 
   async drain(): Promise<void> {
-    if (this.#phase !== 'ready') return;
+    if (this.#phase !== 'ready' && this.#phase !== 'draining') return;
     this.#setPhase('draining');
     await this.#deps.environment.archiver?.flush();
     await Promise.all([this.#engine?.resign(), this.#failover.announce()]);
@@ -268,6 +268,7 @@ export class NodeProcess implements RunningNode {
       this.#reconcileMembers();
       this.observer.poll();
       this.#failover.poll();
+      engine.leadIfNeeded();
       // Leaders in one process share its event loop, so balancing them gains nothing.
       if (environment.owner === undefined) this.#duties.spreadLeaders();
     });

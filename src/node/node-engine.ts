@@ -319,15 +319,26 @@ export class NodeEngine {
     return (await this.#running?.transfer(group, to)) === true;
   }
 
-  /** Transfers all groups that have another voter, and stops leading them. */
+  /** Transfers all groups to other voters, and leads no more if each has one that can. */
   async resign(): Promise<void> {
     const running = this.#running;
     if (running === null) return;
-    const led = this.groups().filter(({ isServing, voters }) => isServing && voters.length > 1);
+    const led = this.groups().filter((one) => one.isServing && this.#hasSuccessor(one));
     await Promise.all(led.map(({ group }) => handOver(running, group)));
-    if (this.groups().every(({ role, voters }) => role !== 'leader' || voters.length > 1)) {
-      running.fitness.resign();
-    }
+    running.fitness.hasResigned = true;
+    this.leadIfNeeded();
+  }
+
+  /** Takes a resignation back when a group has no other voter that can lead. */
+  leadIfNeeded(): void {
+    if (this.#running?.fitness.hasResigned !== true) return;
+    const { self } = this.node;
+    const voting = this.groups().filter(({ voters }) => voters.some((v) => v.node === self.node));
+    this.#running.fitness.hasResigned = voting.every((one) => this.#hasSuccessor(one));
+  }
+
+  #hasSuccessor({ voters }: ReplicaSummary): boolean {
+    return voters.some(({ node }) => node !== this.node.self.node && this.#running?.canLead(node));
   }
 
   get monitor(): SloMonitor {

@@ -29,13 +29,15 @@ export function nodePages(node: () => Observed | null): HttpPages {
   };
   const slo = async (): Promise<HttpReply> => {
     const type = 'application/json';
+    let { why } = opening;
     try {
       const report = await node()?.slo();
       if (report !== undefined) return { status: 200, type, body: JSON.stringify(report) };
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      why = error.message;
     }
-    return { status: 503, type, body: JSON.stringify({ error: opening.why }) };
+    return { status: 503, type, body: JSON.stringify({ error: why }) };
   };
   return {
     '/livez': async () => ({ status: 200, body: 'ok\n' }),

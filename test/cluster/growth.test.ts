@@ -2,6 +2,7 @@
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { must } from '../../src/base/index.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import { NodeWorld } from './node-world.js';
 
@@ -53,6 +54,25 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
     await world.change({ kind: 'remove', node: 2 });
     await world.until(() => stateOf(world, 2) === 'LEFT');
     await world.until(() => String(loads(world)) === '3,0,3,3');
+  } finally {
+    await world.close();
+  }
+});
+
+test('draining nodes lead when no other node can', async () => {
+  const world = new NodeWorld(3);
+  const isLed = ({ leader }: { leader: number | null }) => leader !== null && leader !== 3;
+  try {
+    await world.startAll([1, 2, 3]);
+    const nodeOf = (node: number) => must(world.running.get(node), 'it runs');
+    const [first, second, third] = [nodeOf(1), nodeOf(2), nodeOf(3)];
+    await first.drain();
+    await second.drain();
+    await world.until(() => third.status().groups.every(({ isServing }) => isServing));
+    await third.drain();
+    assert.ok(third.status().groups.every(({ isServing }) => isServing));
+    await world.stop(3);
+    await world.until(() => first.status().groups.every(isLed));
   } finally {
     await world.close();
   }

@@ -57,7 +57,8 @@ test('metrics of sharding are those of consensus and redundancy', async () => {
 test('a node without an open folder has no objectives yet', async () => {
   const refusal = [503, '{"error":"its folder is being opened"}'];
   assert.equal(await get(() => null, '/slo'), refusal);
-  assert.equal(await get(() => ({ checks: () => [], ...others }), '/api/slo'), refusal);
+  const starting = () => ({ checks: () => [], ...others });
+  assert.equal(await get(starting, '/api/slo'), [503, '{"error":"It is starting."}']);
 });
 
 test.run();

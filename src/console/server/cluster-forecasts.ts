@@ -60,7 +60,7 @@ function ofDrain({ node, condition, leads, holds, whyNotStop }: NodeHealth): Con
         ? `Node ${node} leads no shard of keys at present.`
         : `Other nodes take over as leaders of ${numbered('shard', leads)}. No call fails.`,
       `It keeps ${counted(holds.length, 'replica')} and goes on copying writes.`,
-      'It leads nothing until it is started again.',
+      'Until it is started again, it leads only if no other node can.',
     ],
     warnings: whyNotStop === null ? [] : [`Do not stop it afterwards. ${whyNotStop}`],
   };

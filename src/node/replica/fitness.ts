@@ -24,6 +24,8 @@ export const fitnessBounds: FitnessBounds = {
 export type LogState = 'ok' | 'slow' | 'hung' | 'full';
 
 export class Fitness {
+  /** The node is about to stop, and others can lead. */
+  hasResigned = false;
   readonly #bounds: FitnessBounds;
   readonly #isDiskFull: () => boolean;
   /** Start of the current wait for the log; null while every record is durable. */
@@ -32,7 +34,6 @@ export class Fitness {
   #isStallSeen = false;
   #isFull = false;
   #unfitUntilMs = Number.NEGATIVE_INFINITY;
-  #hasResigned = false;
   readonly #disk = new SlowDisk();
   /** The current wait began with an append to an idle log. */
   #wasIdle = true;
@@ -70,13 +71,8 @@ export class Fitness {
     if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
   }
 
-  /** The node is about to stop. */
-  resign(): void {
-    this.#hasResigned = true;
-  }
-
   isFit(nowMs: number): boolean {
-    if (this.#hasResigned) return false;
+    if (this.hasResigned) return false;
     return !this.#isFull && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
   }
 

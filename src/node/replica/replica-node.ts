@@ -99,6 +99,11 @@ export class ReplicaNode {
     return this.#node.view.hears(node);
   }
 
+  /** Whether another node is heard, and says that it may lead. */
+  canLead(node: number): boolean {
+    return this.hears(node) && this.#node.view.isFit(node);
+  }
+
   /** Packets that were damaged, or of another cluster or version. */
   get rejectedPackets(): number {
     return this.#inbox.rejectedPackets;

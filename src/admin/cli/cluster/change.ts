@@ -1,7 +1,8 @@
 /** themis cluster leave and stay, themis node drain and fence, themis shard move and split: the nodes carry them out. */
 import { ThemisError, untilAborted } from '../../../base/index.js';
+import { judge } from '../../../shard/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
-import { changeCluster, drainNode, fenceNode } from './read.js';
+import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { command, words, signal } = context;
@@ -12,26 +13,34 @@ export async function run(context: CommandContext): Promise<Answer> {
     throw new ThemisError('THEMIS_USAGE', `<${name}> is a number from 1 on, not "${word}"`);
   });
   if (command.path.at(-1) === 'fence') return fence(context, first);
+  if (command.path.at(-1) === 'drain') return drain(context, first);
   const change = {
     leave: { kind: 'remove', node: first },
     stay: { kind: 'keep', node: first },
-    drain: { kind: 'drain', node: first },
     move: { kind: 'move', shard: first, from, to },
     split: { kind: 'split', shard: first },
   } as const;
   const verb = command.path.at(-1) as keyof typeof change;
   const wanted = change[verb];
-  const isDrain = wanted.kind === 'drain';
-  await untilAborted(signal, isDrain ? drainNode(context, first) : changeCluster(context, wanted));
+  await untilAborted(signal, changeCluster(context, wanted));
   const text = {
     leave: `Node ${first} hands its replicas over; stop it when it is not listed any more.`,
     stay: `Node ${first} stays.`,
-    drain: `Node ${first} leads nothing any more, and may be stopped.`,
     move: `Shard ${first} moves from node ${from} to node ${to}.`,
     split: `Half of the keys of shard ${first} move to a new shard.`,
   }[verb];
-  const note = isDrain ? '' : ' See themis cluster status.';
-  return { value: wanted, isLine: true, text: text + note };
+  return { value: wanted, isLine: true, text: `${text} See themis cluster status.` };
+}
+
+async function drain(context: CommandContext, node: number): Promise<Answer> {
+  await untilAborted(context.signal, drainNode(context, node));
+  const { nodes, groups } = judge((await readReport(context)).report);
+  const whyNotStop = nodes.find((one) => one.node === node)?.whyNotStop ?? null;
+  const state = groups.some(({ leader }) => leader === node)
+    ? `Node ${node} still leads, because no other node could take over.`
+    : `Node ${node} leads nothing any more.`;
+  const advice = whyNotStop === null ? 'It may be stopped.' : `Do not stop it yet. ${whyNotStop}`;
+  return { value: { kind: 'drain', node, whyNotStop }, isLine: true, text: `${state} ${advice}` };
 }
 
 async function fence(context: CommandContext, node: number): Promise<Answer> {

@@ -120,7 +120,8 @@ const drain = change('node drain', [nodeArgument], {
   summary: 'move leadership away from a node before it is stopped',
   about:
     'Other nodes take over, and no call fails. The node keeps its replicas and copies writes, ' +
-    'but leads nothing until it is started again. One that gets a signal does this by itself.',
+    'but leads only if no other node can, until it is started again. The answer says whether ' +
+    'it may be stopped. One that gets a signal does this by itself.',
   examples: [
     { line: 'themis node drain 3 --dir ./n1', what: 'on the machine of any node' },
     { line: 'themis node drain 3 --endpoints a:7101 --certs ./certs', what: 'as a client' },

@@ -157,7 +157,7 @@ test('a node is drained by itself, whichever of them is named', async () => {
   const { nodes, servers } = await startServers(3);
   const flags = ['--insecure', '--endpoints', nodes[0]?.address ?? ''];
   const { exit, out } = await new Machine().run(['node', 'drain', '3', ...flags]);
-  assert.equal([exit, out], [0, 'Node 3 leads nothing any more, and may be stopped.\n']);
+  assert.equal([exit, out], [0, 'Node 3 leads nothing any more. It may be stopped.\n']);
   assert.equal(drained, [3]);
   const unknown = await new Machine().run(['node', 'drain', '7', ...flags]);
   assert.equal(
