@@ -35,6 +35,10 @@ export const clientDescribeEveryMs = 60_000;
 export const shardPauseMs = 50;
 /** The same with the longest round trip that a node may ask for. */
 export const shardPauseMsMax = 1_000;
+/** How long a leader records its writes after a scan, so that the next one needs one round trip. */
+export const scanRecordedMs = 2_000;
+/** Scans of a client that pause the shards at once, after several have found their range written. */
+export const pausingScansMax = 15;
 /** Longest time that a caller's writes wait for a scan or snapshot that it has begun before. */
 export const readOrderMs = 5_000;
 /** Longest time that a write of a locked key holds up the later writes of its session. */

@@ -67,6 +67,10 @@ export class PaxosGroup implements GroupReplica {
     return this.#state.leader?.ballot ?? 0;
   }
 
+  get promised(): Ballot {
+    return this.#state.promised;
+  }
+
   get firstIndex(): number {
     return this.#state.log.firstIndex;
   }

@@ -1,6 +1,7 @@
 /**
  * The attempts at one cut. Leaders in this process are held within one tick. A node pauses them,
- * and a client asks a node to do that, unless this node is of version 0.1.
+ * and a client asks a node to do that, unless this node is of version 0.1. A client's scan first
+ * tries without a pause.
  */
 import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -13,6 +14,7 @@ import type { KeyPlaces } from './key-places.js';
 import { type HeldShards, pauseShards } from './paused-shards.js';
 import { isLeaderLost, type ShardLeader } from './shard-leader.js';
 import { ShardsCut } from './shards-cut.js';
+import { UnchangedRange, type UnchangedRangeDeps } from './unchanged-range.js';
 
 /** Where a router runs: with all nodes of its cluster, in one of them, or in none. */
 export type RouterForm = 'embedded' | 'node' | 'client';
@@ -32,6 +34,11 @@ export interface CutTakerDeps {
 
 /** Pause between two attempts after the first one, in milliseconds. */
 const pauseMs = 20;
+/** The first attempt without a pause may have old versions, or none. */
+const unpausedAttempts = 2;
+
+/** For a cut of which one cursor reads the range. */
+export type ScanOfCut = Pick<UnchangedRangeDeps, 'scans' | 'wanted'>;
 
 export class CutTaker {
   readonly #deps: CutTakerDeps;
@@ -46,8 +53,12 @@ export class CutTaker {
   #limitMs: number = limits.shardPauseMs;
   #attempts = 0;
   #attemptMs = 0;
+  /** Null once the attempts pause the shards. */
+  #scan: ScanOfCut | null;
+  #conflicts = 0;
 
-  constructor(deps: CutTakerDeps, range: KeyRange | null) {
+  constructor(deps: CutTakerDeps, range: KeyRange | null, scan: ScanOfCut | null) {
+    this.#scan = scan;
     this.#deps = deps;
     this.#range = range;
     this.#form = deps.form;
@@ -63,6 +74,10 @@ export class CutTaker {
     this.#places = places();
     const only = range === null || this.#needsAll ? null : this.#places.shardOfRange(range);
     const shards = only === null ? this.#places.slots.shards : [only];
+    if (this.#scan !== null && range !== null) {
+      this.#leaders = shards.map(leaderOf);
+      return new UnchangedRange({ ...this.#scan, range, leaders: this.#leaders });
+    }
     if (this.#form === 'client') {
       // Another leader at each attempt: any node can coordinate.
       const leader = leaderOf(shards[(pick + this.#attempts) % shards.length] as number);
@@ -85,11 +100,22 @@ export class CutTaker {
   /** See CutAttempts. */
   recover(error: unknown): Promise<void> {
     if (isThemisError(error, 'THEMIS_SLOT_MOVED')) return this.#deps.moved(this.#places);
+    if (this.#scan !== null && !isLeaderLost(error)) return this.#recoverScan(this.#scan, error);
     if (isThemisError(error, 'THEMIS_CALL_UNKNOWN') && this.#form === 'client') this.#form = 'node';
     else if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.#needsAll = true;
     else if (isLeaderLost(error)) return this.#whenLed(error);
     else throw error;
     return Promise.resolve();
+  }
+
+  async #recoverScan({ scans }: ScanOfCut, error: unknown): Promise<void> {
+    const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
+    if (!isConflict && !isThemisError(error, 'THEMIS_CALL_UNKNOWN')) throw error;
+    // Only attempts that lost a leader wait before the next one.
+    this.#attempts--;
+    if (isConflict && ++this.#conflicts < unpausedAttempts) return;
+    scans.failed();
+    this.#scan = null;
   }
 
   async #whenLed(error: unknown): Promise<void> {

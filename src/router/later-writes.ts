@@ -1,5 +1,6 @@
 /** Writes that belong to a version, although the shard's log has them after it. */
 import { compareBytes, ThemisError } from '../base/index.js';
+import { ListCursor } from '../shard/index.js';
 import {
   BlobReference,
   filtered,
@@ -63,26 +64,6 @@ export class LaterWrites {
       .flatMap(([name, entry]) => (entry !== null && isInRange(name, range) ? [entry] : []))
       .sort(([a], [b]) => (isReverse ? compareBytes(b, a) : compareBytes(a, b)));
     const rest = filtered(cursor, ([key]) => !this.#entries.has(nameOf(key)));
-    return new MergedCursor([rest, listCursor(own, isReverse)], isReverse);
+    return new MergedCursor([rest, new ListCursor(own, isReverse)], isReverse);
   }
-}
-
-function listCursor(entries: readonly StoreEntry[], isReverse: boolean): StoreCursor {
-  let at = 0;
-  return {
-    nextv: async (count) => {
-      // Iterators of keys or values blank a part of each entry that they get.
-      const page = entries.slice(at, at + count).map((entry): StoreEntry => [...entry]);
-      at += page.length;
-      return page;
-    },
-    seek: (target) => {
-      const from = entries.findIndex(([key]) => {
-        const order = compareBytes(key, target);
-        return isReverse ? order <= 0 : order >= 0;
-      });
-      at = from < 0 ? entries.length : from;
-    },
-    close: async () => undefined,
-  };
 }

@@ -3,10 +3,11 @@ import { must } from '../base/index.js';
 import type { Cut } from '../shard/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
 import { scanLost } from './cut-errors.js';
-import { CutTaker, type CutTakerDeps } from './cut-taker.js';
+import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import type { ReadOrder } from './read-order.js';
 import { RetriedCut } from './retried-cut.js';
 import { isLeaderLost } from './shard-leader.js';
+import { ScanPoints } from './unchanged-range.js';
 
 export interface RoutedCutsDeps extends CutTakerDeps {
   readonly order: ReadOrder;
@@ -15,6 +16,7 @@ export interface RoutedCutsDeps extends CutTakerDeps {
 export class RoutedCuts {
   readonly #deps: RoutedCutsDeps;
   readonly #snapshots = new Map<number, Cut>();
+  readonly #scans = new ScanPoints();
   #lastSnapshot = 0;
   /** At a node: the cut of all shards that is being taken, and the one that waits for it. */
   #running: Promise<unknown> | null = null;
@@ -55,11 +57,18 @@ export class RoutedCuts {
   /** While it has returned nothing, a scan starts over once when its nodes are lost. */
   scan(range: KeyRange): StoreCursor {
     const isOvertaken = this.#deps.order.watch();
-    let cut = this.take(range);
-    let cursor = cursorOf(cut, range);
     let target: Uint8Array | null = null;
+    let asked = 0;
+    const scan = { scans: this.#scans, wanted: () => (target === null ? asked : 0) };
+    const take = (): Cut => {
+      const isUnpaused = this.#deps.form === 'client' && this.#scans.mayTry();
+      return isUnpaused ? this.#retried(range, null, scan) : this.take(range);
+    };
+    let cut = take();
+    let cursor = cursorOf(cut, range);
     let mayStartOver = true;
     const nextv = async (count: number): Promise<StoreEntry[]> => {
+      asked = count;
       try {
         const entries = await cursor.nextv(count);
         mayStartOver = false;
@@ -70,7 +79,7 @@ export class RoutedCuts {
         if (!mayStartOver || isOvertaken()) throw scanLost(error);
         mayStartOver = false;
         void cursor.close();
-        cut = this.take(range);
+        cut = take();
         cursor = cursorOf(cut, range);
         if (target !== null) cursor.seek(target);
         return nextv(count);
@@ -105,8 +114,12 @@ export class RoutedCuts {
     return cut;
   }
 
-  #retried(range: KeyRange | null, after: Promise<unknown> | null): RetriedCut {
-    const taker = new CutTaker(this.#deps, range);
+  #retried(
+    range: KeyRange | null,
+    after: Promise<unknown> | null,
+    scan: ScanOfCut | null = null,
+  ): RetriedCut {
+    const taker = new CutTaker(this.#deps, range, scan);
     return new RetriedCut({
       after,
       take: () => taker.take(),

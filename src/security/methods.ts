@@ -120,6 +120,8 @@ const sessionRights: Readonly<Record<string, Right>> = {
   lease: ['read', 'write'],
   leaseStatus: ['read'],
   wallClock: 'peer',
+  openRange: ['read'],
+  promised: ['read'],
   openCut: ['read'],
   readCut: ['read'],
   cursorInCut: ['read'],

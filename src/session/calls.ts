@@ -138,6 +138,8 @@ export const methods = {
   cursorInCut: 128,
   cutPlaces: 129,
   commitOutcome: 130,
+  openRange: 131,
+  promised: 132,
 
   /** Watches. */
   nextChanges: 140,

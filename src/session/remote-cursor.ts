@@ -28,6 +28,12 @@ export class RemoteCursor implements StoreCursor {
     opened.catch(() => undefined); // Readers see it in nextv.
   }
 
+  /** Begins with entries that came with the answer to its opening. */
+  from(entries: StoreEntry[]): this {
+    this.#entries = entries;
+    return this;
+  }
+
   async nextv(count: number): Promise<StoreEntry[]> {
     if (this.#entries.length === 0) {
       const page = this.#ahead ?? this.#ask(count);

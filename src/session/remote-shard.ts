@@ -4,7 +4,9 @@ import type { Answered, Caller } from '../frames/index.js';
 import type {
   ChangeFeed,
   NodeCoordinator,
+  OpenedRange,
   PausedShard,
+  RangeRequest,
   ReadPoint,
   ScanPoint,
   SessionWrite,
@@ -18,7 +20,9 @@ import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import type { ShardCommits, TransactionShard } from '../transaction/index.js';
 import { methods, writeNames, writeOperations } from './calls.js';
 import { remoteCoordinator } from './coordinator-calls.js';
+import { openRemoteRange } from './range-calls.js';
 import { remoteCommits } from './remote-commits.js';
+import { RemoteCursor } from './remote-cursor.js';
 import type { RemoteNode } from './remote-node.js';
 import { RemoteReads } from './remote-reads.js';
 import { RemoteValues } from './remote-values.js';
@@ -48,6 +52,7 @@ export class RemoteShard implements ShardService {
   readonly repairValues: ShardCalls['repairValues'];
   readonly history: ShardCalls['history'];
   readonly origin: ShardCalls['origin'];
+  readonly promised: ShardCalls['promised'];
 
   constructor(node: RemoteNode, group: number) {
     this.#node = node;
@@ -66,6 +71,7 @@ export class RemoteShard implements ShardService {
     this.repairValues = calls.repairValues;
     this.history = calls.history;
     this.origin = calls.origin;
+    this.promised = calls.promised;
   }
 
   get node(): number {
@@ -109,6 +115,14 @@ export class RemoteShard implements ShardService {
     const at = point.kind === 'settled' ? newest : point;
     const cursor = this.#readsAt(at).iterate(range, at);
     return readBy(cursor, (count) => this.#answered(() => cursor.nextv(count)));
+  }
+
+  async openRange(request: RangeRequest): Promise<OpenedRange> {
+    const opened = await this.#answered((caller) => openRemoteRange(caller, this.group, request));
+    const { cursor } = opened;
+    if (!(cursor instanceof RemoteCursor)) return opened;
+    const nextv = (count: number) => this.#answered(() => cursor.nextv(count));
+    return { ...opened, cursor: readBy(cursor, nextv) };
   }
 
   hold(): Promise<number> {

@@ -196,8 +196,10 @@ export class ServedCalls {
     };
   }
 
-  addCursor(number: number, cursor: StoreCursor, holder: LeaseHolder): void {
-    this.resources.add(number, new ServedCursor(new LeasedCursor(cursor, this.leases, holder)));
+  addCursor(number: number, cursor: StoreCursor, holder: LeaseHolder): ServedCursor {
+    const served = new ServedCursor(new LeasedCursor(cursor, this.leases, holder));
+    this.keep(number, served);
+    return served;
   }
 
   /** Registers a resource, or closes it if the connection has ended meanwhile. */

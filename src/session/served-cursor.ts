@@ -3,7 +3,7 @@ import { assert, SerialQueue } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { BodyWriter, type Resource } from '../frames/index.js';
 import type { LeasedCursor } from '../shard/index.js';
-import type { StoreEntry } from '../state/index.js';
+import { BlobReference, type StoreEntry } from '../state/index.js';
 import { entry } from './calls.js';
 
 /** Entries that are read at once. */
@@ -16,6 +16,9 @@ export class ServedCursor implements Resource {
   #aheadAt = 0;
   /** Serializes the reads of pages. */
   readonly #pages = new SerialQueue();
+  #isAtEnd = false;
+  /** An entry that was sent expires or names a large value, so it is read again after a seek. */
+  #hasVolatile = false;
 
   constructor(cursor: LeasedCursor) {
     this.#cursor = cursor;
@@ -24,6 +27,12 @@ export class ServedCursor implements Resource {
   /** Up to `count` entries, from `target` on if there is one; nothing at the end. */
   next(count: number, target: Buffer | null): Promise<Uint8Array | undefined> {
     return this.#pages.take(() => this.#cursor.use(() => this.#page(count, target)));
+  }
+
+  /** The first page. If it is whole, the caller needs the cursor no more. */
+  async first(count: number): Promise<{ readonly bytes: Uint8Array; readonly isWhole: boolean }> {
+    const bytes = (await this.next(count, null)) ?? new Uint8Array(0);
+    return { bytes, isWhole: this.#isAtEnd && !this.#hasVolatile };
   }
 
   close(): void {
@@ -36,10 +45,12 @@ export class ServedCursor implements Resource {
       this.#ahead = [];
       this.#aheadAt = 0;
     }
-    const page = new BodyWriter(8 * 1024);
+    const page = new BodyWriter(2 * 1024);
     for (let left = count; left > 0 && page.at < limits.messagePartBytes; left--) {
       const next = this.#ahead[this.#aheadAt] ?? (await this.#read(left));
+      this.#isAtEnd = next === undefined;
       if (next === undefined) break;
+      this.#hasVolatile ||= next[2] !== undefined || next[1] instanceof BlobReference;
       entry.write(page, next);
       this.#aheadAt++;
     }

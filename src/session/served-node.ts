@@ -26,6 +26,7 @@ import { coordinatorHandlers } from './coordinator-calls.js';
 import { fragmentHandlers } from './fragment-calls.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
 import { type MeasuredEngine, observeHandlers } from './observe-calls.js';
+import { rangeHandlers } from './range-calls.js';
 import { commitHandlers } from './remote-commits.js';
 import { ServedCalls } from './served-calls.js';
 import { clusterValueHandlers } from './served-cluster-values.js';
@@ -103,6 +104,7 @@ export class ServedNode {
       ...calls.handlers,
       ...this.#handlersOf(servedAt, guard),
       ...pauseHandlers((group) => servedAt(group).service, calls),
+      ...rangeHandlers((group) => servedAt(group).service, calls),
       ...coordinatorHandlers(this.#deps.coordinator, calls, (shard) => check.useShard(shard)),
       ...chunkHandlers(calls),
       ...observeHandlers(engine),

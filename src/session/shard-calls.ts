@@ -30,6 +30,7 @@ export type ShardCalls = Pick<
   | 'repairValues'
   | 'history'
   | 'origin'
+  | 'promised'
 >;
 
 const keys = listOf(bytes);
@@ -70,6 +71,11 @@ const shardCalls: CallTable<ShardCalls> = {
   repairValues: { method: methods.repairValues, takes: [repairStep, repairPlace], gives: json() },
   history: { method: methods.history, takes: [varint, keyRange], gives: changePage },
   origin: { method: methods.origin, takes: [], gives: varintOrNull },
+  promised: {
+    method: methods.promised,
+    takes: [],
+    gives: fields({ incarnation: varint, ballot: varint }),
+  },
 };
 
 const slotPage = fields({ upTo: orNull(bytes), entries });

@@ -69,6 +69,7 @@ export {
   skipLostVersions,
   writeVersionFloor,
 } from './public-store.js';
+export type { OpenedRange, RangeRequest, ReplicaPromise } from './range-read.js';
 export { RemoteTransactions } from './remote-transactions.js';
 export {
   nothingRepaired,
@@ -118,7 +119,7 @@ export type {
   StoreStatus,
   ValueStat,
 } from './status.js';
-export { HoldingCursor, WaitingCursor } from './store-cursor.js';
+export { HoldingCursor, ListCursor, WaitingCursor } from './store-cursor.js';
 export type { KeyTotals, StoreContents, StoreSpace } from './store-space.js';
 export { type SourceOptions, StreamSource } from './stream-source.js';
 export type { RawChange } from './subscription.js';

@@ -12,6 +12,7 @@ import type { ShardCommits, TransactionShard } from '../transaction/index.js';
 import type { ChangeFeed } from './change-feed.js';
 import type { ChangePage } from './change-page.js';
 import type { NodeCoordinator } from './coordinator.js';
+import type { OpenedRange, RangeRequest, ReplicaPromise } from './range-read.js';
 import type { RepairPlace, RepairStep, RepairStepReport } from './repair-step.js';
 import type { ValueStat } from './status.js';
 import type { StoreSpace } from './store-space.js';
@@ -127,6 +128,9 @@ export interface ShardService {
   /** Reads the node's state, at a held version or the newest; only within a process. */
   getSync(key: Uint8Array, held: number | null): Buffer | undefined;
   iterate(range: KeyRange, at: ScanPoint): StoreCursor;
+  openRange(request: RangeRequest): Promise<OpenedRange>;
+  /** Whether or not this replica leads. */
+  promised(): Promise<ReplicaPromise>;
   /**
    * Keeps the newest version readable at this node; returns it, or resolves with it. Versions of
    * all shards of a process that are held in one tick are those of one moment.

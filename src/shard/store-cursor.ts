@@ -1,5 +1,5 @@
-/** Cursors that hold a version, or that open later. */
-import { isThemisError } from '../base/index.js';
+/** Cursors that hold a version, that open later, or that read a list. */
+import { compareBytes, isThemisError } from '../base/index.js';
 import type { StoreCursor, StoreEntry } from '../state/index.js';
 
 /** A cursor whose version is held until it is closed. */
@@ -59,6 +59,43 @@ export class WaitingCursor implements StoreCursor {
   async close(): Promise<void> {
     const cursor = await this.#opened.catch(ignoreClosed);
     await cursor?.close();
+  }
+}
+
+/** A cursor over entries that are in its order. */
+export class ListCursor implements StoreCursor {
+  readonly #entries: readonly StoreEntry[];
+  readonly #isReverse: boolean;
+  #at = 0;
+
+  constructor(entries: readonly StoreEntry[], isReverse: boolean) {
+    this.#entries = entries;
+    this.#isReverse = isReverse;
+  }
+
+  async nextv(count: number): Promise<StoreEntry[]> {
+    const page = this.#entries.slice(this.#at, this.#at + count);
+    this.#at += page.length;
+    // Iterators blank a part of each entry that they get, and their callers own its bytes.
+    return page.map(([key, value, ...expiry]): StoreEntry => {
+      return [
+        Buffer.from(key),
+        value instanceof Uint8Array ? Buffer.from(value) : value,
+        ...expiry,
+      ];
+    });
+  }
+
+  seek(target: Uint8Array): void {
+    const from = this.#entries.findIndex(([key]) => {
+      const order = compareBytes(key, target);
+      return this.#isReverse ? order <= 0 : order >= 0;
+    });
+    this.#at = from < 0 ? this.#entries.length : from;
+  }
+
+  async close(): Promise<void> {
+    this.#at = this.#entries.length;
   }
 }
 

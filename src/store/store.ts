@@ -329,9 +329,10 @@ export class Store {
     range: KeyRange,
     version = this.#deps.log.committedIndex,
     hasExpired?: HasExpired,
+    unchangedSince = version,
   ): StoreCursor {
     this.#count.scan.inc();
-    return this.#versions.iterate(range, version, hasExpired);
+    return this.#versions.iterate(range, version, hasExpired, unchangedSince);
   }
 
   /** Pins a version until it is released, and returns it. */

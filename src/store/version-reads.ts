@@ -27,13 +27,21 @@ export class VersionReads {
     this.#deps = deps;
   }
 
-  /** A cursor whose large values stay readable until it is closed. */
-  iterate(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
-    if (!this.#deps.blobs.inUse) return this.cursor(range, version, hasExpired);
+  /**
+   * A cursor whose large values stay readable until it is closed. If the range has no write after
+   * `unchangedSince`, the state need not have applied more than that.
+   */
+  iterate(
+    range: KeyRange,
+    version: number,
+    hasExpired?: HasExpired,
+    unchangedSince = version,
+  ): StoreCursor {
+    if (!this.#deps.blobs.inUse) return this.cursor(range, version, hasExpired, unchangedSince);
     // A large value is read when the cursor returns it, and must not be deleted before.
     const release = this.hold(version);
     try {
-      return new HoldingCursor(this.cursor(range, version, hasExpired), release);
+      return new HoldingCursor(this.cursor(range, version, hasExpired, unchangedSince), release);
     } catch (error) {
       release();
       throw error;
@@ -99,16 +107,16 @@ export class VersionReads {
     };
   }
 
-  cursor(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
+  cursor(range: KeyRange, version: number, hasExpired?: HasExpired, needed = version): StoreCursor {
     const { state, reader, liveSnapshots, metrics } = this.#deps;
     try {
-      if (state.appliedIndex >= version) return reader.iterate(range, version, hasExpired);
+      if (state.appliedIndex >= needed) return reader.iterate(range, version, hasExpired);
       liveSnapshots.acquire(version);
     } catch (error) {
       throw this.#counted(error);
     }
     const iterate = () => reader.iterate(range, version, hasExpired);
-    const opened = state.whenApplied(version).then(iterate);
+    const opened = state.whenApplied(needed).then(iterate);
     const released = opened.finally(() => liveSnapshots.release(version));
     return new WaitingCursor(released, metrics.countFailure);
   }

@@ -60,7 +60,7 @@ export { votingAnswer, votingMessage } from './common/voting-wire.js';
 export type { WriteCheck } from './common/write-check.js';
 export { localAttempts } from './local-attempts.js';
 export { unwritten } from './local-part.js';
-export { MergedCursor } from './merged-cursor.js';
+export { likelyShare, MergedCursor } from './merged-cursor.js';
 export { defineConflicts } from './metrics/percolator-metrics.js';
 export { defineTransactionMetrics, type TransactionMeter } from './metrics/transaction-metrics.js';
 export { committedWrites } from './participant/committed-writes.js';

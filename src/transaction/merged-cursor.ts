@@ -101,7 +101,7 @@ async function fill(sources: readonly Source[], count: number): Promise<void> {
 }
 
 /** Of `count` entries from evenly filled shards, one has more than this in 1 of 700 scans. */
-function likelyShare(count: number, shards: number): number {
+export function likelyShare(count: number, shards: number): number {
   const mean = count / shards;
   return shards === 1 ? count : Math.ceil(mean + 3 * Math.sqrt(mean));
 }

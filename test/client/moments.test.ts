@@ -65,8 +65,12 @@ async function inCluster(
 }
 
 /** What a scan of all shards finds under the keys. */
-async function scanned(client: ClientStore, keys: readonly Placed[]): Promise<string[]> {
-  const cursor = client.iterate({ gte: bytes('{'), lt: bytes('|') });
+async function scanned(
+  client: ClientStore,
+  keys: readonly Placed[],
+  snapshot?: number,
+): Promise<string[]> {
+  const cursor = client.iterate({ gte: bytes('{'), lt: bytes('|') }, snapshot);
   const entries: StoreEntry[] = [];
   for await (const page of pagesOf(cursor, 100)) entries.push(...page);
   const values = new Map(entries.map(([key, value]) => [String(key), String(value)]));
@@ -92,37 +96,85 @@ class Gate {
   }
 }
 
-test('a scan shows no write without one that was acknowledged before its call', () =>
+/** Writes both keys while the gate holds up a read of them. */
+async function readBeside(
+  writer: ClientStore,
+  [first, second]: readonly [Placed, Placed],
+  gate: Gate,
+  read: () => Promise<string[]>,
+): Promise<void> {
+  for (const transact of [false, true]) {
+    await writer.write([put(first.key, '1'), put(second.key, '1')]);
+    await writer.getMany([first.key, second.key]);
+    assert.equal(await read(), ['1', '1']);
+    gate.close();
+    const reading = read();
+    for (let turns = 0; turns < 20; turns++) await turn();
+    let isWritten = false;
+    const writing = async (): Promise<void> => {
+      if (transact) await writer.write([put(first.key, '2'), put(second.key, '2')]);
+      else for (const { key } of [first, second]) await writer.put(key, bytes('2'));
+      isWritten = true;
+    };
+    const written = writing();
+    for (let turns = 0; turns < 2_000 && !isWritten; turns++) await turn();
+    gate.open();
+    const [before, behind] = await reading;
+    const isWhole = before === behind || (!transact && before === '2');
+    assert.ok(isWhole, `${transact ? 'a batch' : 'two puts'}: ${before} and ${behind}`);
+    await written;
+  }
+}
+
+test('a snapshot shows no write without one that was acknowledged before its call', () =>
   inCluster(2, async ({ store, links, connect }) => {
     const placed = await apart(store);
     const [reader, writer] = [await connect(), await connect()];
     // Whichever node coordinates, it reaches one of the shards late in one of the rounds.
-    for (const [first, second] of [placed, placed.toReversed()] as [Placed, Placed][]) {
-      for (const transact of [false, true]) {
-        await writer.write([put(first.key, '1'), put(second.key, '1')]);
-        await writer.getMany([first.key, second.key]);
-        const gate = new Gate();
-        links.clear();
-        links.set(must(leaderOf(store, second.shard), 'it is led'), gate.defer);
-        gate.close();
-        const scan = scanned(reader, [first, second]);
-        for (let turns = 0; turns < 20; turns++) await turn();
-        let isWritten = false;
-        const writing = async (): Promise<void> => {
-          if (transact) await writer.write([put(first.key, '2'), put(second.key, '2')]);
-          else for (const { key } of [first, second]) await writer.put(key, bytes('2'));
-          isWritten = true;
-        };
-        const written = writing();
-        for (let turns = 0; turns < 2_000 && !isWritten; turns++) await turn();
-        gate.open();
-        const [before, behind] = await scan;
-        const isWhole = before === behind || (!transact && before === '2');
-        assert.ok(isWhole, `${transact ? 'a batch' : 'two puts'}: ${before} and ${behind}`);
-        await written;
-      }
+    for (const keys of [placed, placed.toReversed()] as [Placed, Placed][]) {
+      const gate = new Gate();
+      links.clear();
+      links.set(must(leaderOf(store, keys[1].shard), 'it is led'), gate.defer);
+      await readBeside(writer, keys, gate, async () => {
+        const snapshot = reader.acquireSnapshot();
+        return scanned(reader, keys, snapshot).finally(() => reader.releaseSnapshot(snapshot));
+      });
     }
     await Promise.all([reader.close(), writer.close()]);
+  }));
+
+test('a scan shows no write without one that was acknowledged before its call', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const keys = await apart(store);
+    const [gate, late] = [new Gate(), leaderOf(store, keys[1].shard)];
+    const reader = await connect((node) => (node === late ? gate.defer : setImmediate));
+    const writer = await connect();
+    await readBeside(writer, keys, gate, () => scanned(reader, keys));
+    await Promise.all([reader.close(), writer.close()]);
+  }));
+
+test('a scan of a range that is not written needs no call between nodes', () =>
+  inCluster(2, async ({ store, links, connect }) => {
+    const keys = await apart(store);
+    const client = await connect();
+    const gate = new Gate();
+    for (const node of [1, 2, 3]) links.set(node, gate.defer);
+    gate.close();
+    const range = { gte: bytes('{'), lt: bytes('|') };
+    for (const { key } of keys) {
+      // The shards have applied neither of these.
+      await client.put(key, bytes('1'));
+      await client.put(bytes(`a${key}`), bytes('outside'));
+    }
+    const cursor = client.iterate(range);
+    const values = async () => (await cursor.nextv(10)).map(([, value]) => String(value));
+    assert.equal(await values(), ['1', '1']);
+    await client.put(keys[0].key, bytes('2'));
+    cursor.seek(range.gte);
+    assert.equal(await values(), ['1', '1'], 'after a seek');
+    await cursor.close();
+    gate.open();
+    await client.close();
   }));
 
 test('what is committed is in a scan although a shard has not written it', () =>

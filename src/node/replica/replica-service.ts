@@ -11,11 +11,14 @@ import {
   HoldingCursor,
   nothingRepaired,
   notLeader,
+  type OpenedRange,
   type PausedShard,
+  type RangeRequest,
   type ReadPoint,
   type RepairPlace,
   type RepairStep,
   type RepairStepReport,
+  type ReplicaPromise,
   type ScanPoint,
   type SessionPlace,
   type SessionWrite,
@@ -36,6 +39,7 @@ import {
 } from '../../state/index.js';
 import { recordedClear, type Store } from '../../store/index.js';
 import type { ShardCommits, TransactionShard } from '../../transaction/index.js';
+import { openRange } from './open-range.js';
 import { ReplicaCommits } from './replica-commits.js';
 import type { ReplicaHost } from './replica-host.js';
 import { ServedCallMeter, type ServedCallMeterDeps } from './served-call-meter.js';
@@ -138,6 +142,23 @@ export class ReplicaService implements ShardService {
     } catch (error) {
       throw this.#failureOf(holder, error);
     }
+  }
+
+  openRange(request: RangeRequest): Promise<OpenedRange> {
+    return this.#atLeader(async (replica) => {
+      this.#check(replica.territory.generation);
+      const { cursor, ...opened } = await openRange(replica, request);
+      if (cursor === null) return { ...opened, cursor };
+      const own = readBy(cursor, (count) => this.#ofHolder(replica, () => cursor.nextv(count)));
+      return { ...opened, cursor: this.#calls.scanned(request.range, own) };
+    });
+  }
+
+  async promised(): Promise<ReplicaPromise> {
+    const node = this.#host.replica?.node;
+    const replica = node?.isRunning === true ? node.replica(this.#host.group) : undefined;
+    if (node === undefined || replica === undefined) throw notLeader(null);
+    return { incarnation: node.self.incarnation, ballot: replica.promised };
   }
 
   hold(): number | Promise<number> {
