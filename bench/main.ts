@@ -8,7 +8,7 @@ import path from 'node:path';
 import { MiB, ThemisError } from '../src/base/index.js';
 import { nodeFileSystem } from '../src/io/index.js';
 import { type LoadedKernel, loadKernel } from '../src/kernel/index.js';
-import { blobContestantNames, runBlobSuite } from './blob/index.js';
+import { runBlobSuite } from './blob/index.js';
 import { runCheckSuite } from './check/index.js';
 import { renderClusterReport, runClusterSuite } from './cluster/index.js';
 import { runConsensusSuite } from './consensus/index.js';
@@ -20,10 +20,9 @@ import {
   describeEnvironment,
   type Environment,
   endIsolated,
-  type Row,
   readReport,
   renderReport as renderTables,
-  type Verdict,
+  type SuiteResult,
 } from './harness/index.js';
 import { peerNames, runKvSuite, themisName } from './kv/index.js';
 import { microSuites, runMicroSuite } from './micro/index.js';
@@ -32,7 +31,7 @@ import { runOverview } from './overview.js';
 import { runRecoverySuite } from './recovery/index.js';
 import { runRpcSuite } from './rpc/index.js';
 import { runTxnSuite, txnLayouts, txnPeers } from './txn/index.js';
-import { logContestants, runWalSuite } from './wal/index.js';
+import { runWalSuite } from './wal/index.js';
 
 export type { BenchReport } from './harness/index.js';
 export {
@@ -48,12 +47,7 @@ export function renderReport(report: BenchReport): string {
   return report.suite === 'cluster' ? renderClusterReport(report) : renderTables(report);
 }
 
-interface SuiteOutput {
-  readonly rows?: readonly Row[];
-  readonly verdicts?: readonly Verdict[];
-  readonly notes?: readonly string[];
-  readonly versions?: Readonly<Record<string, string>>;
-}
+type SuiteOutput = Partial<{ readonly [Part in keyof SuiteResult]: Readonly<SuiteResult[Part]> }>;
 
 /** The environment that a suite runs in. */
 interface Bench {
@@ -142,7 +136,6 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       inFlight: plan.writers ?? (plan.quick ? [1, 64] : [1, 16, 64, 256, 1024]),
       payloadBytes: plan.valueBytes ?? (plan.quick ? [128] : [128, 1024]),
       fileMiB: plan.quick ? 16 : 256,
-      logs: logContestants,
       withC: !plan.peers.includes('none'),
     }),
 
@@ -157,21 +150,17 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
     runBlobSuite({
       ...plan,
       folder,
-      contestants: plan.peers.includes('none')
-        ? blobContestantNames.slice(0, 1)
-        : blobContestantNames,
+      withPeers: !plan.peers.includes('none'),
       datasetBytes: (plan.quick ? 8 : 512) * MiB,
     }),
 
   erasure: ({ plan, folder }) =>
     runErasureSuite({
+      ...plan,
       folder,
-      rounds: plan.rounds,
       sampleMs: plan.quick ? 1 : 15,
       coldMiB: plan.quick ? 32 : 384,
-      workloads: plan.workloads,
       withPeers: !plan.peers.includes('none'),
-      progress: plan.progress,
     }),
 
   consensus: ({ plan, folder }) =>
@@ -194,12 +183,10 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
 
   cost: ({ plan, folder }) =>
     runCostSuite({
+      ...plan,
       folder,
-      workloads: plan.workloads,
-      rounds: plan.rounds,
       stores: plan.quick ? 3 : 20,
       keptStores: plan.quick ? 3 : 100,
-      progress: plan.progress,
     }),
 
   rpc: ({ plan, folder }) =>
@@ -234,12 +221,10 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
 
   micro: ({ plan }) =>
     runMicroSuite({
+      ...plan,
       suites: microSuites,
       filter: plan.workloads,
-      durationMs: plan.durationMs,
-      rounds: plan.rounds,
       withPeers: !plan.peers.includes('none'),
-      progress: plan.progress,
     }),
 
   check: async ({ plan, folder, environment, kernel }) => ({

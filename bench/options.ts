@@ -54,30 +54,7 @@ export interface BenchOptions {
 }
 
 /** Options with every default filled in. */
-export interface BenchPlan {
-  readonly suite: SuiteName;
-  readonly dir: string | null;
-  readonly rounds: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly tailMs: number;
-  readonly workloads: readonly string[];
-  readonly writers: readonly number[] | null;
-  readonly valueBytes: readonly number[] | null;
-  readonly keys: number;
-  readonly fillKeys: number;
-  /** Entries of the log that a restart of `recovery` goes through. */
-  readonly recoveryEntries: number;
-  readonly peers: readonly string[];
-  readonly sync: 'direct' | 'dsync' | 'fdatasync';
-  readonly seed: number;
-  readonly quick: boolean;
-  readonly isolate: boolean;
-  readonly compare: string | null;
-  readonly progress: (line: string) => void;
-  /** For measurements of this process; those of others are ended by `endIsolated`. */
-  readonly signal: AbortSignal;
-}
+export type BenchPlan = ReturnType<typeof planOf>;
 
 /** Tails of windows below ten seconds leave out most garbage collection. */
 const tailSeconds = 20;
@@ -85,7 +62,7 @@ const tailSeconds = 20;
 /** Transactions and nodes run through much code: V8 needs seconds until it has compiled most of it. */
 const longWarmupMs = 4_000;
 
-export function planOf(options: BenchOptions): BenchPlan {
+export function planOf(options: BenchOptions) {
   const quick = options.quick === true;
   const isOverview = options.suite === 'overview';
   const isCluster = options.suite === 'cluster';
@@ -107,6 +84,7 @@ export function planOf(options: BenchOptions): BenchPlan {
     valueBytes: wholes('value-bytes', options.valueBytes),
     keys: whole('keys', options.keys ?? (quick ? 5_000 : isOverview ? 20_000 : 100_000)),
     fillKeys: whole('keys', options.keys ?? (quick ? 5_000 : 500_000)),
+    /** Entries of the log that a restart of `recovery` goes through. */
     recoveryEntries: whole('keys', options.keys ?? (quick ? 2_000 : 1_000_000)),
     peers: options.peers ?? ['all'],
     sync: options.sync ?? 'direct',
@@ -114,8 +92,9 @@ export function planOf(options: BenchOptions): BenchPlan {
     quick,
     isolate: options.isolate ?? true,
     compare: options.compare ?? null,
-    progress: options.progress ?? (() => undefined),
-    signal: options.signal ?? new AbortController().signal,
+    progress: options.progress ?? ((_line: string): void => undefined),
+    /** For measurements of this process; those of others are ended by `endIsolated`. */
+    signal: (options.signal ?? new AbortController().signal) as AbortSignal,
   });
 }
 

@@ -3,13 +3,14 @@
  * scans of `kv`, in short windows, against every installed peer. classic-level is always installed,
  * since Themis depends on it.
  */
-import { type KvSuiteOptions, type KvSuiteResult, loadPeer, runKvSuite } from './kv/index.js';
+import type { SuiteResult } from './harness/index.js';
+import { type KvSuiteOptions, loadPeer, runKvSuite } from './kv/index.js';
 
 const workloads = ['fillsync', 'readrandom', 'seekrandom'] as const;
 /** A measurement starts a process, opens a store and closes it beside its window. */
 const startMs = 1000;
 
-export async function runOverview(options: KvSuiteOptions): Promise<KvSuiteResult> {
+export async function runOverview(options: KvSuiteOptions): Promise<SuiteResult> {
   const load = options.load ?? loadPeer;
   const found = await Promise.all(
     options.contestants.map(async (name) => ({

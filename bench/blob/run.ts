@@ -3,14 +3,14 @@
  * the same whether it is called here or in a process of its own (child.ts).
  */
 import { assert, MiB, must, ThemisError } from '../../src/base/index.js';
-import { closedLoop, createRandomSource, type Sample } from '../harness/index.js';
+import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
 import type { BlobContestant, BlobPeer } from './contestant.js';
 import { blobContestants } from './contestants.js';
 import { evictFiles } from './evict.js';
 import { liveHeap } from './live-heap.js';
 
-export interface BlobRun {
+export interface BlobRun extends Timing {
   readonly kind: 'put' | 'get' | 'fill' | 'rebuild';
   readonly contestant: string;
   readonly folder: string;
@@ -23,9 +23,6 @@ export interface BlobRun {
   readonly isInMemory: boolean;
   /** Values of the dataset, for `get`, `fill` and `rebuild`. */
   readonly values: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly seed: number;
 }
 
 /** Size of the live heap next to the contestant. */

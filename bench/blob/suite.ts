@@ -9,13 +9,17 @@ import path from 'node:path';
 import { KiB, MiB } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import {
-  type Contestant,
+  chosenOf,
   entryUrl,
+  inFolder,
   type Row,
   rowsOf,
   runInTurns,
   runIsolated,
   type Sample,
+  type SuiteOptions,
+  type Timing,
+  timingOf,
 } from '../harness/index.js';
 import type { BlobContestant } from './contestant.js';
 import { blobContestants } from './contestants.js';
@@ -24,20 +28,11 @@ import { memoryRoom } from './memory-folder.js';
 import { dataFragments } from './rebuild.js';
 import { type BlobRun, runBlobs } from './run.js';
 
-export interface BlobSuiteOptions {
-  /** An existing folder; the suite removes its files afterwards. */
-  readonly folder: string;
-  /** Names of workloads; empty is all. */
-  readonly workloads: readonly string[];
-  readonly contestants: readonly string[];
-  readonly rounds: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
+export interface BlobSuiteOptions extends SuiteOptions, Timing {
+  readonly withPeers: boolean;
   /** Bytes of a dataset that is read. */
   readonly datasetBytes: number;
-  readonly seed: number;
   readonly isolate: boolean;
-  readonly progress: (line: string) => void;
 }
 
 interface Workload {
@@ -50,6 +45,11 @@ interface Workload {
   readonly isInMemory?: boolean;
 }
 
+const rebuilds: readonly Workload[] = [
+  { name: 'rebuild', kind: 'rebuild', valueBytes: 1 * MiB, inFlight: 1 },
+  { name: 'rebuild-small', kind: 'rebuild', valueBytes: 128 * KiB, inFlight: 1 },
+  { name: 'rebuild-large', kind: 'rebuild', valueBytes: 16 * MiB, inFlight: 1 },
+];
 const workloads: readonly Workload[] = [
   { name: 'put', kind: 'put', valueBytes: 1 * MiB, inFlight: 16 },
   { name: 'put-small', kind: 'put', valueBytes: 128 * KiB, inFlight: 64 },
@@ -57,24 +57,10 @@ const workloads: readonly Workload[] = [
   { name: 'get-small', kind: 'get', valueBytes: 128 * KiB, inFlight: 64 },
   { name: 'get-cold', kind: 'get', valueBytes: 1 * MiB, inFlight: 16, isCold: true },
   { name: 'get-degraded', kind: 'get', valueBytes: 1 * MiB, inFlight: 16, isDegraded: true },
-  { name: 'rebuild', kind: 'rebuild', valueBytes: 1 * MiB, inFlight: 1 },
-  { name: 'rebuild-small', kind: 'rebuild', valueBytes: 128 * KiB, inFlight: 1 },
-  { name: 'rebuild-large', kind: 'rebuild', valueBytes: 16 * MiB, inFlight: 1 },
-  { name: 'rebuild-apart', kind: 'rebuild', valueBytes: 1 * MiB, inFlight: 1, isInMemory: true },
-  {
-    name: 'rebuild-apart-small',
-    kind: 'rebuild',
-    valueBytes: 128 * KiB,
-    inFlight: 1,
-    isInMemory: true,
-  },
-  {
-    name: 'rebuild-apart-large',
-    kind: 'rebuild',
-    valueBytes: 16 * MiB,
-    inFlight: 1,
-    isInMemory: true,
-  },
+  ...rebuilds,
+  ...rebuilds.map((one) => {
+    return { ...one, name: one.name.replace('rebuild', 'rebuild-apart'), isInMemory: true };
+  }),
 ];
 
 /** Datasets of rebuilds are this many times as large: a rebuild covers one device of six. */
@@ -82,45 +68,45 @@ const rebuildFactor = 2;
 /** Size of six devices in memory: two volumes each. */
 const memoryBytes = 12 * limits.volumeBytes;
 
-export const blobWorkloadNames: readonly string[] = workloads.map(({ name }) => name);
-export const blobContestantNames: readonly string[] = blobContestants.map(({ name }) => name);
-
 export async function runBlobSuite(options: BlobSuiteOptions): Promise<{ readonly rows: Row[] }> {
   const rows: Row[] = [];
+  const names = chosenOf(
+    workloads.map(({ name }) => name),
+    options.workloads,
+  );
   const chosen = workloads.filter(
     ({ name, isCold, isInMemory }) =>
-      (options.workloads.length === 0 || options.workloads.includes(name)) &&
+      names.includes(name) &&
       (isCold !== true || canEvict) &&
       (isInMemory !== true || memoryRoom() > memoryBytes),
   );
-  for (const workload of chosen) rows.push(...(await measure(workload, options)));
+  for (const workload of chosen) {
+    rows.push(...(await inFolder(options.folder, (folder) => measure(workload, folder, options))));
+  }
   return { rows };
 }
 
-async function measure(workload: Workload, options: BlobSuiteOptions): Promise<Row[]> {
+async function measure(
+  workload: Workload,
+  folder: string,
+  options: BlobSuiteOptions,
+): Promise<Row[]> {
   const { name, kind, valueBytes, inFlight } = workload;
   options.progress(`blob: ${name}, ${inFlight} values of ${valueBytes} bytes in flight`);
-  const folder = fs.mkdtempSync(path.join(options.folder, 'blob-'));
-  try {
-    const contestants = blobContestants
-      .filter((one) => options.contestants.includes(one.name))
-      .map((one): Contestant<Sample> => {
-        const own = path.join(folder, one.name.replaceAll(' ', '-'));
-        const run = kind === 'get' ? runGets : runAnew;
-        return { name: one.name, run: () => run(one, own, workload, options) };
-      });
-    const samples = await runInTurns(contestants, { rounds: options.rounds });
-    return rowsOf({
-      workload: name,
-      parameters: { inflight: inFlight, bytes: valueBytes },
-      samples,
-      durability: (contestant) => durabilityOf(contestant, workload),
-      subject: blobContestants[0]?.name ?? '',
-      bytesPerOperation: kind === 'rebuild' ? valueBytes / dataFragments : valueBytes,
-    });
-  } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
-  }
+  const contestants = blobContestants.slice(0, options.withPeers ? undefined : 1).map((one) => {
+    const own = path.join(folder, one.name.replaceAll(' ', '-'));
+    const anew = (fresh: string) => runOne(one, fresh, workload, options, kind) as Promise<Sample>;
+    const run = () =>
+      kind === 'get' ? runGets(one, own, workload, options) : inFolder(folder, anew);
+    return { name: one.name, run };
+  });
+  return rowsOf({
+    workload: name,
+    parameters: { inflight: inFlight, bytes: valueBytes },
+    samples: await runInTurns(contestants, options),
+    durability: (contestant) => durabilityOf(contestant, workload),
+    bytesPerOperation: kind === 'rebuild' ? valueBytes / dataFragments : valueBytes,
+  });
 }
 
 function durabilityOf(contestant: string, { isDegraded, kind }: Workload): string {
@@ -131,21 +117,6 @@ function durabilityOf(contestant: string, { isDegraded, kind }: Workload): strin
   const found = blobContestants.find(({ name }) => name === contestant);
   const loss = isDegraded === true && found?.degrade !== null ? ', one device lost' : '';
   return `${found?.durability ?? ''}${loss}`;
-}
-
-/** A fresh folder for every measurement. */
-async function runAnew(
-  contestant: BlobContestant,
-  folder: string,
-  workload: Workload,
-  options: BlobSuiteOptions,
-): Promise<Sample> {
-  fs.mkdirSync(folder, { recursive: true });
-  try {
-    return (await runOne(contestant, folder, workload, options, workload.kind)) as Sample;
-  } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
-  }
 }
 
 /** One folder for all rounds, filled by the first. */
@@ -170,22 +141,11 @@ function runOne(
   options: BlobSuiteOptions,
   kind: BlobRun['kind'],
 ): Promise<unknown> {
-  const { warmupMs, durationMs, seed, datasetBytes } = options;
+  const { datasetBytes } = options;
   const bytes = kind === 'rebuild' ? rebuildFactor * datasetBytes : datasetBytes;
   const values = Math.max(1, Math.floor(bytes / valueBytes));
-  const request: BlobRun = {
-    kind,
-    contestant: contestant.name,
-    folder,
-    valueBytes,
-    inFlight,
-    isCold,
-    isInMemory,
-    values,
-    warmupMs,
-    durationMs,
-    seed,
-  };
+  const load = { kind, folder, valueBytes, inFlight, isCold, isInMemory, values };
+  const request: BlobRun = { ...timingOf(options), ...load, contestant: contestant.name };
   if (!options.isolate) return runBlobs(request);
   const entry = entryUrl('../blob/child.js');
   return runIsolated({ entry, request, name: `${contestant.name} ${kind}` });

@@ -4,6 +4,7 @@ import { pathToFileURL } from 'node:url';
 import { codeOf, inLanes, must } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
 import { packageFolder } from '../../src/io/index.js';
+import { patient } from '../kv/index.js';
 
 export interface Accounts {
   load(keys: readonly string[], value: string): Promise<unknown>;
@@ -20,8 +21,6 @@ interface EtcdClient {
   connect(leader: string): Promise<Accounts>;
 }
 
-/** A busy machine makes a measurement slow, and does not end it. */
-const patient = { timeoutMs: 60_000, attemptsMax: 10_000 };
 const loadedAtOnce = 256;
 
 export async function connectAccounts(nodes: readonly string[]): Promise<Accounts> {

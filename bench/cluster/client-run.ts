@@ -2,20 +2,14 @@
 import { inLanes } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
 import { open } from '../../src/engine/index.js';
-import { closedLoop, type Sample } from '../harness/index.js';
+import { closedLoop, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.js';
+import type { Place } from './processes.js';
 
-export interface ClientRun {
+export interface ClientRun extends Place, Timing {
   readonly call: 'put' | 'get';
-  /** Nodes to connect to, or the folder of a store. */
-  readonly at: { readonly nodes: readonly string[] } | { readonly folder: string };
-  /** Other processes whose processor time counts towards the calls. */
-  readonly servers: readonly number[];
   readonly inFlight: number;
   readonly valueBytes: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly seed: number;
 }
 
 const randomKeys = 100_000_000;

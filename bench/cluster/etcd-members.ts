@@ -3,6 +3,8 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { must, ThemisError } from '../../src/base/index.js';
+import type { SuiteResult } from '../harness/index.js';
+import type { ClusterOptions } from './options.js';
 import { endProcesses, freeAddresses, type KillableMembers } from './processes.js';
 
 const startMsMax = 30_000;
@@ -14,7 +16,7 @@ interface EtcdStatus {
 }
 
 /** The version that is installed, or null. */
-export function etcdVersion(): string | null {
+function etcdVersion(): string | null {
   const { status, stdout } = spawnSync('etcd', ['--version'], { encoding: 'utf8' });
   return status === 0 ? (/Version: (\S+)/.exec(stdout)?.[1] ?? 'unknown') : null;
 }
@@ -25,7 +27,21 @@ export interface EtcdMembers extends KillableMembers {
   close(): Promise<void>;
 }
 
-export async function startEtcd(folder: string, count: number): Promise<EtcdMembers> {
+/** Three members; null where peers are not wanted, or with a note where etcd is missing. */
+export async function startEtcdPeer(
+  { folder, peers }: ClusterOptions,
+  { notes, versions }: SuiteResult,
+): Promise<EtcdMembers | null> {
+  const version = peers.includes('none') ? null : etcdVersion();
+  if (version === null) {
+    notes.push('nothing to compare with: needs etcd-server as a peer');
+    return null;
+  }
+  versions['etcd'] = version;
+  return startEtcd(path.join(folder, 'etcd'), 3);
+}
+
+async function startEtcd(folder: string, count: number): Promise<EtcdMembers> {
   const addresses = await freeAddresses(2 * count);
   const [clients, peers] = [addresses.slice(0, count), addresses.slice(count)];
   const cluster = peers.map((peer, at) => `m${at}=http://${peer}`).join();

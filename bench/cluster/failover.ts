@@ -3,32 +3,23 @@
  * a disk that hangs. The figure of a fault is the longest latency of any write during it. Three
  * nodes with four shards; every write must succeed. Hung disks need root.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parseArgs } from 'node:util';
 import { must } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
 import type { Themis } from '../../src/engine/index.js';
+import { rowsOf, type SuiteResult, sampleOfTimes } from '../harness/index.js';
 import { FreezableDisk } from './freezable-disk.js';
+import { type ClusterOptions, majority } from './options.js';
 import { endProcesses } from './processes.js';
 import { startNodes } from './themis-members.js';
 
-const { values } = parseArgs({
-  options: {
-    faults: { type: 'string', default: '30' },
-    kinds: { type: 'string', default: 'kill,stop,hang' },
-    writers: { type: 'string', default: '16' },
-    'pause-ms': { type: 'string', default: '20' },
-  },
-});
-const kinds = values.kinds.split(',');
+const writerCount = 16;
+const pauseMs = 20;
 /** Longer than a node needs to give up a hung disk, so that the transfer is measured, too. */
 const faultMs = 1_300;
 /** A node that has stalled does not lead for a second. */
 const recoveryMs = 1_100;
-const targetMs = 1_000;
 
 type Nodes = Awaited<ReturnType<typeof startNodes>>;
 type Heal = () => Promise<unknown>;
@@ -41,7 +32,7 @@ class Writers {
   #isOver = false;
 
   constructor(db: Themis) {
-    const lanes = Array.from({ length: Number(values.writers) }, (_, at) => this.#write(db, at));
+    const lanes = Array.from({ length: writerCount }, (_, at) => this.#write(db, at));
     this.#running = Promise.all(lanes);
     // `stop` throws the failure, after the disks have thawed.
     this.#running.catch(() => undefined);
@@ -66,14 +57,14 @@ class Writers {
       this.#open.add(put);
       await put;
       this.#open.delete(put);
-      await sleep(Number(values['pause-ms']));
+      await sleep(pauseMs);
     }
   }
 }
 
 /** The index of the node that leads most shards, once every replica follows a leader. */
-async function busiestOf(db: Themis): Promise<number> {
-  for (; ; await sleep(50, undefined, { signal: interrupted.signal })) {
+async function busiestOf(db: Themis, signal: AbortSignal): Promise<number> {
+  for (; ; await sleep(50, undefined, { signal })) {
     const { groups = [] } = await db.info();
     const isWhole = groups.every(({ leader, replicas }) => {
       return leader !== null && replicas.length === 3 && replicas.every(({ lag }) => lag < 100);
@@ -90,30 +81,28 @@ async function inject(kind: string, at: number, nodes: Nodes, disk?: FreezableDi
     await endProcesses([child]);
     return () => nodes.start(at);
   }
-  if (kind !== 'stop') throw new RangeError('--kinds takes kill, stop and hang');
   child.kill('SIGSTOP');
   return async () => child.kill('SIGCONT');
 }
 
-async function measure(nodes: Nodes, disks: readonly FreezableDisk[]): Promise<number[]> {
+async function measure(options: ClusterOptions, nodes: Nodes, disks: readonly FreezableDisk[]) {
+  const { kills, signal } = options;
+  const kinds = ['kill', 'stop', ...(disks.length === 0 ? [] : ['hang'])];
   const db = await connect(nodes.addresses, { insecure: true });
   const writers = new Writers(db);
-  const waits: number[] = [];
+  const waitsUs: number[] = [];
   try {
-    while (waits.length < Number(values.faults) && !interrupted.signal.aborted) {
-      await sleep(recoveryMs);
-      const kind = must(kinds[waits.length % kinds.length], 'a kind');
-      const at = await busiestOf(db);
-      const beforeMs = writers.longestMs;
+    while (waitsUs.length < kills) {
+      await sleep(recoveryMs, undefined, { signal });
+      const kind = must(kinds[waitsUs.length % kinds.length], 'a kind');
+      const at = await busiestOf(db, signal);
       writers.longestMs = 0;
       const heal = await inject(kind, at, nodes, disks[at]);
       try {
         await sleep(faultMs);
         await writers.answered();
-        waits.push(writers.longestMs);
-        const [wait, before] = [writers.longestMs.toFixed(0), beforeMs.toFixed(0)];
-        console.log(`${kind} node ${at + 1}: ${wait} ms (since the last fault: ${before} ms)`);
-        writers.longestMs = 0;
+        waitsUs.push(writers.longestMs * 1000);
+        options.progress(`cluster: ${kind} node ${at + 1}: ${writers.longestMs.toFixed(0)} ms`);
       } finally {
         await heal();
       }
@@ -121,26 +110,25 @@ async function measure(nodes: Nodes, disks: readonly FreezableDisk[]): Promise<n
   } finally {
     await writers.stop().finally(() => db.close());
   }
-  return waits;
+  return sampleOfTimes(waitsUs, { cpuUsPerOperation: Number.NaN });
 }
 
-const interrupted = new AbortController();
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => interrupted.abort());
-const root = mkdtempSync(path.join(tmpdir(), 'themis-failover-'));
-const folder = path.join(root, 'nodes');
-const disks: FreezableDisk[] = [];
-try {
-  for (const at of kinds.includes('hang') ? [0, 1, 2] : []) {
-    disks.push(new FreezableDisk(path.join(folder, `${at}`)));
+export async function measureFailover(options: ClusterOptions, result: SuiteResult): Promise<void> {
+  const isRoot = process.platform === 'linux' && process.getuid?.() === 0;
+  if (!isRoot) result.notes.push('failover without hung disks: they need root on Linux');
+  const disks: FreezableDisk[] = [];
+  try {
+    for (const at of isRoot ? [0, 1, 2] : []) {
+      disks.push(new FreezableDisk(path.join(options.folder, `${at}`)));
+    }
+    const nodes = await startNodes(options.folder, 3, {});
+    const sample = await measure(options, nodes, disks).finally(nodes.close);
+    const samples = new Map([['themis client', [sample]]]);
+    const parameters = { inFlight: writerCount };
+    result.rows.push(
+      ...rowsOf({ workload: 'failover', parameters, samples, durability: majority }),
+    );
+  } finally {
+    for (const disk of disks) disk.unmount();
   }
-  const nodes = await startNodes(folder, 3, {});
-  const waits = (await measure(nodes, disks).finally(nodes.close)).sort((a, b) => a - b);
-  const at = (share: number): number => waits[Math.ceil(share * waits.length) - 1] ?? Number.NaN;
-  console.log(
-    `${waits.length} faults: p50 ${at(0.5).toFixed(0)} ms, p99 ${at(0.99).toFixed(0)} ms`,
-  );
-  if (!(at(0.99) <= targetMs)) process.exitCode = 1;
-} finally {
-  for (const disk of disks) disk.unmount();
-  rmSync(root, { recursive: true });
 }

@@ -2,20 +2,15 @@
  * How long writes wait when the process of a leader is killed: from its end to the answer to a
  * write that is sent then. Others keep writing meanwhile, and each of them must succeed.
  */
+import path from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { connect } from '../../src/client/index.js';
-import type { Sample } from '../harness/index.js';
+import { rowsOf, type Sample, type SuiteResult } from '../harness/index.js';
 import { Meter } from '../kv/index.js';
-import type { EtcdMembers } from './etcd-members.js';
+import { startEtcdPeer } from './etcd-members.js';
+import { type ClusterOptions, majority } from './options.js';
 import type { KillableMembers } from './processes.js';
-import type { ThemisMembers } from './themis-members.js';
-
-export interface KillRun {
-  readonly kills: number;
-  readonly inFlight: number;
-  readonly valueBytes: number;
-  readonly signal: AbortSignal;
-}
+import { startThemis } from './themis-members.js';
 
 /** Keys with this part have one shard. */
 const hot = '{hot}';
@@ -23,18 +18,25 @@ const betweenMs = 50;
 /** How long all members are up before the next leader is killed. */
 const wholeMs = 500;
 
-export async function killThemis(members: ThemisMembers, run: KillRun): Promise<Sample> {
-  await members.locate(hot);
-  const db = await connect(members.addresses, { insecure: true });
+export async function measureKills(options: ClusterOptions, result: SuiteResult): Promise<void> {
+  const samples = new Map<string, Sample[]>();
+  options.progress(`cluster: kills ${options.kills} leaders`);
+  const themis = await startThemis(path.join(options.folder, 'themis'), 3);
   try {
-    return await measure(members, run, (key, value) => db.put(key, value));
+    await themis.locate(hot);
+    const db = await connect(themis.addresses, { insecure: true });
+    const killing = measure(themis, options, (key, value) => db.put(key, value));
+    samples.set('themis client', [await killing.finally(() => db.close())]);
   } finally {
-    await db.close();
+    await themis.close();
   }
-}
-
-export function killEtcd(members: EtcdMembers, run: KillRun): Promise<Sample> {
-  return measure(members, run, members.put);
+  const etcd = await startEtcdPeer(options, result);
+  if (etcd !== null) {
+    options.progress(`cluster: kills ${options.kills} leaders of etcd`);
+    samples.set('etcd', [await measure(etcd, options, etcd.put).finally(etcd.close)]);
+  }
+  const parameters = { inFlight: options.inFlight[0] ?? 64, bytes: options.valueBytes };
+  result.rows.push(...rowsOf({ workload: 'kill', parameters, samples, durability: majority }));
 }
 
 /**
@@ -52,7 +54,7 @@ async function firstAnswered(put: () => Promise<void>): Promise<Promise<void>[]>
 
 async function measure(
   members: KillableMembers,
-  { kills, inFlight, valueBytes, signal }: KillRun,
+  { kills, inFlight: [inFlight = 64], valueBytes, signal }: ClusterOptions,
   put: (key: string, value: string) => Promise<void>,
 ): Promise<Sample> {
   const meter = new Meter();

@@ -32,6 +32,18 @@ export function pidsOf(processes: readonly ChildProcess[]): number[] {
   return processes.flatMap(({ pid }) => pid ?? []);
 }
 
+/** The store that a client uses. */
+export interface Place {
+  /** Nodes to connect to, or an empty folder. */
+  readonly at: { readonly nodes: readonly string[] } | { readonly folder: string };
+  /** Other processes whose processor time counts towards the calls. */
+  readonly servers: readonly number[];
+}
+
+export function placeOf({ addresses, processes }: Pick<Members, 'addresses' | 'processes'>): Place {
+  return { at: { nodes: addresses }, servers: pidsOf(processes) };
+}
+
 export async function endProcesses(processes: readonly ChildProcess[]): Promise<void> {
   const running = processes.filter((child) => child.exitCode === null && child.signalCode === null);
   await Promise.all(

@@ -1,64 +1,49 @@
-/** A restore into three nodes with four shards, beside batched puts of the same entries. */
-import type { ChildProcess } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** A restore into three new nodes with four shards, beside batched puts of the same entries. */
 import path from 'node:path';
-import { parseArgs } from 'node:util';
 import { inLanes } from '../../src/base/index.js';
 import { connect, open, restore, type Themis } from '../../src/index.js';
+import { inFolder, rowsOf, runInTurns, type SuiteResult } from '../harness/index.js';
+import { Meter } from '../kv/index.js';
+import { type ClusterOptions, majority } from './options.js';
+import { pidsOf } from './processes.js';
 import { startNodes } from './themis-members.js';
 
-const { values } = parseArgs({ options: { keys: { type: 'string', default: '1000000' } } });
-const keys = Number(values.keys);
 const batchKeys = 1_000;
 const batchesAtOnce = 8;
 
-function putAll(db: Themis): Promise<void> {
-  return inLanes(Math.ceil(keys / batchKeys), batchesAtOnce, (batch) => {
-    const operations = Array.from({ length: batchKeys }, (_, at) => {
-      const key = `key:${String(batch * batchKeys + at).padStart(8, '0')}`;
-      return { type: 'put', key, value: key.padEnd(100, key) } as const;
+export async function measureRestore(options: ClusterOptions, result: SuiteResult): Promise<void> {
+  const { keys } = options;
+  const putAll = (db: Themis): Promise<void> => {
+    return inLanes(Math.ceil(keys / batchKeys), batchesAtOnce, (batch) => {
+      const length = Math.min(batchKeys, keys - batch * batchKeys);
+      const operations = Array.from({ length }, (_, at) => {
+        const key = `key:${String(batch * batchKeys + at).padStart(8, '0')}`;
+        return { type: 'put', key, value: key.padEnd(100, key) } as const;
+      });
+      return db.batch(operations);
     });
-    return db.batch(operations);
-  });
-}
-
-/** Of this process and the nodes, in seconds. Linux counts in hundredths. */
-function processorSeconds(nodes: readonly ChildProcess[]): number {
-  const ticks = [process, ...nodes].map(({ pid }) => {
-    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? [];
-    return Number(fields[11]) + Number(fields[12]);
-  });
-  return ticks.reduce((sum, one) => sum + one) / 100;
-}
-
-/** Keys a second, in a new cluster. */
-async function rateOf(name: string, fill: (db: Themis) => Promise<unknown>): Promise<number> {
-  const nodes = await startNodes(path.join(folder, name), 3, { shards: 4 });
-  try {
-    const db = await connect(nodes.addresses, { insecure: true });
-    const [beganMs, before] = [performance.now(), processorSeconds(nodes.processes)];
-    await fill(db);
-    const rate = Math.round((1000 * keys) / (performance.now() - beganMs));
-    const seconds = processorSeconds(nodes.processes) - before;
-    await db.close();
-    console.log(`${name}: ${rate} keys/s, ${seconds.toFixed(1)} s of processor time`);
-    return rate;
-  } finally {
-    await nodes.close();
-    rmSync(path.join(folder, name), { recursive: true, force: true });
-  }
-}
-
-const folder = mkdtempSync(path.join(tmpdir(), 'themis-restore-'));
-try {
+  };
+  const measure = async (folder: string, fill: (db: Themis) => Promise<unknown>) => {
+    const nodes = await startNodes(folder, 3, { shards: 4 });
+    try {
+      const db = await connect(nodes.addresses, { insecure: true });
+      const meter = new Meter(pidsOf(nodes.processes));
+      meter.span.start();
+      await fill(db).finally(() => db.close());
+      return meter.sample({ operations: keys, elapsedMs: meter.span.result().elapsedMs });
+    } finally {
+      await nodes.close();
+    }
+  };
+  options.progress(`cluster: restores ${keys} keys`);
   // Any closed store is a source.
-  const source = await open(path.join(folder, 'source'));
-  await putAll(source);
-  await source.close();
-  const restored = await rateOf('restore', (db) => restore(source.location, db));
-  const batched = await rateOf('batches', putAll);
-  console.log(`restore / batches: ${(restored / batched).toFixed(2)}`);
-} finally {
-  rmSync(folder, { recursive: true, force: true });
+  const source = await open(path.join(options.folder, 'source'));
+  await putAll(source).finally(() => source.close());
+  const fills = { restore: (db: Themis) => restore(source.location, db), batches: putAll };
+  const contestants = Object.entries(fills).map(([name, fill]) => {
+    return { name, run: () => inFolder(options.folder, (folder) => measure(folder, fill)) };
+  });
+  const samples = await runInTurns(contestants, options);
+  const parameters = { keys };
+  result.rows.push(...rowsOf({ workload: 'restore', parameters, samples, durability: majority }));
 }

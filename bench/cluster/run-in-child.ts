@@ -8,14 +8,14 @@ import type { YcsbRun } from './ycsb-run.js';
 type SampledRun = ClientRun | YcsbRun | PacedRun | HandshakeRun;
 export type ChildRun = SampledRun | AccountsRun;
 
-export async function runInChild(request: SampledRun, name: string): Promise<Sample> {
-  return (await inChild(request, name)) as Sample;
+export function runInChild(request: SampledRun, name: string): Promise<Sample> {
+  return inChild(request, name);
 }
 
-export async function runAccountsInChild(request: AccountsRun): Promise<AccountSamples> {
-  return (await inChild(request, request.workload)) as AccountSamples;
+export function runAccountsInChild(request: AccountsRun): Promise<AccountSamples> {
+  return inChild(request, request.workload);
 }
 
-function inChild(request: ChildRun, name: string): Promise<unknown> {
+function inChild<T>(request: ChildRun, name: string): Promise<T> {
   return runIsolated({ entry: entryUrl('../cluster/child.js'), request, name: `cluster ${name}` });
 }

@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
 import { hostPortOf, must } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
-import { openLoop, realPacer, type Sample } from '../harness/index.js';
+import { openLoop, realPacer, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, ValueSource } from '../kv/index.js';
 
 interface SecureNodes {
@@ -16,18 +16,17 @@ interface SecureNodes {
   readonly servers: readonly number[];
 }
 
-export interface PacedRun extends SecureNodes {
+export interface PacedRun extends SecureNodes, Timing {
   readonly putsPerSecond: number;
   readonly valueBytes: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly seed: number;
 }
 
 export interface HandshakeRun extends SecureNodes {
   /** Connections that begin in the same moment, and how often they do. */
   readonly atOnce: number;
   readonly times: number;
+  /** A whole `connect()` and its first get, instead of the handshake of TLS alone. */
+  readonly isClient: boolean;
 }
 
 const randomKeys = 100_000;
@@ -70,9 +69,17 @@ export async function runHandshakes(run: HandshakeRun): Promise<Sample> {
   const meter = new Meter(servers);
   const shake = async (): Promise<void> => {
     const began = performance.now();
+    const record = () => meter.histogram.record((performance.now() - began) * 1e6);
+    if (run.isClient) {
+      const db = await connect(nodes, { certificates });
+      await db
+        .get('key')
+        .then(record)
+        .finally(() => db.close());
+      return;
+    }
     const socket = connectTls(options);
-    await once(socket, 'secureConnect');
-    meter.histogram.record((performance.now() - began) * 1e6);
+    await once(socket, 'secureConnect').then(record);
     socket.destroy();
   };
   meter.span.start();

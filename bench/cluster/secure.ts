@@ -1,66 +1,42 @@
-/** Three nodes with mutual TLS: puts that arrive at a fixed rate, and many handshakes at once. */
+/** Nodes with mutual TLS: puts that arrive at a fixed rate, and new connections. */
 import path from 'node:path';
-import {
-  type Contestant,
-  type Row,
-  rowsOf,
-  runInTurns,
-  type Sample,
-  type Verdict,
-} from '../harness/index.js';
+import { rowsOf, runInTurns, type SuiteResult, timingOf } from '../harness/index.js';
 import { writeCertificates } from './certificates.js';
+import { type ClusterOptions, majority } from './options.js';
 import { pidsOf } from './processes.js';
 import { runInChild } from './run-in-child.js';
 import type { HandshakeRun, PacedRun } from './secure-run.js';
-import { judgeSecure } from './targets.js';
 import { startNodes } from './themis-members.js';
 
-export interface SecureOptions {
-  readonly folder: string;
-  readonly rounds: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly valueBytes: number;
-  readonly putsPerSecond: number;
-  readonly seed: number;
-  readonly progress: (line: string) => void;
-}
+const layouts = {
+  secure: { count: 3, atOnce: 30, times: 20, durability: majority },
+  'secure-one': { count: 1, atOnce: 1, times: 20, durability: 'sync' },
+} as const;
 
-const atOnce = 30;
-const handshakeRounds = 20;
-
-export async function measureSecure(
-  options: SecureOptions,
-): Promise<{ readonly rows: Row[]; readonly verdicts: Verdict[] }> {
-  const { folder, putsPerSecond, valueBytes, progress } = options;
+export async function measureSecure(options: ClusterOptions, { rows }: SuiteResult): Promise<void> {
+  const { folder, valueBytes, rates } = options;
   const certificates = path.join(folder, 'certificates');
   writeCertificates(certificates);
-  progress('cluster: starts three nodes with certificates');
-  const nodes = await startNodes(path.join(folder, 'secure'), 3, { certificates });
-  try {
-    const servers = pidsOf(nodes.processes);
-    const place = { nodes: nodes.addresses, certificates, servers };
-    const { warmupMs, durationMs, seed } = options;
-    const paced: PacedRun = { ...place, warmupMs, durationMs, seed, valueBytes, putsPerSecond };
-    const handshakes: HandshakeRun = { ...place, atOnce, times: handshakeRounds };
-    const contestant = (name: string, request: PacedRun | HandshakeRun): Contestant<Sample> => ({
-      name,
-      run: () => runInChild(request, name),
-    });
-    progress(`cluster: ${putsPerSecond} puts a second, and handshakes`);
-    const runs = [contestant('themis client', paced), contestant('handshakes', handshakes)];
-    const samples = await runInTurns(runs, options);
-    const rows = [...samples].flatMap(([name, own]) =>
-      rowsOf({
-        workload: 'secure',
-        parameters: { inFlight: name === 'handshakes' ? atOnce : 0, bytes: valueBytes },
-        samples: new Map([[name, own]]),
-        durability: () => (name === 'handshakes' ? '-' : 'sync of a majority'),
-        subject: name,
-      }),
-    );
-    return { rows, verdicts: judgeSecure(samples) };
-  } finally {
-    await nodes.close();
+  for (const workload of options.workloads as (keyof typeof layouts)[]) {
+    const { count, atOnce, times, durability } = layouts[workload];
+    options.progress(`cluster: ${workload}, ${rates.client} puts a second, and handshakes`);
+    const nodes = await startNodes(path.join(folder, workload), count, { certificates });
+    const place = { nodes: nodes.addresses, certificates, servers: pidsOf(nodes.processes) };
+    const measure = async (name: string, request: PacedRun | HandshakeRun): Promise<void> => {
+      const samples = await runInTurns([{ name, run: () => runInChild(request, name) }], options);
+      const isPaced = 'putsPerSecond' in request;
+      const parameters = { inFlight: isPaced ? 0 : atOnce, bytes: valueBytes };
+      rows.push(
+        ...rowsOf({ workload, parameters, samples, durability: isPaced ? durability : '-' }),
+      );
+    };
+    try {
+      const paced = { ...timingOf(options), valueBytes, putsPerSecond: rates.client };
+      await measure('themis client', { ...place, ...paced });
+      await measure('handshakes', { ...place, atOnce, times, isClient: false });
+      if (atOnce === 1) await measure('connect', { ...place, atOnce, times, isClient: true });
+    } finally {
+      await nodes.close();
+    }
   }
 }

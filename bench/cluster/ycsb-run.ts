@@ -1,20 +1,14 @@
 /** YCSB over one of our stores: behind connections, or in this process. */
 import { connect } from '../../src/client/index.js';
 import { packageVersion } from '../../src/io/index.js';
-import type { Sample } from '../harness/index.js';
+import type { Sample, Timing } from '../harness/index.js';
 import { type LoadedPeer, loadKv, loadPeer, runKv, themisName, themisPeerOf } from '../kv/index.js';
+import type { Place } from './processes.js';
 
-export interface YcsbRun {
+export interface YcsbRun extends Place, Timing {
   readonly ycsb: string;
-  /** Nodes to connect to, or an empty folder. */
-  readonly at: { readonly nodes: readonly string[] } | { readonly folder: string };
-  /** Other processes whose processor time counts towards the requests. */
-  readonly servers: readonly number[];
   readonly keys: number;
   readonly inFlight: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly seed: number;
 }
 
 /** Writes all records first: each run begins with the same ones. */

@@ -8,17 +8,15 @@ import {
   openLoop,
   realPacer,
   type Sample,
+  type Timing,
 } from '../harness/index.js';
 import { keyOf, Meter, Shuffle, ValueSource } from '../kv/index.js';
 import { type IdleResult, type IdleRun, measureIdle } from './idle.js';
 import { openSetting, type Setting, type Subject } from './setting.js';
 
-interface WriteRun {
+interface WriteRun extends Timing {
   readonly folder: string;
   readonly valueBytes: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly seed: number;
 }
 
 /** Puts in a closed loop. */

@@ -8,89 +8,83 @@ import path from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { MiB } from '../../src/base/index.js';
 import {
+  chosenOf,
+  emptyResult,
   entryUrl,
   figure,
+  inFolder,
   median,
-  type Row,
   rowsOf,
   runInTurns,
   runIsolated,
   type Sample,
+  type SuiteOptions,
+  type SuiteResult,
   sampleOfTimes,
   type Verdict,
 } from '../harness/index.js';
+import { measureObjectives } from './objectives.js';
 import { type Cost, type CostRun, type Engine, engines } from './run.js';
 
-export interface CostSuiteOptions {
-  /** An existing folder; the suite removes its files afterwards. */
-  readonly folder: string;
-  /** Names of workloads; empty is all. */
-  readonly workloads: readonly string[];
-  readonly rounds: number;
+export interface CostSuiteOptions extends SuiteOptions {
   /** How many stores are opened one after the other. */
   readonly stores: number;
   /** How many are open at once. */
   readonly keptStores: number;
-  readonly progress: (line: string) => void;
 }
 
 const workloads = ['create', 'reopen', 'processes', 'keep'] as const;
 type Workload = (typeof workloads)[number];
 
-export async function runCostSuite(
-  options: CostSuiteOptions,
-): Promise<{ readonly rows: Row[]; readonly verdicts: Verdict[] }> {
-  const rows: Row[] = [];
+export async function runCostSuite(options: CostSuiteOptions): Promise<SuiteResult> {
+  const result = emptyResult();
   const costs = new Map<string, Cost[]>();
-  const chosen = workloads.filter(
-    (name) => options.workloads.length === 0 || options.workloads.includes(name),
-  );
-  for (const workload of chosen) {
+  for (const workload of chosenOf([...workloads, 'slo'], options.workloads, workloads)) {
+    if (workload === 'slo') {
+      result.notes.push(...(await measureObjectives(options.folder)));
+      continue;
+    }
     const stores = workload === 'keep' ? options.keptStores : options.stores;
     const contestants = engines.map((engine) => ({
       name: engine,
       run: async () => {
         options.progress(`cost: ${workload}, ${engine}`);
-        const { cost, sample } = await measure(workload, engine, stores, options.folder);
+        const { cost, sample } = await inFolder(options.folder, (folder) =>
+          measure(workload, engine, stores, folder),
+        );
         costs.set(`${workload} ${engine}`, [...(costs.get(`${workload} ${engine}`) ?? []), cost]);
         return sample;
       },
     }));
     const samples = await runInTurns(contestants, { rounds: options.rounds });
     const durability = (engine: string) => (engine === 'themis' ? 'sync' : 'none');
-    const [subject] = engines;
-    rows.push(...rowsOf({ workload, parameters: { stores }, samples, durability, subject }));
+    result.rows.push(...rowsOf({ workload, parameters: { stores }, samples, durability }));
   }
-  return { rows, verdicts: verdictsOn(costs, options) };
+  return { ...result, verdicts: verdictsOn(costs, options) };
 }
 
-async function measure(workload: Workload, engine: Engine, stores: number, parent: string) {
-  const folder = fs.mkdtempSync(path.join(parent, 'cost-'));
-  try {
-    if (workload !== 'processes') {
-      const cost = await runOne({ engine, folder, kind: workload, stores });
-      return { cost, sample: sampleOf(cost.wallMs, cost.cpuMs, cost.rssMiB) };
-    }
-    const wallMs: number[] = [];
-    let cpuMs = 0;
-    let cost: Cost | null = null;
-    for (let i = 0; i < stores; i++) {
-      const own = path.join(folder, `${i}`);
-      fs.mkdirSync(own);
-      const began = performance.now();
-      cost = await runOne({ engine, folder: own, kind: 'create', stores: 0 });
-      wallMs.push(performance.now() - began);
-      cpuMs += cost.processCpuMs;
-    }
-    return { cost: cost as Cost, sample: sampleOf(wallMs, cpuMs, 0) };
-  } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
+async function measure(workload: Workload, engine: Engine, stores: number, folder: string) {
+  if (workload !== 'processes') {
+    const cost = await runOne({ engine, folder, kind: workload, stores });
+    return { cost, sample: sampleOf(cost.wallMs, cost.cpuMs, cost.rssMiB) };
   }
+  const wallMs: number[] = [];
+  let cpuMs = 0;
+  let cost: Cost | null = null;
+  for (let i = 0; i < stores; i++) {
+    const own = path.join(folder, `${i}`);
+    fs.mkdirSync(own);
+    const began = performance.now();
+    cost = await runOne({ engine, folder: own, kind: 'create', stores: 0 });
+    wallMs.push(performance.now() - began);
+    cpuMs += cost.processCpuMs;
+  }
+  return { cost: cost as Cost, sample: sampleOf(wallMs, cpuMs, 0) };
 }
 
-async function runOne(request: CostRun): Promise<Cost> {
+function runOne(request: CostRun): Promise<Cost> {
   const name = `cost ${request.kind} ${request.engine}`;
-  return (await runIsolated({ entry: entryUrl('../cost/child.js'), request, name })) as Cost;
+  return runIsolated({ entry: entryUrl('../cost/child.js'), request, name });
 }
 
 function sampleOf(wallMs: readonly number[], cpuMs: number, rssMiB: number): Sample {

@@ -4,7 +4,14 @@
  * to the first contestant of a cell: `subject/it` is how many times faster it is than the
  * contestant of the row.
  */
-import { entryUrl, type Row, rowsOf, runIsolated, sampleOfRate } from '../harness/index.js';
+import {
+  entryUrl,
+  type Row,
+  rowsOf,
+  runIsolated,
+  type SuiteOptions,
+  sampleOfRate,
+} from '../harness/index.js';
 import {
   compileKernels,
   type ErasureOperation,
@@ -19,17 +26,11 @@ import {
   nodeOperations,
 } from './node-run.js';
 
-export interface ErasureSuiteOptions {
-  /** An existing folder for the program. */
-  readonly folder: string;
-  readonly rounds: number;
+export interface ErasureSuiteOptions extends SuiteOptions {
   readonly sampleMs: number;
   readonly coldMiB: number;
-  /** Operations to run; empty: all. */
-  readonly workloads: readonly string[];
   /** False leaves out packages. */
   readonly withPeers: boolean;
-  readonly progress: (line: string) => void;
 }
 
 export interface ErasureSuiteResult {

@@ -7,7 +7,7 @@ import { packageFolder, packageVersion } from '../../src/io/index.js';
 
 export interface Environment {
   readonly themis: string;
-  /** Null outside a git checkout. `+` marks uncommitted changes. */
+  /** Null outside a git checkout. `+` marks uncommitted changes outside the manual. */
   readonly gitSha: string | null;
   readonly cpu: string;
   readonly cores: number;
@@ -90,7 +90,8 @@ function gitSha(folder: string): string | null {
   };
   const sha = git('rev-parse', '--short=12', 'HEAD');
   if (sha === null) return null;
-  return git('status', '--porcelain', '--untracked-files=no') === '' ? sha : `${sha}+`;
+  const changes = git('status', '--porcelain', '--untracked-files=no', ':!docs', ':!README.md');
+  return changes === '' ? sha : `${sha}+`;
 }
 
 function readLine(file: string): string | null {

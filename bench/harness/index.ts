@@ -30,6 +30,15 @@ export {
 } from './report.js';
 export { type Contestant, inTurn, median, medianRatio, runInTurns, spread } from './rounds.js';
 export { processorMs, Span } from './span.js';
+export {
+  chosenOf,
+  emptyResult,
+  inFolder,
+  type SuiteOptions,
+  type SuiteResult,
+  type Timing,
+  timingOf,
+} from './suite.js';
 export { figure, renderTable } from './table.js';
 export { sampleOf, sampleOfRate, sampleOfTimes, type TimedContestant } from './timing.js';
 export {

@@ -33,7 +33,7 @@ export function endIsolated(): void {
 }
 
 /** The child's result, not validated: both sides are one version of one file. */
-export function runIsolated(run: IsolatedRun): Promise<unknown> {
+export function runIsolated<T = unknown>(run: IsolatedRun): Promise<T> {
   return new Promise((resolve, reject) => {
     const env = { ...process.env, ...run.environment };
     const child = fork(run.entry, { env, serialization: 'advanced', stdio: 'inherit' });
@@ -47,7 +47,7 @@ export function runIsolated(run: IsolatedRun): Promise<unknown> {
     child.on('error', reject);
     child.on('close', (code, signal) => {
       children.delete(child);
-      if (outcome?.kind === 'done') resolve(outcome.result);
+      if (outcome?.kind === 'done') resolve(outcome.result as T);
       else {
         const how =
           outcome?.kind === 'failed' ? outcome.message : `it ended with ${signal ?? code}`;

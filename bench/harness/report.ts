@@ -94,23 +94,24 @@ export function rowsOf(options: {
   readonly workload: string;
   readonly parameters: Readonly<Record<string, number>>;
   readonly samples: ReadonlyMap<string, readonly Sample[]>;
-  readonly durability: (contestant: string) => string;
-  /** The contestant that the ratios refer to. */
-  readonly subject: string;
+  readonly durability: string | ((contestant: string) => string);
+  /** The contestant that the ratios refer to; by default the first. */
+  readonly subject?: string;
   readonly bytesPerOperation?: number;
 }): Row[] {
-  const subject = options.samples.get(options.subject) ?? [];
+  const { durability, subject: subjectName = [...options.samples.keys()][0] ?? '' } = options;
+  const subject = options.samples.get(subjectName) ?? [];
   const rows: Row[] = [];
   for (const [contestant, samples] of options.samples) {
     if (samples.length === 0) continue;
     const rates = samples.map((sample) => sample.perSecond);
-    const isSubject = contestant === options.subject;
+    const isSubject = contestant === subjectName;
     const ratio = (pick: (sample: Sample) => number): number | null =>
       isSubject ? null : medianRatio(subject.map(pick), samples.map(pick));
     rows.push({
       workload: options.workload,
       contestant,
-      durability: options.durability(contestant),
+      durability: typeof durability === 'string' ? durability : durability(contestant),
       parameters: options.parameters,
       bytesPerOperation: options.bytesPerOperation ?? null,
       result: middleOf(samples),

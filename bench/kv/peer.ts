@@ -41,6 +41,7 @@ export interface PeerModule {
   readonly writesOnly: boolean;
   /** True where keys in random order would take a page of the disk each: B-trees. */
   readonly loadsInOrder?: boolean;
+  readonly lacksTransactions?: boolean;
   open(folder: string, options: { readonly durability: DurabilityMode }): Promise<Peer>;
 }
 

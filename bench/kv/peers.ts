@@ -8,7 +8,7 @@ import { pathToFileURL } from 'node:url';
 import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
 import { packageFolder } from '../../src/io/index.js';
 import type { LoadedPeer, PeerModule } from './peer.js';
-import { loadThemis, themisName } from './themis.js';
+import { archivingName, loadThemis, themisName } from './themis.js';
 
 export { themisName } from './themis.js';
 
@@ -21,14 +21,18 @@ export const peerNames = [
   'better-sqlite3-group',
 ] as const;
 
+/** Peers with other than their default settings; they run when they are named. */
+const tunedPeerNames = ['lmdb-blocking', 'better-sqlite3-tuned'];
+
 /** Loads a contestant; throws only when the name is none of them. `folder` is where peers are. */
 export async function loadPeer(
   name: string,
   folder = path.join(packageFolder, 'bench', 'peers'),
 ): Promise<LoadedPeer> {
-  if (name === themisName) return loadThemis();
-  if (!(peerNames as readonly string[]).includes(name)) {
-    const known = [themisName, ...peerNames].join(', ');
+  if (name === themisName || name === archivingName) return loadThemis(name);
+  const names = [themisName, archivingName, ...peerNames, ...tunedPeerNames];
+  if (!names.includes(name)) {
+    const known = names.join(', ');
     throw new ThemisError('THEMIS_USAGE', `No peer is called ${name}; choose among ${known}`);
   }
   const file = path.join(folder, `${name}.mjs`);

@@ -3,7 +3,7 @@
  * is called here or in a process of its own (child.ts).
  */
 import { ThemisError } from '../../src/base/index.js';
-import { createRandomSource, type Sample } from '../harness/index.js';
+import { createRandomSource, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Shuffle, ValueSource } from './data.js';
 import type { LoadedPeer, PeerEntry, PeerModule } from './peer.js';
 import { loadPeer } from './peers.js';
@@ -12,7 +12,7 @@ import { workloadNamed } from './workloads.js';
 import { untilWritesRest } from './write-rest.js';
 import { ycsbKeyOf, ycsbValueBytes } from './ycsb.js';
 
-export interface KvRun {
+export interface KvRun extends Timing {
   readonly kind: 'run';
   readonly workload: string;
   readonly contestant: string;
@@ -20,11 +20,8 @@ export interface KvRun {
   readonly keys: number;
   readonly valueBytes: number;
   readonly writers: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
   readonly operationsMax: number;
   readonly intervalMs: number;
-  readonly seed: number;
   /** Other processes whose processor time counts towards the requests. */
   readonly servers?: readonly number[];
 }
@@ -42,7 +39,7 @@ export interface KvLoad {
 /** Entries of one call of a peer's `load`. */
 const loadEntries = 1_000;
 /** Fewer keys are rewritten in the time of the warm-up. */
-const manyKeys = 1_000_000;
+const manyKeys = 500_000;
 
 export async function runKv(
   run: KvRun,

@@ -7,12 +7,17 @@ import fs from 'node:fs';
 import path from 'node:path';
 import {
   type Contestant,
+  emptyResult,
   entryUrl,
+  inFolder,
   type Row,
   rowsOf,
   runInTurns,
   runIsolated,
   type Sample,
+  type SuiteOptions,
+  type SuiteResult,
+  type Timing,
 } from '../harness/index.js';
 import type { LoadedPeer, PeerModule } from './peer.js';
 import { loadPeer, themisName } from './peers.js';
@@ -20,61 +25,44 @@ import { type KvLoad, type KvRun, loadKv, runKv, valueBytesOf } from './run.js';
 import type { Workload } from './workload.js';
 import { workloadsOf } from './workloads.js';
 
-export interface KvSuiteOptions {
-  /** An existing folder; the stores live in one inside it, which is removed. */
-  readonly folder: string;
-  /** Names of workloads or groups; empty is the default group. */
-  readonly workloads: readonly string[];
+export interface KvSuiteOptions extends SuiteOptions, Timing {
   /** Contestants by name; Themis first where it takes part. */
   readonly contestants: readonly string[];
-  readonly rounds: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
   /** Window of workloads about tails. */
   readonly tailMs: number;
   readonly operationsMax: number;
   readonly intervalMs: number;
   /** Null takes each workload's own. */
   readonly writers: readonly number[] | null;
+  /** Takes precedence for the workloads that it names. */
+  readonly writersOf?: Readonly<Record<string, readonly number[]>>;
+  /** Where peers need less warm-up than Themis, which has more code for V8 to compile. */
+  readonly peerWarmupMs?: number;
   readonly valueBytes: readonly number[];
   /** Records of datasets. */
   readonly keys: number;
   /** Records of the workload `fill`. */
   readonly fillKeys: number;
-  readonly seed: number;
   readonly isolate: boolean;
   /** Finds contestants; only runs in this process (`isolate: false`) see another than the default. */
   readonly load?: (name: string) => Promise<LoadedPeer>;
-  readonly progress: (line: string) => void;
 }
 
-export interface KvSuiteResult {
-  readonly rows: readonly Row[];
-  readonly notes: readonly string[];
-  readonly versions: Readonly<Record<string, string>>;
-}
-
-export async function runKvSuite(options: KvSuiteOptions): Promise<KvSuiteResult> {
-  const notes: string[] = [];
+export async function runKvSuite(options: KvSuiteOptions): Promise<SuiteResult> {
+  const result = emptyResult();
   const modules: PeerModule[] = [];
   for (const name of options.contestants) {
     const loaded = await (options.load ?? loadPeer)(name);
     if (loaded.kind === 'loaded') modules.push(loaded.module);
-    else notes.push(loaded.reason);
+    else result.notes.push(loaded.reason);
   }
-  const rows: Row[] = [];
-  const workloads = workloadsOf(options.workloads);
-  const folder = fs.mkdtempSync(path.join(options.folder, 'kv-'));
-  try {
+  for (const { name, version } of modules) result.versions[name] = version;
+  const points = workloadsOf(options.workloads).flatMap((one) => pointsOf(one, options));
+  await inFolder(options.folder, async (folder) => {
     const suite = new KvSuite({ ...options, folder }, modules);
-    for (const workload of workloads) {
-      for (const point of pointsOf(workload, options)) rows.push(...(await suite.measure(point)));
-    }
-  } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
-  }
-  const versions = Object.fromEntries(modules.map((module) => [module.name, module.version]));
-  return { rows, notes, versions };
+    for (const point of points) result.rows.push(...(await suite.measure(point)));
+  });
+  return result;
 }
 
 /** A workload with its parameters. */
@@ -93,7 +81,8 @@ function pointsOf(workload: Workload, options: KvSuiteOptions): Point[] {
         ? options.valueBytes
         : options.valueBytes.slice(0, 1);
   const keys = workload.name === 'fill' ? options.fillKeys : options.keys;
-  const writers = workload.single === true ? [1] : (options.writers ?? workload.writers);
+  const asked = options.writersOf?.[workload.name] ?? options.writers ?? workload.writers;
+  const writers = workload.single === true ? [1] : asked;
   return sizes.flatMap((valueBytes) =>
     writers.map((count) => ({ workload, writers: count, valueBytes, keys })),
   );
@@ -115,7 +104,7 @@ class KvSuite {
     const { workload, writers, valueBytes, keys } = point;
     const { progress } = this.#options;
     progress(`kv: ${workload.name}, ${writers} in flight, values of ${valueBytes} bytes`);
-    const modules = this.#modules.filter((module) => !module.writesOnly || writesIn(workload));
+    const modules = this.#modules.filter((module) => takesPart(module, workload));
     const contestants = modules.map((module): Contestant<Sample> => {
       return { name: module.name, run: () => this.#run(module, point) };
     });
@@ -140,6 +129,7 @@ class KvSuite {
   async #run(module: PeerModule, point: Point): Promise<Sample> {
     const { workload } = point;
     const options = this.#options;
+    const { warmupMs, peerWarmupMs = warmupMs } = options;
     const folder = await this.#folderFor(module, point);
     const run: KvRun = {
       kind: 'run',
@@ -149,7 +139,7 @@ class KvSuite {
       keys: point.keys,
       valueBytes: point.valueBytes,
       writers: point.writers,
-      warmupMs: options.warmupMs,
+      warmupMs: module.name === themisName ? warmupMs : peerWarmupMs,
       durationMs: workload.tail === true ? options.tailMs : options.durationMs,
       operationsMax: options.operationsMax,
       intervalMs: options.intervalMs,
@@ -207,6 +197,7 @@ function spoils({ changes, keepsKeys }: Workload): boolean {
   return changes && keepsKeys !== true;
 }
 
-function writesIn(workload: Workload): boolean {
-  return workload.changes;
+function takesPart(module: PeerModule, workload: Workload): boolean {
+  if (workload.needsTransactions === true && module.lacksTransactions === true) return false;
+  return workload.changes || !module.writesOnly;
 }

@@ -1,76 +1,56 @@
 /** Themis as a contestant, through its public API. */
+import { join } from 'node:path';
+import { must } from '../../src/base/index.js';
+import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
 import { packageVersion } from '../../src/io/index.js';
-import type { DurabilityMode, LoadedPeer, Peer } from './peer.js';
+import type { LoadedPeer, Peer } from './peer.js';
 
 export const themisName = 'themis';
+/** The same with an archive in a folder of the same disk. */
+export const archivingName = 'themis-archive';
 
-/** The part of the public API that the benchmarks use. */
-interface Database {
-  put(key: Uint8Array, value: Uint8Array): Promise<void>;
-  del(key: Uint8Array): Promise<void>;
-  get(key: Uint8Array): Promise<Uint8Array | undefined>;
-  getSync(key: Uint8Array): Uint8Array | undefined;
-  getMany(keys: Uint8Array[]): Promise<(Uint8Array | undefined)[]>;
-  batch(operations: { type: 'put'; key: Uint8Array; value: Uint8Array }[]): Promise<void>;
-  iterator(options?: { gte?: Uint8Array; limit?: number }): {
-    all(): Promise<[Uint8Array, Uint8Array][]>;
-    nextv(count: number): Promise<[Uint8Array, Uint8Array][]>;
-    close(): Promise<void>;
-  };
-  info(): Promise<{ readonly pendingOperations: number }>;
-  close(): Promise<void>;
-}
+type Database = Themis<Uint8Array, Uint8Array>;
 
-interface ThemisModule {
-  open(
-    folder: string,
-    options: { keyEncoding: 'buffer'; valueEncoding: 'buffer'; durability: DurabilityMode },
-  ): Promise<Database>;
-}
+/** A busy machine makes a measurement slow, and does not end it. */
+export const patient = { timeoutMs: 60_000, attemptsMax: 10_000 };
 
 /** Loads the engine only where it is measured. */
-export async function loadThemis(): Promise<LoadedPeer> {
-  const themis: unknown = await import('../../src/index.js');
-  if (!isThemis(themis)) {
-    return { kind: 'skipped', reason: 'themis skipped: src/index.js exports no open()' };
-  }
-  const { open } = themis;
+export async function loadThemis(name: string): Promise<LoadedPeer> {
+  const { open } = await import('../../src/index.js');
+  const bytes = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
   return {
     kind: 'loaded',
     module: {
-      name: themisName,
+      name,
       version: packageVersion(),
       durability: { sync: 'sync per group', buffered: 'synced every 100 ms' },
-      writesOnly: false,
-      open: async (folder, options) =>
-        themisPeerOf(
-          await open(folder, {
-            keyEncoding: 'buffer',
-            valueEncoding: 'buffer',
-            durability: options.durability,
-          }),
-        ),
+      writesOnly: name === archivingName,
+      open: async (folder, options) => {
+        const archive = name === archivingName ? { archive: join(folder, 'archive') } : {};
+        const store = join(folder, 'store');
+        const db = await open<Uint8Array, Uint8Array>(store, { ...bytes, ...options, ...archive });
+        return themisPeerOf(db);
+      },
     },
   };
 }
 
-function isThemis(module: unknown): module is ThemisModule {
-  return (
-    typeof module === 'object' &&
-    module !== null &&
-    typeof Reflect.get(module, 'open') === 'function'
-  );
-}
-
 /** A database of ours, embedded or behind connections, as a contestant. */
-export function themisPeerOf(db: Database): Peer {
+export function themisPeerOf(db: Database, options: TransactionOptions = {}): Peer {
   const lag = new PendingGauge(db);
+  const transactionOptions = { ...patient, ...options };
   return {
     put: (key, value) => db.put(key, value),
     del: (key) => db.del(key),
     get: (key) => db.get(key),
     getSync: (key) => db.getSync(key),
     getMany: (keys) => db.getMany(keys),
+    transact: (keys, change) => {
+      return db.transaction(async (tx: Transaction<Uint8Array, Uint8Array>) => {
+        const values = change(await tx.getMany(keys));
+        for (const [at, key] of keys.entries()) await tx.put(key, must(values[at], 'a value'));
+      }, transactionOptions);
+    },
     load: (entries) => db.batch(entries.map(([key, value]) => ({ type: 'put', key, value }))),
     scan: async (start, count) => bytesOf(await db.iterator({ gte: start, limit: count }).all()),
     readAll: async (visit) => {

@@ -8,6 +8,7 @@ import {
   type RandomSource,
   type Sample,
   Span,
+  type Timing,
 } from '../harness/index.js';
 import { stampedKey, type ValueSource } from './data.js';
 import type { DurabilityMode, Peer } from './peer.js';
@@ -22,6 +23,7 @@ export interface Workload {
   readonly changes: boolean;
   /** It changes values alone, so that it and others can use the dataset again. */
   readonly keepsKeys?: boolean;
+  readonly needsTransactions?: boolean;
   readonly durability: DurabilityMode;
   /** How many requests are in flight unless said otherwise. */
   readonly writers: readonly number[];
@@ -34,19 +36,16 @@ export interface Workload {
   run(context: WorkloadContext): Promise<Sample>;
 }
 
-export interface WorkloadContext {
+export interface WorkloadContext extends Timing {
   readonly peer: Peer;
   readonly keys: number;
   readonly valueBytes: number;
   readonly writers: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
   /** Ends a run early, for tests. */
   readonly operationsMax: number;
   readonly intervalMs: number;
   readonly random: RandomSource;
   readonly values: ValueSource;
-  readonly seed: number;
   /** Other processes whose processor time counts towards the requests. */
   readonly servers?: readonly number[];
   readonly progress: (line: string) => void;

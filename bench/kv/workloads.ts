@@ -4,12 +4,13 @@ import { fill } from './fill.js';
 import { pacingWorkloads } from './pacing.js';
 import { readWorkloads } from './reads.js';
 import type { Workload } from './workload.js';
-import { writeWorkloads } from './writes.js';
+import { transfer, writeWorkloads } from './writes.js';
 import { ycsbWorkloads } from './ycsb.js';
 
 const all: readonly Workload[] = [
   ...writeWorkloads,
   fill,
+  transfer,
   ...readWorkloads,
   ...pacingWorkloads,
   ...ycsbWorkloads,

@@ -1,4 +1,5 @@
-/** db_bench's writing workloads. */
+/** db_bench's writing workloads, and transfers. */
+import { assert, must } from '../../src/base/index.js';
 import { closedLoop } from '../harness/index.js';
 import { keyOf, Shuffle } from './data.js';
 import { Meter, type Workload, type WorkloadContext } from './workload.js';
@@ -92,6 +93,50 @@ const deleterandom: Workload = {
         return context.peer.del(keyOf(number));
       },
     });
+    return meter.sample(result);
+  },
+};
+
+/** The first records, whose balances are compared with the transfers. */
+const auditedKeys = 2_000;
+/** The version in a value's stamp serves as its balance. */
+const balanceAt = 4;
+
+/** Transactions that read two records and write both. */
+export const transfer: Workload = {
+  name: 'transfer',
+  dataset: 'db_bench',
+  changes: true,
+  keepsKeys: true,
+  needsTransactions: true,
+  durability: 'sync',
+  writers: [1, 64],
+  run: async (context) => {
+    const meter = new Meter();
+    const { peer, random, keys } = context;
+    const transact = must(peer.transact, 'this peer has transactions');
+    const copyOf = (value: Uint8Array | undefined) => Buffer.from(must(value, 'a record'));
+    const audited = Array.from({ length: Math.min(keys, auditedKeys) }, (_, at) => keyOf(at));
+    const balances = async (): Promise<number[]> => {
+      return (await peer.getMany(audited)).map((value) => copyOf(value).readInt32LE(balanceAt));
+    };
+    const move = (values: readonly (Uint8Array | undefined)[]): Uint8Array[] => {
+      return values.map((value, at) => {
+        const copy = copyOf(value);
+        copy.writeInt32LE(copy.readInt32LE(balanceAt) + (at === 0 ? -1 : 1), balanceAt);
+        return copy;
+      });
+    };
+    const expected = await balances();
+    const operation = (): Promise<unknown> => {
+      const from = random.below(keys);
+      const to = (from + 1 + random.below(keys - 1)) % keys;
+      if (from < expected.length) (expected[from] as number)--;
+      if (to < expected.length) (expected[to] as number)++;
+      return transact([keyOf(from), keyOf(to)], move);
+    };
+    const result = await closedLoop({ ...context, ...meter, operation });
+    assert((await balances()).join() === expected.join(), 'the balances follow the transfers');
     return meter.sample(result);
   },
 };

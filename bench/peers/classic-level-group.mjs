@@ -8,6 +8,7 @@ export const name = 'classic-level-group';
 export const version = createRequire(import.meta.url)('classic-level/package.json').version;
 export const durability = { sync: 'fdatasync per group', buffered: 'none' };
 export const writesOnly = true;
+export const lacksTransactions = true;
 
 /** @param options `{ durability: 'sync' | 'buffered' }` */
 export async function open(folder, options) {

@@ -7,6 +7,7 @@ export const name = 'classic-level';
 export const version = createRequire(import.meta.url)('classic-level/package.json').version;
 export const durability = { sync: 'fdatasync per put', buffered: 'none' };
 export const writesOnly = false;
+export const lacksTransactions = true;
 
 /** @param options `{ durability: 'sync' | 'buffered' }` */
 export async function open(folder, options) {

@@ -1,8 +1,10 @@
 /**
  * Group commit above a store: one commit is in flight, and the writes that queue meanwhile form the
  * next. An application needs this over a store that does not group commits itself.
+ *
+ * With `process.nextTick` as `schedule`, a lone writer does not wait for the event loop.
  */
-export function groupCommit(commit) {
+export function groupCommit(commit, schedule = setImmediate) {
   let waiting = [];
   let busy = false;
 
@@ -25,6 +27,6 @@ export function groupCommit(commit) {
     new Promise((resolve, reject) => {
       waiting.push({ ...entry, resolve, reject });
       // Writes of the same tick share the first commit, too.
-      if (!busy && waiting.length === 1) setImmediate(run);
+      if (!busy && waiting.length === 1) schedule(run);
     });
 }

@@ -20,19 +20,19 @@ export async function open(folder, options) {
     await write;
     if (sync) await db.flushed;
   };
+  const replace = (keys, change) => {
+    const values = change(keys.map((key) => db.get(key)));
+    for (const [at, key] of keys.entries()) db.put(key, values[at]);
+  };
   return {
+    db,
+    replace,
     put: (key, value) => durable(db.put(key, value)),
     del: (key) => durable(db.remove(key)),
     get: async (key) => db.get(key),
     getSync: (key) => db.get(key),
     getMany: (keys) => db.getMany(keys),
-    transact: (keys, change) =>
-      durable(
-        db.transaction(() => {
-          const values = change(keys.map((key) => db.get(key)));
-          for (const [at, key] of keys.entries()) db.put(key, values[at]);
-        }),
-      ),
+    transact: (keys, change) => durable(db.transaction(() => replace(keys, change))),
     load: (entries) =>
       db.transaction(() => {
         for (const [key, value] of entries) db.put(key, value);

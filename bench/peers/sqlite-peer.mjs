@@ -1,9 +1,17 @@
 /** A key-value table in SQLite through better-sqlite3, with prepared statements. */
+import { createRequire } from 'node:module';
 import Database from 'better-sqlite3';
+import { groupCommit } from './group-commit.mjs';
 
-/** @param durability `sync` is synchronous=FULL (the log is synced at each commit). */
-export function sqlitePeer(folder, durability) {
+export const version = createRequire(import.meta.url)('better-sqlite3/package.json').version;
+
+/**
+ * @param durability `sync` is synchronous=FULL (the log is synced at each commit).
+ * @param schedule begins a commit of all writes that wait; without it each has its own.
+ */
+export function sqlitePeer(folder, { durability, pragmas = [], schedule }) {
   const db = new Database(`${folder}/peer.sqlite`);
+  for (const pragma of pragmas) db.pragma(pragma);
   db.pragma('journal_mode = WAL');
   db.pragma(`synchronous = ${durability === 'sync' ? 'FULL' : 'NORMAL'}`);
   db.exec('CREATE TABLE IF NOT EXISTS kv (k BLOB PRIMARY KEY, v BLOB) WITHOUT ROWID');
@@ -30,6 +38,7 @@ export function sqlitePeer(folder, durability) {
   const peer = {
     put: async (key, value) => void insert.run(key, value),
     del: async (key) => void remove.run(key),
+    transact: async (keys, change) => transactAll([{ keys, change }]),
     get: async (key) => select.get(key),
     getSync: (key) => select.get(key),
     getMany: async (keys) => keys.map((key) => select.get(key)),
@@ -56,5 +65,13 @@ export function sqlitePeer(folder, durability) {
     pending: () => null,
     close: async () => void db.close(),
   };
-  return { peer, applyAll, transactAll };
+  if (schedule === undefined) return peer;
+  const write = groupCommit(applyAll, schedule);
+  const transact = groupCommit(transactAll, schedule);
+  return {
+    ...peer,
+    put: (key, value) => write({ type: 'put', key, value }),
+    del: (key) => write({ type: 'del', key }),
+    transact: (keys, change) => transact({ keys, change }),
+  };
 }

@@ -1,17 +1,14 @@
 /** One measurement as a function of plain data. */
-import { assert } from '../../src/base/index.js';
-import { closedLoop, createRandomSource, type Sample } from '../harness/index.js';
-import { keyOf, Meter } from '../kv/index.js';
-import { type Ledger, type LedgerPlace, openLedger } from './ledger.js';
+import { assert, must } from '../../src/base/index.js';
+import { closedLoop, createRandomSource, type Sample, type Timing } from '../harness/index.js';
+import { keyOf, Meter, type Peer } from '../kv/index.js';
+import { type LedgerPlace, openLedger } from './ledger.js';
 import { type TxnWorkload, txnWorkloadNamed } from './workloads.js';
 
-export interface TxnRun {
+export interface TxnRun extends Timing {
   readonly workload: string;
   readonly place: LedgerPlace;
   readonly writers: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
-  readonly seed: number;
 }
 
 /** Records that one call loads or reads. */
@@ -26,10 +23,11 @@ export async function runTxn(run: TxnRun): Promise<Sample> {
     await load(ledger, workload);
     const meter = new Meter(run.place.kind === 'nodes' ? run.place.servers : []);
     const choose = workload.chooser(createRandomSource(run.seed, run.workload));
+    const transact = must(ledger.transact, 'this peer has transactions');
     let committed = 0;
     const operation = async (): Promise<void> => {
       const keys = choose().map(keyOf);
-      await ledger.transact(keys, (values) => {
+      await transact(keys, (values) => {
         return workload.change(values.map(numberOf)).map((number) => bytesOf(workload, number));
       });
       committed++;
@@ -44,12 +42,12 @@ export async function runTxn(run: TxnRun): Promise<Sample> {
   }
 }
 
-async function load(ledger: Ledger, workload: TxnWorkload): Promise<void> {
+async function load(ledger: Peer, workload: TxnWorkload): Promise<void> {
   const value = bytesOf(workload, firstNumber);
   for (const keys of pagesOf(workload)) await ledger.load(keys.map((key) => [key, value]));
 }
 
-async function sumOf(ledger: Ledger, workload: TxnWorkload): Promise<number> {
+async function sumOf(ledger: Peer, workload: TxnWorkload): Promise<number> {
   let sum = 0;
   for (const keys of pagesOf(workload)) {
     for (const value of await ledger.getMany(keys)) sum += numberOf(value);

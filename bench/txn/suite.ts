@@ -13,32 +13,27 @@ import {
 import { pidsOf, startThemis, type ThemisMembers } from '../cluster/index.js';
 import {
   type Contestant,
+  chosenOf,
+  emptyResult,
   entryUrl,
-  type Row,
   rowsOf,
   runInTurns,
   runIsolated,
   type Sample,
+  type SuiteOptions,
+  type SuiteResult,
+  type Timing,
 } from '../harness/index.js';
 import { loadPeer } from '../kv/index.js';
 import type { LedgerPlace } from './ledger.js';
 import type { TxnRun } from './run.js';
 import { txnWorkloadNamed, txnWorkloadNames } from './workloads.js';
 
-export interface TxnSuiteOptions {
-  /** An existing folder; the suite removes its files afterwards. */
-  readonly folder: string;
-  /** Empty is all. */
-  readonly workloads: readonly string[];
+export interface TxnSuiteOptions extends SuiteOptions, Timing {
   /** Stores of others; those that are not installed are notes. */
   readonly peers: readonly string[];
   readonly layouts: readonly Layout[];
-  readonly rounds: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
   readonly inFlight: readonly number[];
-  readonly seed: number;
-  readonly progress: (line: string) => void;
 }
 
 export interface Layout {
@@ -70,17 +65,11 @@ interface Placed {
   readonly place: () => LedgerPlace;
 }
 
-export async function runTxnSuite(options: TxnSuiteOptions): Promise<{
-  readonly rows: Row[];
-  readonly notes: string[];
-  readonly versions: Record<string, string>;
-}> {
-  const names = options.workloads.length === 0 ? txnWorkloadNames : options.workloads;
-  const workloads = names.map(txnWorkloadNamed);
-  const notes: string[] = [];
-  const versions: Record<string, string> = {};
+export async function runTxnSuite(options: TxnSuiteOptions): Promise<SuiteResult> {
+  const workloads = chosenOf(txnWorkloadNames, options.workloads).map(txnWorkloadNamed);
+  const result = emptyResult();
+  const { rows, notes, versions } = result;
   const clusters: ThemisMembers[] = [];
-  const rows: Row[] = [];
   try {
     const placed: Placed[] = [];
     for (const layout of options.layouts)
@@ -107,14 +96,13 @@ export async function runTxnSuite(options: TxnSuiteOptions): Promise<{
           return placed.find((one) => one.name === name)?.durability ?? '';
         };
         const parameters = { inFlight, records, bytes: valueBytes };
-        const subject = placed[0]?.name ?? '';
-        rows.push(...rowsOf({ workload, parameters, samples, durability, subject }));
+        rows.push(...rowsOf({ workload, parameters, samples, durability }));
       }
     }
   } finally {
     await Promise.all(clusters.map((cluster) => cluster.close()));
   }
-  return { rows, notes, versions };
+  return result;
 }
 
 async function placesOf(

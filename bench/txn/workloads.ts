@@ -1,5 +1,5 @@
 /** The reads and writes of each workload's transactions. Every record begins with a number. */
-import { ThemisError } from '../../src/base/index.js';
+import { must } from '../../src/base/index.js';
 import { type RandomSource, ScrambledZipfian } from '../harness/index.js';
 
 export interface TxnWorkload {
@@ -61,10 +61,9 @@ const workloads: readonly TxnWorkload[] = [
 
 export const txnWorkloadNames: readonly string[] = workloads.map(({ name }) => name);
 
-/** Throws THEMIS_USAGE. */
 export function txnWorkloadNamed(name: string): TxnWorkload {
-  const found = workloads.find((workload) => workload.name === name);
-  if (found !== undefined) return found;
-  const message = `No workload is called ${name}; choose among ${txnWorkloadNames.join(', ')}`;
-  throw new ThemisError('THEMIS_USAGE', message);
+  return must(
+    workloads.find((workload) => workload.name === name),
+    'a workload of that name',
+  );
 }

@@ -1,6 +1,6 @@
 /**
  * A log under test: records are appended without a reply each, and one cumulative notification
- * comes back per batch. The suite runs every implementation listed in contestants.ts.
+ * comes back per batch.
  */
 export interface LogContestant {
   readonly name: string;

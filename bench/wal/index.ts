@@ -3,7 +3,6 @@
  * May import: harness, and base, io, kernel, pool and wal of src.
  */
 export type { LogUnderTest } from './contestant.js';
-export { logContestants } from './contestants.js';
 export { driveLog } from './drive-log.js';
 export {
   compileGroupCommit,

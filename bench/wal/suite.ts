@@ -3,33 +3,28 @@
  * disk. Ratios are to the C program with a hand-off between threads, which is what the log has;
  * the one without is reported beside it as the bound that no two threads reach.
  */
-import fs from 'node:fs';
-import path from 'node:path';
-import { type Contestant, type Row, rowsOf, runInTurns, type Sample } from '../harness/index.js';
-import type { LogContestant, LogSync } from './contestant.js';
+import {
+  emptyResult,
+  inFolder,
+  rowsOf,
+  runInTurns,
+  type Sample,
+  type SuiteOptions,
+  type SuiteResult,
+  type Timing,
+} from '../harness/index.js';
+import type { LogSync } from './contestant.js';
 import { driveLog } from './drive-log.js';
-import { compileGroupCommit, type GroupCommitMode, runGroupCommit } from './group-commit.js';
+import { compileGroupCommit, runGroupCommit } from './group-commit.js';
+import { themisLog } from './themis-log.js';
 
-export interface WalSuiteOptions {
-  /** An existing folder for the logs. */
-  readonly folder: string;
-  readonly rounds: number;
-  readonly warmupMs: number;
-  readonly durationMs: number;
+export interface WalSuiteOptions extends SuiteOptions, Timing {
   readonly inFlight: readonly number[];
   readonly payloadBytes: readonly number[];
   /** How all contestants make a batch durable. */
   readonly sync: LogSync;
   readonly fileMiB: number;
-  readonly logs: readonly LogContestant[];
   readonly withC: boolean;
-  readonly progress: (line: string) => void;
-}
-
-export interface SuiteResult {
-  readonly rows: readonly Row[];
-  readonly notes: readonly string[];
-  readonly versions: Readonly<Record<string, string>>;
 }
 
 const syncNames: Readonly<Record<LogSync, string>> = {
@@ -39,81 +34,35 @@ const syncNames: Readonly<Record<LogSync, string>> = {
 };
 
 export async function runWalSuite(options: WalSuiteOptions): Promise<SuiteResult> {
-  const notes: string[] = [];
-  const versions: Record<string, string> = {};
-  const rows: Row[] = [];
-  let program: string | null = null;
-  if (options.withC) {
-    const compiled = compileGroupCommit(options.folder);
-    if (compiled.kind === 'compiled') {
-      program = compiled.program;
-      versions['C'] = compiled.compiler;
-    } else {
-      notes.push(compiled.reason);
-    }
-  }
-  if (options.logs.length === 0) notes.push('no log is connected to the suite');
+  const result = emptyResult();
+  const compiled = options.withC ? compileGroupCommit(options.folder) : null;
+  if (compiled?.kind === 'compiled') result.versions['C'] = compiled.compiler;
+  else if (compiled !== null) result.notes.push(compiled.reason);
   for (const payloadBytes of options.payloadBytes) {
     for (const inFlight of options.inFlight) {
       options.progress(`wal: ${inFlight} records of ${payloadBytes} bytes in flight`);
-      const point = { inFlight, payloadBytes };
-      const contestants = [
-        ...options.logs.map((log) => logContestant(log, options, point)),
-        ...(program === null ? [] : cContestants(program, options, point)),
-      ];
-      const samples = await runInTurns(contestants, { rounds: options.rounds });
-      rows.push(
+      const load = { ...options, inFlight, payloadBytes };
+      const drive = async (folder: string): Promise<Sample> => {
+        const log = await themisLog.open(folder, options.sync);
+        return driveLog(log, load).finally(() => log.close());
+      };
+      const contestants = [{ name: themisLog.name, run: () => inFolder(options.folder, drive) }];
+      if (compiled?.kind === 'compiled') {
+        for (const mode of ['handoff', 'ideal'] as const) {
+          const run = () => runGroupCommit(compiled.program, options.folder, { ...load, mode });
+          contestants.push({ name: `C ${mode}`, run });
+        }
+      }
+      result.rows.push(
         ...rowsOf({
           workload: 'append',
           parameters: { inflight: inFlight, bytes: payloadBytes },
-          samples,
-          durability: () => syncNames[options.sync],
-          subject: options.logs[0]?.name ?? '',
+          samples: await runInTurns(contestants, options),
+          durability: syncNames[options.sync],
           bytesPerOperation: payloadBytes,
         }),
       );
     }
   }
-  return { rows, notes, versions };
-}
-
-interface Point {
-  readonly inFlight: number;
-  readonly payloadBytes: number;
-}
-
-function logContestant(
-  contestant: LogContestant,
-  options: WalSuiteOptions,
-  point: Point,
-): Contestant<Sample> {
-  return {
-    name: contestant.name,
-    run: async (round) => {
-      const folder = path.join(options.folder, `log-${round}`);
-      fs.mkdirSync(folder);
-      try {
-        const log = await contestant.open(folder, options.sync);
-        try {
-          return await driveLog(log, { ...options, ...point });
-        } finally {
-          await log.close();
-        }
-      } finally {
-        fs.rmSync(folder, { recursive: true, force: true });
-      }
-    },
-  };
-}
-
-function cContestants(
-  program: string,
-  options: WalSuiteOptions,
-  point: Point,
-): Contestant<Sample>[] {
-  const modes: readonly GroupCommitMode[] = ['handoff', 'ideal'];
-  return modes.map((mode) => ({
-    name: `C ${mode}`,
-    run: () => runGroupCommit(program, options.folder, { ...options, ...point, mode }),
-  }));
+  return result;
 }

@@ -96,6 +96,7 @@ const lies = [
   ['loses every tenth put', 'fillsync'],
   ['loses every tenth put', 'fill'],
   ['loses every tenth put', 'loopfull'],
+  ['loses every tenth put', 'transfer'],
   ['returns other values', 'getsync'],
   ['returns other values', 'readrandom'],
   ['returns other values', 'multireadrandom'],

@@ -72,10 +72,6 @@ test('cluster moves money between shards, and scans beside writers', async () =>
       ['scanners', 'themis client'],
     ],
   );
-  assert.equal(
-    report.verdicts.map(({ check }) => check),
-    ['transfers, 4 in flight, against our puts'],
-  );
 });
 
 test('cluster loads three nodes, and one beside a store of the client', async () => {
@@ -99,14 +95,13 @@ test('cluster loads three nodes, and one beside a store of the client', async ()
   for (const { contestant, result } of report.rows) assert.ok(result.operations > 0, contestant);
   const table = renderReport(report).split('\n\n').slice(1).join('\n');
   for (const line of table.split('\n')) assert.ok(line.length <= 80, line);
-  assert.match(table, /^Themis reaches \d of \d targets|^There was nothing/m);
 });
 
-test('cluster kills a leader, wants certificates, and runs YCSB', async () => {
+test('cluster kills a leader, wants certificates, restores, and runs YCSB', async () => {
   const report = await runBench({
     ...tiny,
     suite: 'cluster',
-    workload: ['kill', 'secure', 'ycsb-e'],
+    workload: ['kill', 'secure', 'secure-one', 'restore', 'ycsb-e'],
     seconds: 0.5,
     keys: 200,
   });
@@ -115,8 +110,11 @@ test('cluster kills a leader, wants certificates, and runs YCSB', async () => {
     [
       ['secure', 'themis client'],
       ['secure', 'handshakes'],
+      ...['themis client', 'handshakes', 'connect'].map((name) => ['secure-one', name]),
       ['kill', 'themis client'],
       ...(report.notes.some((note) => note.includes('etcd-server')) ? [] : [['kill', 'etcd']]),
+      ['restore', 'restore'],
+      ['restore', 'batches'],
       ...['three nodes', 'one node', 'embedded'].map((name) => ['ycsb-e', name]),
     ],
   );

@@ -65,6 +65,13 @@ function peerOf(store: Map<string, Uint8Array>, fault: MemoryFault, log: MemoryP
       await turn();
       return keys.map(read);
     },
+    transact: async (keys, change) => {
+      await turn();
+      log.puts += 1;
+      if (fault === 'loses every tenth put' && log.puts % 10 === 0) return;
+      const values = change(keys.map(read));
+      for (const [at, key] of keys.entries()) store.set(name(key), values[at] as Uint8Array);
+    },
     load: async (entries: PeerEntry[]) => {
       for (const [key, value] of entries) store.set(name(key), value);
     },

@@ -105,10 +105,7 @@ export function checkDeadFiles(tree: Tree): string[] {
   const product = reach(tree, [...entries, ...below('workers/')]);
   const tests = paths.filter((path) => path.endsWith('.test.ts'));
   const commands = [
-    'bench/cluster/failover.ts',
     'bench/cluster/overload.ts',
-    'bench/cluster/restore.ts',
-    'bench/recovery/archive.ts',
     'test/manual/write-api.ts',
     'test/run.ts',
     'test/bench/long-suites.ts',
@@ -123,7 +120,6 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/release/main.ts',
     'test/simulation/main.ts',
     'test/deploy/kubernetes.ts',
-    'bench/slo.ts',
     'test/deploy/operations.ts',
   ];
   const all = reach(tree, [...product, ...tests, ...commands]);

@@ -1,20 +1,18 @@
 /**
- * The cost of objectives and metrics: `node dist/bench/slo.js`. Prints the time that the meter adds
- * to a call, and how long the pages of a node with 64 shards and 30 days of history take.
+ * The cost of objectives and metrics: the time that the meter adds to a call, and how long the
+ * pages of a node with 64 shards and 30 days of history take.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { open, startNode } from '../src/index.js';
-import { holdProcess, nodeClock, nodeHostMeter } from '../src/io/index.js';
-import { HistoryFile, historyName } from '../src/slo/history-file.js';
-import { CallMeter, type CallTimer, kinds, unmeasured } from '../src/slo/index.js';
-import { shardAt, Tally } from '../src/slo/tally.js';
-import { Windows } from '../src/slo/windows.js';
+import { open, startNode } from '../../src/index.js';
+import { holdProcess, nodeClock, nodeHostMeter } from '../../src/io/index.js';
+import { HistoryFile, historyName } from '../../src/slo/history-file.js';
+import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/slo/index.js';
+import { shardAt, Tally } from '../../src/slo/tally.js';
+import { Windows } from '../../src/slo/windows.js';
+import { median } from '../harness/index.js';
 
 const clock = nodeClock();
 const nextTick = () => new Promise<void>((resolve) => setImmediate(resolve));
-const median = (values: number[]) => values.sort((a, b) => a - b)[values.length >> 1] ?? 0;
 
 /** Nanoseconds a call, in the best of 100 short rounds: other processes disturb the others. */
 async function bestNs(call: () => Promise<unknown>): Promise<number> {
@@ -28,7 +26,7 @@ async function bestNs(call: () => Promise<unknown>): Promise<number> {
   return (bestMs * 1e6) / calls;
 }
 
-async function measureCalls(folder: string): Promise<void> {
+async function measureCalls(folder: string, notes: string[]): Promise<void> {
   const done = Promise.resolve();
   const through = (meter: CallTimer) => {
     return bestNs(() => meter.end(kinds.read, meter.begin(kinds.read), done));
@@ -36,11 +34,11 @@ async function measureCalls(folder: string): Promise<void> {
   const bare = await through(unmeasured);
   for (const failures of ['reported', 'followed'] as const) {
     const ns = (await through(new CallMeter(clock, failures))) - bare;
-    console.log(`meter, failures ${failures}: ${ns.toFixed(0)} ns a call`);
+    notes.push(`meter, failures ${failures}: ${ns.toFixed(0)} ns a call`);
   }
   const db = await open(folder);
   await db.put('key', 'value');
-  console.log(`cached get, meter included: ${(await bestNs(() => db.get('key'))).toFixed(0)} ns`);
+  notes.push(`cached get, meter included: ${(await bestNs(() => db.get('key'))).toFixed(0)} ns`);
   await db.close();
 }
 
@@ -54,7 +52,7 @@ async function writeHistory(folder: string): Promise<void> {
   await new HistoryFile({ ...deps, breathe: nextTick }).replace(windows);
 }
 
-async function measurePage(name: string, page: () => Promise<string>): Promise<void> {
+async function measurePage(name: string, page: () => Promise<string>): Promise<string> {
   const [times, holds]: [number[], number[]] = [[], []];
   for (let round = 0; round < 31; round++) {
     const beganMs = clock.monotonicMs();
@@ -72,10 +70,10 @@ async function measurePage(name: string, page: () => Promise<string>): Promise<v
     holds.push(holdMs);
   }
   const of = (all: number[]) => `${all[0]?.toFixed(1)} first, ${median(all).toFixed(1)} median`;
-  console.log(`${name}: ms to answer ${of(times)}; longest tick ${of(holds)}`);
+  return `${name}: ms to answer ${of(times)}; longest tick ${of(holds)}`;
 }
 
-async function measurePages(directory: string): Promise<void> {
+async function measurePages(directory: string, notes: string[]): Promise<void> {
   const options = { directory, listen: '127.0.0.1:0', certificates: null, shards: 64 };
   const first = await startNode(options);
   await first.whenReady().finally(() => first.stop());
@@ -83,17 +81,15 @@ async function measurePages(directory: string): Promise<void> {
   const node = await startNode({ directory, certificates: null });
   await node.whenReady();
   await node.slo();
-  await measurePage('/metrics', () => node.metrics());
-  await measurePage('/slo', async () => JSON.stringify(await node.slo()));
+  notes.push(await measurePage('/metrics', () => node.metrics()));
+  notes.push(await measurePage('/slo', async () => JSON.stringify(await node.slo())));
   await node.stop();
 }
 
-const release = holdProcess();
-const root = mkdtempSync(join(tmpdir(), 'themis-slo-'));
-try {
-  await measureCalls(join(root, 'store'));
-  await measurePages(join(root, 'node'));
-} finally {
-  rmSync(root, { recursive: true, force: true });
-  release();
+export async function measureObjectives(folder: string): Promise<string[]> {
+  const [release, notes] = [holdProcess(), [] as string[]];
+  await measureCalls(join(folder, 'store'), notes)
+    .then(() => measurePages(join(folder, 'node'), notes))
+    .finally(release);
+  return notes;
 }

@@ -1,0 +1,26 @@
+/** The options of the suite `cluster`. */
+import type { SuiteOptions, Timing } from '../harness/index.js';
+
+export interface ClusterOptions extends SuiteOptions, Timing {
+  /** `none` leaves etcd out. */
+  readonly peers: readonly string[];
+  /** Calls in flight, where the caller has chosen them. */
+  readonly writers: readonly number[] | null;
+  /** Of `put`, `get` and `kill`. */
+  readonly inFlight: readonly number[];
+  readonly oneNodeInFlight: number;
+  readonly valueBytes: number;
+  /** Load on new nodes before the first round of `put` and of `get`. */
+  readonly nodesWarmupMs?: number;
+  readonly accounts: number;
+  /** Records of YCSB and of `restore`. */
+  readonly keys: number;
+  /** Faults of `kill` and of `failover`. */
+  readonly kills: number;
+  /** Of `paced` and `secure`, a second. */
+  readonly rates: { readonly unary: number; readonly client: number };
+  /** Ends `kill` and `failover`. */
+  readonly signal: AbortSignal;
+}
+
+export const majority = 'sync of a majority';
