@@ -51,6 +51,38 @@ export const chaosBugs: readonly ChaosBug[] = [
     words: 'lease-holder-stop --workloads leases',
     checks: ['leases'],
   },
+  {
+    name: 'chaos: a delete is acknowledged and never sent',
+    file: 'src/engine/store-level.js',
+    find: 'store.delete(key)',
+    replace: 'Promise.resolve()',
+    words: 'no-faults --workloads registers',
+    checks: ['registers'],
+  },
+  {
+    name: 'chaos: a commit validates nothing that it read',
+    file: 'src/transaction/common/recent-writes.js',
+    find: 'isUnchanged(version, { keys, spans }) {',
+    replace: 'isUnchanged(version, { keys, spans }) { return true;',
+    words: 'delay --workloads lists --protocol two-phase',
+    checks: ['lists'],
+  },
+  {
+    name: 'chaos: a commit validates only the ranges that it read',
+    file: 'src/transaction/common/recent-writes.js',
+    find: '(this.#newest.get(name) ?? 0) > version',
+    replace: 'false',
+    words: 'delay --workloads bank --protocol two-phase',
+    checks: ['bank'],
+  },
+  {
+    name: 'chaos: a watch gets a change twice',
+    file: 'src/shard/subscription.js',
+    find: 'changes: [change]',
+    replace: 'changes: [change, change]',
+    words: 'no-faults --seconds 5 --workloads watch',
+    checks: ['watch'],
+  },
 ];
 
 /** A seed does not repeat the timing of a run, so a bug gets several. */
