@@ -27,6 +27,7 @@ import {
   type ValueRead,
   WriteSet,
   withWritten,
+  writeConflict,
 } from '../transaction/index.js';
 import type { HeldShard } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
@@ -253,7 +254,7 @@ export class VersionedAttempt implements RunningAttempt {
       const ledger = this.#ledgers.get(shard) ?? new ShardLedger(shard, read.point);
       this.#ledgers.set(shard, ledger);
       const names = keys.map(nameOf);
-      if (!ledger.add(keys, names, read)) throw changed();
+      if (!ledger.add(keys, names, read)) throw writeConflict();
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
         this.#noteExpiry(value.expiresMs);
@@ -262,7 +263,7 @@ export class VersionedAttempt implements RunningAttempt {
         if (known === undefined) this.#known.set(name, value);
         else if (known.value !== undefined && known.version === 0 && withVersions) {
           // It has expired meanwhile.
-          if (value.version === 0) throw changed();
+          if (value.version === 0) throw writeConflict();
           this.#known.set(name, value);
         }
       }
@@ -270,7 +271,7 @@ export class VersionedAttempt implements RunningAttempt {
     try {
       await Promise.all(reads);
       // An absent key may have expired together with a value that was read before that time.
-      if (this.#absentMs >= this.#expiresMs) throw changed();
+      if (this.#absentMs >= this.#expiresMs) throw writeConflict();
     } catch (error) {
       if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) this.conflict ??= error;
       throw error;
@@ -329,9 +330,4 @@ function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array
 
 function writtenKeys(operations: readonly TransactionOperation[]): Reads {
   return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
-}
-
-function changed(): ThemisError {
-  const message = 'A concurrent write conflicted; the transaction has to run again.';
-  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }

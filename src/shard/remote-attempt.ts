@@ -1,5 +1,5 @@
 /** One run of a callback whose reads are made and tracked at the other end of a connection. */
-import { isThemisError, ThemisError } from '../base/index.js';
+import { isThemisError, type ThemisError } from '../base/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import {
   type Attempt,
@@ -8,6 +8,7 @@ import {
   TransactionCursor,
   type TransactionOperation,
   WriteSet,
+  writeConflict,
 } from '../transaction/index.js';
 import type { OpenTransaction } from './open-transaction.js';
 import type { LeaderTransaction } from './shard-transactions.js';
@@ -100,8 +101,7 @@ export class RemoteAttempt implements Attempt {
     this.#checkOpen();
     this.isSettled = true;
     if (await this.#transaction.commit(this.#number, operations)) return;
-    const message = 'A concurrent write conflicted; the transaction has to run again.';
-    this.#conflict = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+    this.#conflict = writeConflict();
     throw this.#conflict;
   }
 

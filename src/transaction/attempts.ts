@@ -1,5 +1,5 @@
 /** The attempts that a runner retries: at leaders in this process, or behind connections. */
-import type { ThemisError } from '../base/index.js';
+import { ThemisError } from '../base/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
 import type { Reads } from './common/recent-writes.js';
 import type { Attempt } from './transactions.js';
@@ -57,4 +57,9 @@ export function withWritten(
     touched.set(number, { keys: [...keys, ...(written.get(number) ?? [])], spans });
   }
   return touched;
+}
+
+export function writeConflict(cause?: unknown): ThemisError {
+  const message = 'A concurrent write conflicted; the transaction has to run again.';
+  return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
 }

@@ -16,7 +16,13 @@
  * May import: base, config, io, telemetry, frames, state.
  */
 
-export { type AttemptDeps, type Attempts, type RunningAttempt, withWritten } from './attempts.js';
+export {
+  type AttemptDeps,
+  type Attempts,
+  type RunningAttempt,
+  withWritten,
+  writeConflict,
+} from './attempts.js';
 export {
   type CommitProtocol,
   commitProtocols,

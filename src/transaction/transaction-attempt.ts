@@ -10,7 +10,7 @@ import { assert, groupBy, isThemisError, must, ThemisError } from '../base/index
 import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../state/index.js';
-import { type AttemptDeps, type RunningAttempt, withWritten } from './attempts.js';
+import { type AttemptDeps, type RunningAttempt, withWritten, writeConflict } from './attempts.js';
 import { isRefused } from './common/cross-shard-commit.js';
 import { keyOf, nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
@@ -426,8 +426,7 @@ export class TransactionAttempt implements RunningAttempt {
   }
 
   #conflicted(cause?: unknown): ThemisError {
-    const message = 'A concurrent write conflicted; the transaction has to run again.';
-    this.#conflict ??= new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
+    this.#conflict ??= writeConflict(cause);
     return this.#conflict;
   }
 }
