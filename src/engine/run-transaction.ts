@@ -5,7 +5,7 @@ import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
-import type { PublicStore } from '../shard/index.js';
+import type { Lifetime, PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import {
   type Attempt,
@@ -17,11 +17,12 @@ import {
 } from '../transaction/index.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
+import type { WriteConditions } from './conditional-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
 import { optionNames } from './near-misses.js';
 import { runOwnTransaction } from './own-transaction.js';
 import { abortable, sendCommit } from './signals.js';
-import { Transaction } from './transaction.js';
+import { soleUpdate, Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
@@ -67,6 +68,7 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
   optionNames.transaction.warnOf(call.options);
+  if (!(soleUpdate in callback)) refuseWriteOptions(call.options);
   const { signal, lease } = call.options;
   if (lease !== undefined) checkFence(lease);
   const isSerializable = commitProtocols[protocol].isolation === 'serializable';
@@ -114,6 +116,13 @@ export function readEntry<K, V>(
   };
   const commit = (attempt: Attempt): Promise<void> => attempt.commit([]);
   return runOwnTransaction(transactions, { run, commit });
+}
+
+function refuseWriteOptions(options: TransactionOptions & Lifetime & WriteConditions): void {
+  const { ttlMs, expiresMs, ifAbsent, ifVersion } = options;
+  if ((ttlMs ?? expiresMs ?? ifAbsent ?? ifVersion) === undefined) return;
+  const message = 'A transaction takes no lifetime and no condition; give them to its writes.';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 function checkedBudget(options: TransactionOptions): TransactionBudget {

@@ -20,7 +20,7 @@ import type { PutStreamOptions, StreamOptions } from './level-options.js';
 import { type AnyLevel, forParent, type KeyOptions, optionsOf } from './levels.js';
 import { optionNames } from './near-misses.js';
 import type { RunningCalls } from './running-calls.js';
-import { soleUpdate, type Transaction } from './transaction.js';
+import { type Transaction, updating } from './transaction.js';
 
 type HookedLevel = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {
   readonly parent: HookedLevel | null;
@@ -109,10 +109,7 @@ export class ThemisSublevel<Parent, K, V>
     options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
     // In this level, so that its hooks run.
-    return this.#root.transaction(
-      (tx) => tx.in<K, V>(this)[soleUpdate](key, change, options),
-      options,
-    );
+    return this.#root.transaction(updating(this, key, change, options), options);
   }
 
   putStream(

@@ -69,7 +69,7 @@ import {
 } from './store-level.js';
 import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
 import { surveyedHealth } from './surveyed-health.js';
-import { soleUpdate, type Transaction } from './transaction.js';
+import { type Transaction, updating } from './transaction.js';
 import {
   type SagaList,
   sagaList,
@@ -247,7 +247,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     change: (value: V | undefined) => Promise<T> | T,
     options: UpdateOptions & TransactionOptions = {},
   ): Promise<T> {
-    return this.transaction((tx) => tx[soleUpdate](key, change, options), options);
+    return this.transaction(updating(this, key, change, options), options);
   }
 
   /**

@@ -274,6 +274,19 @@ export class Transaction<K = string, V = string> {
   }
 }
 
+/** The callback of `db.update`. It is marked, because its transaction gets the write's options. */
+export function updating<K, V, T extends V | undefined>(
+  level: Sublevel<K, V>,
+  key: K,
+  change: (value: V | undefined) => Promise<T> | T,
+  options: UpdateOptions,
+): (tx: Pick<Transaction<unknown, unknown>, 'in'>) => Promise<T> {
+  const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>): Promise<T> =>
+    tx.in(level)[soleUpdate](key, change, options);
+  update[soleUpdate] = true;
+  return update;
+}
+
 function hasSnapshot({ snapshot }: NearOptions): boolean {
   return snapshot !== undefined && snapshot !== null;
 }

@@ -122,9 +122,9 @@ function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): vo
   }
   const first = fileSystem.list(folder).find((name) => !isIgnoredName(name));
   if (first === undefined) return;
-  if (!replaces) throw invalid(folder, `holds ${first}`);
+  if (!replaces) throw invalid(folder, `is not empty: it has "${first}"`);
   if (fileSystem.stat(`${folder}/${backupName}`) !== null) return;
-  throw invalid(folder, `holds ${first}, and is no backup`);
+  throw invalid(folder, `has "${first}", and is no backup`);
 }
 
 function isWithin(folder: string, path: string): boolean {

@@ -88,7 +88,9 @@ function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {
 
 /** Throws THEMIS_CONFIG_INVALID. */
 export function checkName(what: string, name: unknown): asserts name is string {
-  if (typeof name === 'string' && name.length > 0 && name.length <= limits.sagaNameMax) return;
+  // Halves of surrogate pairs would all be stored as one character.
+  const isText = typeof name === 'string' && !/\p{Surrogate}/u.test(name);
+  if (isText && name.length > 0 && name.length <= limits.sagaNameMax) return;
   throw invalid(`${what} must be a text of 1 to ${limits.sagaNameMax} characters.`);
 }
 

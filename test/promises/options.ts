@@ -330,6 +330,13 @@ export const options: Topic = {
     }
   },
 
+  'a transaction refuses the options of its writes': async ({ db, keys: [a] }) => {
+    for (const given of [{ ttlMs: 5 }, { expiresMs: 5 }, { ifAbsent: true }, { ifVersion: 1 }]) {
+      const call = () => db.transaction((tx) => tx.put(a, 'v'), wrong(given));
+      assert.is(await outcome(call), 'THEMIS_CONFIG_INVALID');
+    }
+  },
+
   'the lifetime and condition of an operation replace those of its batch': async ({
     db,
     prefix,

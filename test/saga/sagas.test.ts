@@ -40,6 +40,7 @@ test('bad input is refused with what to do', async () => {
     [register('known', one({})), /registered already/],
     [run('unknown', 1, 's'), /not registered/],
     [run('known', 1, undefined), /id of a saga must be a text/],
+    [run('known', 1, '\ud800'), /id of a saga must be a text/],
     [run('known', circular, 's'), /cannot be written as JSON/],
     [run('known', 'x'.repeat(limits.sagaBytesMax), 's'), /store large values under keys/],
     [run('other', 1, 'taken'), /is one of known/],

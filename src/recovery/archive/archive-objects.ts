@@ -109,7 +109,7 @@ export class ArchiveObjects {
       if (names.length === 0) return null;
       bytes = await objects.get(descriptorName);
       if (bytes === null && names.includes('bases')) throw missing(location, descriptorName);
-      if (bytes === null) throw noArchive(location, `holds ${names[0]}, and is no archive`);
+      if (bytes === null) throw noArchive(location, `has "${names[0]}", and is no archive`);
     }
     const { id, keyCheck } = descriptorOf(location, bytes);
     if (keyCheck === keyCheckOf(secret, id)) return new ArchiveObjects(access, id);

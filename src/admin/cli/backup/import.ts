@@ -110,7 +110,7 @@ class Importer {
 
   #checkedEnd(entries: number): true {
     if (entries === this.#entries) return true;
-    const message = `says that there are ${entries} entries, but ${this.#entries} came: some are missing`;
+    const message = `says that there are ${entries} entries, but ${this.#entries} came`;
     throw new ThemisError('THEMIS_USAGE', message);
   }
 
