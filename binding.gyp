@@ -13,6 +13,7 @@
         "native/binding/file_lock.cc",
         "native/binding/fragment_reads.cc",
         "native/binding/level.cc",
+        "native/binding/pages.cc",
         "native/binding/quotas.cc",
         "native/binding/slabs.cc",
         "native/binding/state.cc",

@@ -7,8 +7,6 @@ RUN npm install --global --ignore-scripts /tmp/themis.tgz \
   && npm cache clean --force \
   && rm /tmp/themis.tgz \
   && install -d -o 1000 -g 1000 /data
-# Young objects outlive their calls: with more room V8 copies fewer of them.
-ENV NODE_OPTIONS=--max-semi-space-size=64
 USER 1000:1000
 VOLUME /data
 EXPOSE 7101 9101

@@ -60,6 +60,7 @@ if(CMAKE_JS_VERSION)
     binding/file_lock.cc
     binding/fragment_reads.cc
     binding/level.cc
+    binding/pages.cc
     binding/quotas.cc
     binding/slabs.cc
     binding/state.cc

@@ -5,6 +5,7 @@
 #include "binding/file_lock.h"
 #include "binding/fragment_reads.h"
 #include "binding/level.h"
+#include "binding/pages.h"
 #include "binding/quotas.h"
 #include "binding/slabs.h"
 #include "binding/state.h"
@@ -25,6 +26,7 @@ Napi::Object initialize(Napi::Env env, Napi::Object exports) {
   exports.Set("slabClose", themis::binding::slab_close_function(env));
   themis::binding::add_fragment_reads(env, exports);
   themis::binding::add_file_lock(env, exports);
+  themis::binding::add_pages(env, exports);
   themis::binding::add_quotas(env, exports);
   themis::binding::add_level(env, exports);
   return exports;

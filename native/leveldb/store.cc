@@ -20,6 +20,9 @@ constexpr size_t kHeaderBytes = 8;
 constexpr int kBloomBitsPerKey = 10;
 // With as many files at level 0 LevelDB delays writes (db/dbformat.h).
 constexpr uint64_t kSlowdownFiles = 8;
+// A scan that asks for as many entries from the first key on, as a snapshot does, reads each block
+// once. Cached, they would take memory and evict those that are read often.
+constexpr size_t kLongScanEntries = 1000;
 
 uint32_t read_u32(const char* at) {
   uint32_t value;
@@ -311,7 +314,7 @@ Scan::~Scan() {
 }
 
 leveldb::Status Scan::next(size_t count, size_t bytes, bool has_values, std::string& answer) {
-  if (!has_ended_ && iterator_ == nullptr) seek();
+  if (!has_ended_ && iterator_ == nullptr) seek(count < kLongScanEntries || !range_.from.empty());
   for (; !has_ended_; range_.is_reverse ? iterator_->Prev() : iterator_->Next()) {
     const bool has_left = !is_inside();
     if (has_left || count == 0 || answer.size() > bytes) {
@@ -334,9 +337,11 @@ bool Scan::peek(size_t count, size_t bytes, std::string& answer) {
   return peek_entries(*snapshot_, range_, count, bytes, answer);
 }
 
-void Scan::seek() {
+void Scan::seek(bool fills_cache) {
   snapshot_->store().end_left();
-  iterator_.reset(snapshot_->store().db().NewIterator(Store::options(snapshot_->at())));
+  leveldb::ReadOptions options = Store::options(snapshot_->at());
+  options.fill_cache = fills_cache;
+  iterator_.reset(snapshot_->store().db().NewIterator(options));
   if (!range_.is_reverse) {
     iterator_->Seek(range_.from);
   } else if (!range_.has_end) {

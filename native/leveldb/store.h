@@ -102,7 +102,7 @@ class Scan {
   bool peek(size_t count, size_t bytes, std::string& answer);
 
  private:
-  void seek();
+  void seek(bool fills_cache);
   bool is_inside() const;
 
   const std::shared_ptr<Snapshot> snapshot_;

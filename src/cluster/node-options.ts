@@ -75,6 +75,7 @@ const optionNames: readonly (keyof NodeOptions)[] = [
 const engineNames: readonly (keyof NodeStoreOptions)[] = [
   'syncMode',
   'kernel',
+  'memoryBytes',
   'cacheBytes',
   'computeThreads',
   'segmentBytes',

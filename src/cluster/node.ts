@@ -14,6 +14,7 @@ export type NodeStoreOptions = Pick<
   ThemisOptions,
   | 'syncMode'
   | 'kernel'
+  | 'memoryBytes'
   | 'cacheBytes'
   | 'computeThreads'
   | 'segmentBytes'

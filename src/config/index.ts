@@ -14,6 +14,7 @@ export { type BalancerName, balancerNames } from './balancer-names.js';
 export { environment, searchPath } from './environment.js';
 export * as limits from './limits.js';
 export { memoryBytes } from './memory.js';
+export { type MemoryPlan, planMemory } from './memory-plan.js';
 export { nearestWord } from './nearest.js';
 export { checkReplicasObjective, defaultObjectives, type Objectives } from './objectives-option.js';
 export { type Option, optionTable, rangeText } from './option-table.js';

@@ -8,6 +8,7 @@ export * from './console-limits.js';
 export * from './failover-limits.js';
 export * from './health-limits.js';
 export * from './lease-limits.js';
+export * from './memory-limits.js';
 export * from './saga-limits.js';
 export * from './server-limits.js';
 export * from './session-limits.js';

@@ -141,6 +141,11 @@ const rows = {
     default: 'refuse',
     help: 'refuse; damaged log: accept-loss cuts; lost majority: unsafe-recover goes on',
   },
+  memoryBytes: {
+    range: { kind: 'bytes', min: limits.runtimeBytes + limits.buffersBytesMin, max: 256 * GiB },
+    default: null,
+    help: 'all memory of a node, or of a store with replicas (512 MiB when absent)',
+  },
   cacheBytes: {
     range: { kind: 'bytes', min: 1 * MiB, max: 64 * GiB },
     default: limits.stateCacheBytes,

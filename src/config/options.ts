@@ -7,6 +7,7 @@
 import type { Transcoder } from 'abstract-level';
 import type { ThemisEvent } from '../base/index.js';
 import { GiB, KiB, MiB, must, ThemisError } from '../base/index.js';
+import { cacheBytesWithin } from './memory-plan.js';
 import { nearestWord } from './nearest.js';
 import { type Objectives, type ObjectivesInput, objectivesOf } from './objectives-option.js';
 import {
@@ -82,6 +83,11 @@ export interface ThemisOptions {
    * remaining ones. Writes that only the lost nodes had are gone, and `health` reports that.
    */
   readonly recovery?: 'refuse' | 'accept-loss' | 'unsafe-recover' | undefined;
+  /**
+   * Memory of a node, or of a store with replicas, in bytes: its buffers and caches are sized to
+   * fit. Default 512 MiB, or three quarters of a smaller container.
+   */
+  readonly memoryBytes?: number | undefined;
   /** Memory for blocks of the state that were read, in bytes. Default 64 MiB. */
   readonly cacheBytes?: number | undefined;
   /** Threads for snapshots and audits. Default 2. */
@@ -147,6 +153,7 @@ type Optional =
   | 'valueEncoding'
   | 'kernel'
   | 'coder'
+  | 'memoryBytes'
   | 'segmentBytes'
   | 'devices'
   | 'spares'
@@ -221,9 +228,20 @@ export function resolveOptions(inputs: OptionInputs): {
   if (values.location === undefined) {
     throw invalid(`location is missing: give the folder that holds the data.`);
   }
+  if (typeof values.memoryBytes === 'number') {
+    const given = sources.cacheBytes === 'default' ? undefined : Number(values.cacheBytes);
+    values.cacheBytes = cacheWithin(values.memoryBytes, given);
+  }
   // The table has checked every value; the types are those of its rows.
   const options = Object.freeze(values) as ValidatedOptions;
   return { options, sources: Object.freeze(sources) as Record<OptionName, OptionSource> };
+}
+
+function cacheWithin(memoryBytes: number, given: number | undefined): number {
+  const usual = cacheBytesWithin(memoryBytes);
+  if (given === undefined || given <= 3 * usual) return given ?? usual;
+  const advice = `raise memoryBytes, or give at most ${Math.floor((3 * usual) / MiB)} MiB`;
+  throw invalid(`cacheBytes is ${given}, which does not fit into memoryBytes; ${advice}.`);
 }
 
 function refuseUnknown(given: Readonly<Record<string, unknown>>, where: string): void {

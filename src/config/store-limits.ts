@@ -103,7 +103,7 @@ export const stateFetchBytes = 64 * KiB;
 /** Gets of one tick that share a thread hop; more are spread over several threads. */
 export const readBatchKeysMax = 256;
 /** Nodes that the pending index starts with; it doubles up to pendingOperationsMax. */
-export const pendingOperationsMin = 1 << 12;
+export const pendingOperationsMin = 1 << 8;
 /** History records that one step of pruning examines, between two batches. */
 export const pruneRecordsMax = 1_024;
 

@@ -7,6 +7,7 @@
  * after the base.
  */
 import { assert } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { EntryBlock, EntryName } from './entry-block.js';
 import type { IndexRange } from './message.js';
 
@@ -15,8 +16,8 @@ const staleBlocksMax = 1_024;
 
 export class GroupLog {
   #base: EntryName;
-  #blocks: EntryBlock[];
-  /** Blocks before this place are gone. */
+  #blocks: (EntryBlock | undefined)[];
+  /** Blocks before this place are gone; their places are emptied, so that they take no memory. */
   #from = 0;
   #bytes = 0;
   #holes: IndexRange[];
@@ -51,6 +52,11 @@ export class GroupLog {
   /** Bytes of the blocks that are kept. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** The same with the objects that hold them. */
+  get memoryBytes(): number {
+    return this.#bytes + (this.#blocks.length - this.#from) * limits.blockObjectBytes;
   }
 
   get holes(): readonly IndexRange[] {
@@ -160,7 +166,7 @@ export class GroupLog {
       if (block.firstIndex > index) break;
       this.#bytes -= block.bytes;
       if (block.lastIndex <= index) {
-        this.#from++;
+        this.#blocks[this.#from++] = undefined;
         continue;
       }
       const part = block.part(index + 1, block.lastIndex);
@@ -177,9 +183,9 @@ export class GroupLog {
   evict(index: number, bytesMax: number): void {
     while (this.#bytes > bytesMax && this.#from < this.#blocks.length) {
       const block = this.#blocks[this.#from] as EntryBlock;
-      if (block.lastIndex > index || block.firstIndex !== this.firstIndex) return;
+      if (block.lastIndex > index || block.firstIndex !== this.firstIndex) break;
       this.#bytes -= block.bytes;
-      this.#from++;
+      this.#blocks[this.#from++] = undefined;
       this.#base = block.last;
     }
     this.#shorten();

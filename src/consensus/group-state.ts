@@ -390,6 +390,13 @@ export class GroupState {
     else this.log.evict(index, this.#keptBytesMax * laggingPart);
   }
 
+  /** Discards entries up to `index` while the log takes more memory than `bytesMax`. */
+  trim(index: number, bytesMax: number): void {
+    const { log } = this;
+    if (log.memoryBytes <= bytesMax) return;
+    log.evict(Math.min(index, this.#reportedCommit), (bytesMax * log.bytes) / log.memoryBytes);
+  }
+
   /**
    * Rewrites the base, and the entries after it as one record, so that older records become
    * obsolete. Skipped while those entries are too many or incomplete: a snapshot must come first.

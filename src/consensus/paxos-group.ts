@@ -134,6 +134,16 @@ export class PaxosGroup implements GroupReplica {
     return this.#leadership?.storedBy(node) ?? 0;
   }
 
+  /** Of its entries. */
+  get memoryBytes(): number {
+    return this.#state.log.memoryBytes;
+  }
+
+  /** See GroupState. Between steps only, when the driver has consumed their commits. */
+  trim(index: number, bytesMax: number): void {
+    this.#state.trim(index, bytesMax);
+  }
+
   blocksBetween(first: number, last: number): EntryBlock[] {
     return this.#state.log.blocksBetween(first, last);
   }

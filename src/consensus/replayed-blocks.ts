@@ -87,7 +87,8 @@ export class ReplayedBlocks {
   dropFirst(): void {
     this.#bytes -= this.first?.bytes ?? 0;
     this.#head++;
-    if (this.#head < 1024 && this.#head < this.#blocks.length) return;
+    // Dropped blocks take memory until then.
+    if (this.#head * 4 < this.#blocks.length) return;
     this.#blocks = this.all();
     this.#head = 0;
   }

@@ -1,7 +1,7 @@
 /** Opens what the options ask for, or what the folder holds: one log, or a cluster in this process. */
 import type { Socket } from 'node:net';
 import { dirname } from 'node:path';
-import { codeOf, MiB, ThemisError } from '../base/index.js';
+import { codeOf, ThemisError } from '../base/index.js';
 import {
   clusterName,
   holdsCluster,
@@ -10,7 +10,7 @@ import {
   openScratchCluster,
   readCluster,
 } from '../cluster/index.js';
-import type { ValidatedOptions } from '../config/index.js';
+import { planMemory, type ValidatedOptions } from '../config/index.js';
 import {
   answerCalls,
   nodeClock,
@@ -32,9 +32,6 @@ import {
   requireWritable,
   useWhileLocked,
 } from '../store/index.js';
-
-/** Cache of one state of a cluster at least. */
-const cacheBytesMin = 1 * MiB;
 
 export const openAnyStore: OpenStore = async (options, use = {}) => {
   const { location, readOnly, archive } = options;
@@ -96,9 +93,9 @@ function shared({ location }: ValidatedOptions, store: EmbeddedStore): EmbeddedS
 /** The production backends of a cluster with these options. */
 export function clusterBackendsFor(options: ValidatedOptions, use: StoreUse = {}): ClusterBackends {
   const { kernel, coder, computeThreads, deviceThreads } = options;
-  const cacheBytes = Math.max(cacheBytesMin, Math.floor(options.cacheBytes / statesOf(options)));
   const threads = { computeThreads, deviceThreads };
-  return createClusterBackends({ kernel, coder, ...threads, cacheBytes, ...use });
+  const memory = planMemory(options, nodesOf(options));
+  return createClusterBackends({ kernel, coder, ...threads, memory, ...use });
 }
 
 /** A write to one node that the others do not get would break its replicas. */
@@ -128,18 +125,18 @@ function look(at: () => boolean): boolean {
   }
 }
 
-function refuseClusterOptions({ shards, recovery }: ValidatedOptions): void {
+function refuseClusterOptions({ shards, memoryBytes, recovery }: ValidatedOptions): void {
   const isForced = recovery === 'unsafe-recover';
-  if (shards === undefined && !isForced) return;
-  const what = isForced ? 'recovery is "unsafe-recover"' : 'shards is given';
+  if (shards === undefined && memoryBytes === undefined && !isForced) return;
+  const name = shards === undefined ? 'memoryBytes' : 'shards';
+  const what = isForced ? 'recovery is "unsafe-recover"' : `${name} is given`;
   const message = `${what} without replicas; only a cluster has that.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
-/** How many states the cluster has in all, to share the cache. */
-function statesOf({ location, kernel, replicas, shards }: ValidatedOptions): number {
-  if (replicas !== undefined && shards !== undefined) return replicas * (shards + 1);
+/** The nodes that share the memory. */
+function nodesOf({ location, kernel, replicas }: ValidatedOptions): number {
+  if (replicas !== undefined) return replicas;
   const ports = { fileSystem: nodeFileSystem(), kernel: loadKernel({ force: kernel }).kernel };
-  const known = isCluster(location) ? readCluster(ports, location) : null;
-  return (replicas ?? known?.nodes ?? 1) * (known?.groups ?? 2);
+  return (isCluster(location) ? readCluster(ports, location)?.nodes : undefined) ?? 1;
 }

@@ -1,7 +1,7 @@
 /**
  * Types of the addon. Mirrors tiers.h, crc32c.h, coding.h, slabs.h, fragment_reads.h, file_lock.h,
- * quotas.h and level.h in native/binding, same names, same order. The exports of the .node file are
- * validated before use.
+ * pages.h, quotas.h and level.h in native/binding, same names, same order. The exports of the .node
+ * file are validated before use.
  */
 import { codeOf, messageOf, ThemisError } from '../base/index.js';
 import type { Kernel } from './kernel.js';
@@ -127,6 +127,8 @@ export interface Addon {
   ): void;
   /** On Linux only: see FileLockCall in io/file-lock.ts. */
   fileLock?(descriptor: number, isLocked: boolean): number;
+  /** On Linux and macOS: frees the pages of a view, whose contents are undefined afterwards. */
+  discard?(bytes: Uint8Array): void;
   /** On Linux only: see QuotaCalls in io/quota.ts. */
   subvolume?(descriptor: number): string | undefined;
   userQuotas?(descriptor: number): readonly number[];
@@ -178,6 +180,7 @@ const platformFunctions = [
   'volumeClose',
   'fragmentsRead',
   'fileLock',
+  'discard',
   'subvolume',
   'userQuotas',
 ] as const;

@@ -34,6 +34,7 @@ export {
 export type { Kernel } from './kernel.js';
 export { type LoadedKernel, loadKernel } from './load.js';
 export { type LoadedCodingKernel, loadCodingKernel } from './load-coding.js';
+export { loadDiscard } from './load-discard.js';
 export { loadLevelCalls } from './load-level.js';
 export { naiveKernel } from './naive.js';
 export { naiveCoding } from './naive-coding.js';

@@ -1,11 +1,16 @@
 /** How much of the log of a group fits into memory, a command and a record. */
-import { limits, type ValidatedOptions } from '../config/index.js';
+import { limits, type MemoryPlan, type ValidatedOptions } from '../config/index.js';
 import type { LogReport } from '../store/index.js';
 
 /** For members that lag by less than two snapshots. */
 export function keptBytesMaxOf({ snapshotLogBytes, segmentBytes }: ValidatedOptions): number {
   const most = Math.min(limits.groupEntriesBytesMax, 2 * snapshotLogBytes);
   return Math.max(most, segmentBytes ?? limits.segmentBytes);
+}
+
+/** Applied entries that one of `groups` groups keeps from the log when the node starts. */
+export function recoveredBytesMaxOf({ entriesBytes }: MemoryPlan, groups: number): number {
+  return entriesBytes / 4 / Math.max(1, groups);
 }
 
 /** Upper bound on the bytes of a journal record besides its commands. */

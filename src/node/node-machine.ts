@@ -1,5 +1,5 @@
 /** The files, the clock and the threads that a node uses in a process of its own. */
-import type { ThemisOptions, ValidatedOptions } from '../config/index.js';
+import { planMemory, type ThemisOptions, type ValidatedOptions } from '../config/index.js';
 import {
   type BackgroundFiles,
   type Clock,
@@ -47,8 +47,8 @@ export function nodeMachine(kernelName: string | undefined): NodeMachine {
     },
     engine: (directory, given) => {
       const options = databaseOptions(directory, given);
-      const { kernel, coder, computeThreads, deviceThreads, cacheBytes } = options;
-      const threads = { kernel, coder, computeThreads, deviceThreads, cacheBytes };
+      const { kernel, coder, computeThreads, deviceThreads } = options;
+      const threads = { kernel, coder, computeThreads, deviceThreads, memory: planMemory(options) };
       return { ...createClusterBackends(threads), options };
     },
   };

@@ -20,9 +20,10 @@ import {
   blockBytesMaxOf,
   commandBytesMaxOf,
   groupSnapshotLogBytesMax,
-  keptBytesMaxOf,
+  recoveredBytesMaxOf,
 } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
+import { NodeMemory } from './replica/node-memory.js';
 import { ReplicaHost } from './replica/replica-host.js';
 import { type PreparedReplica, prepareReplicaState } from './replica/replica-state.js';
 import { portsOf } from './sealed-file.js';
@@ -59,7 +60,8 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const hosts: ReplicaHost[] = [];
   const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
   const largeValues = await openValues(options, { identity, hasSnapshot }, undo);
-  const { values } = largeValues;
+  const shared = { values: largeValues.values, memory: new NodeMemory(backend.memory) };
+  log.limitMemory(backend.memory.logRingBytes, backend.discard);
   for (const [group, replica] of prepared.entries()) {
     const logStart = recovered.get(group)?.baseIndex ?? 0;
     const { appliedIndex } = replica.prepared.meta;
@@ -68,11 +70,11 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
       appliedIndex >= logStart
         ? replica
         : await prepareReplicaState(backend, replica.setting, logStart);
-    hosts.push(createHost(options, values, whole, group, { log, report }));
+    hosts.push(createHost(options, shared, whole, group, { log, report }));
   }
   const openHost = async (group: number, logStart: number): Promise<ReplicaHost> => {
     const opened = await prepareShard(options, identity, group, logStart);
-    return createHost(options, values, opened, group, { log, report });
+    return createHost(options, shared, opened, group, { log, report });
   };
   const lastStart = { clusterId, ...options.self, ...options.lastBoot };
   const ends = readLogEnds(portsOf(backend), directory, lastStart);
@@ -197,7 +199,7 @@ function startLog(
       historyBytes: options.snapshotLogBytes,
       acceptLoss: false,
       appliedIndex: 0,
-      journals: { groups, keptBytesMax: keptBytesMaxOf(options) },
+      journals: { groups, keptBytesMax: recoveredBytesMaxOf(backend.memory, groups.length) },
     },
     { ring, metrics },
   );
@@ -205,7 +207,7 @@ function startLog(
 
 function createHost(
   node: ClusterNodeOptions,
-  values: ClusterValues,
+  shared: { readonly values: ClusterValues; readonly memory: NodeMemory },
   prepared: PreparedReplica,
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
@@ -224,7 +226,7 @@ function createHost(
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
       metrics,
-      values,
+      ...shared,
       changed,
       peerOf,
       commandBytesMax: commandBytesMaxOf(report),

@@ -12,6 +12,7 @@
 import { MessageChannel, type MessagePort, type Worker } from 'node:worker_threads';
 import { Piscina } from 'piscina';
 import { messageOf, must, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
 
@@ -81,6 +82,7 @@ export class ResidentThread implements ThreadPart {
       maxQueue: 8,
       idleTimeout: Number.POSITIVE_INFINITY,
       atomics: 'disabled',
+      resourceLimits: { maxYoungGenerationSizeMb: limits.threadYoungMiB },
     });
     const { port1, port2 } = new MessageChannel();
     this.#port = port1;

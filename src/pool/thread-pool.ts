@@ -6,6 +6,7 @@
 
 import { Piscina } from 'piscina';
 import { messageOf, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { LoadingThreads } from './loading-threads.js';
 import { type Outcome, outcomeValue } from './outcome.js';
@@ -101,6 +102,7 @@ class PiscinaPool implements ThreadPool {
       stricterFIFO: true,
       // A task may await file and LevelDB calls; 'sync' would stop its event loop between tasks.
       atomics: 'disabled',
+      resourceLimits: { maxYoungGenerationSizeMb: limits.threadYoungMiB },
     });
     // A thread's exit rejects its task; unhandled, the pool's event would end the process.
     piscina.on('error', () => undefined);

@@ -6,7 +6,7 @@
  * a synced write syncs all logs, and errors say what to do.
  */
 import { codeOf, MiB, type ThemisError } from '../base/index.js';
-import { limits } from '../config/index.js';
+import { limits, type MemoryPlan } from '../config/index.js';
 import { type FileSystem, nodeFileSystem } from '../io/index.js';
 import { type LevelCalls, loadLevelCalls } from '../kernel/index.js';
 import { stateSpaceOf } from '../wal/index.js';
@@ -33,13 +33,22 @@ export function levelStores(fileSystem: FileSystem, kernel?: string): KeyValueSt
   };
 }
 
+/** Counts for the handle that opens a folder first. */
+type LevelMemory = Pick<MemoryPlan, 'blockCacheBytes' | 'memtableBytes'>;
+
+const usualMemory: LevelMemory = {
+  blockCacheBytes: limits.blockCacheBytes,
+  memtableBytes: limits.stateWriteBufferBytes,
+};
+
 /** Opens or creates a LevelDB folder. LevelDB's own error is the cause of the ThemisError. */
 export async function openLevelStore(
   path: string,
   fileSystem: FileSystem = nodeFileSystem(),
   kernel?: string,
+  memory: LevelMemory = usualMemory,
 ): Promise<KeyValueStore> {
-  const sizes = sizesFor(path, fileSystem);
+  const sizes = sizesFor(path, fileSystem, memory);
   const calls = loadLevelCalls(kernel);
   try {
     const store = await (calls === null ? openClassic(path, sizes) : open(calls, path, sizes));
@@ -55,12 +64,12 @@ async function open(calls: LevelCalls, path: string, sizes: LevelSizes): Promise
 }
 
 /** Memtables and tables: so small on a small disk that compactions find space for new ones. */
-function sizesFor(path: string, fileSystem: FileSystem): LevelSizes {
+function sizesFor(path: string, fileSystem: FileSystem, memory: LevelMemory): LevelSizes {
   const folder = fileSystem.stat(path) === null ? path.slice(0, path.lastIndexOf('/')) : path;
   const space = stateSpaceOf(fileSystem.space(folder));
   return {
-    cacheBytes: limits.blockCacheBytes,
-    writeBufferBytes: Math.min(limits.stateWriteBufferBytes, Math.max(MiB / 2, space >>> 5)),
+    cacheBytes: memory.blockCacheBytes,
+    writeBufferBytes: Math.min(memory.memtableBytes, Math.max(MiB / 2, space >>> 5)),
     fileBytes: Math.min(limits.stateFileBytes, Math.max(1 * MiB, space >>> 4)),
   };
 }

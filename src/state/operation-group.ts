@@ -15,16 +15,19 @@ const numberRange = 2 ** 20;
 const groupMax = limits.applyOperationsMax + limits.batchOperationsMax;
 assert(groupMax < numberRange, 'operation numbers of a batch fit 20 bits');
 
+/** Small, because a node has two for each of its groups. */
+const firstOperations = 64;
+
 export class OperationGroup {
   memory: Uint8Array = new Uint8Array(0);
   size = 0;
   /** Total bytes of the commands. */
   bytes = 0;
-  offsets = new Int32Array(limits.applyOperationsMax);
-  versions = new Float64Array(limits.applyOperationsMax);
+  offsets = new Int32Array(firstOperations);
+  versions = new Float64Array(firstOperations);
   /** After `sort`: operation numbers in the order of their keys. */
-  order = new Int32Array(limits.applyOperationsMax);
-  #numbers = new Float64Array(limits.applyOperationsMax);
+  order = new Int32Array(firstOperations);
+  #numbers = new Float64Array(firstOperations);
 
   add(offset: number, version: number): void {
     if (this.size === this.offsets.length) this.#grow();

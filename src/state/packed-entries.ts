@@ -11,10 +11,14 @@ import { copyBytes } from './scratch-bytes.js';
 const headerBytes = 8;
 const none = 0xffff_ffff;
 const firstBytes = 4_096;
+/** Larger memory that was cleared last. The states of a thread share it, so an idle one has none. */
+const spares: Uint8Array[] = [];
+const sparesMax = 4;
 
 /** Entries that are written one by one; the memory is used again after `clear`. */
 export class PackedEntries implements KeyValueBatch {
-  #memory = new Uint8Array(firstBytes);
+  readonly #first = new Uint8Array(firstBytes);
+  #memory: Uint8Array = this.#first;
   #view = viewOf(this.#memory);
   #length = 0;
 
@@ -33,6 +37,11 @@ export class PackedEntries implements KeyValueBatch {
 
   clear(): void {
     this.#length = 0;
+    const memory = this.#memory;
+    if (memory === this.#first) return;
+    if (spares.length < sparesMax && memory.length <= 2 * limits.applyBytesMax) spares.push(memory);
+    this.#memory = this.#first;
+    this.#view = viewOf(this.#first);
   }
 
   #append(key: Uint8Array, value: Uint8Array, valueBytes: number): void {
@@ -49,7 +58,10 @@ export class PackedEntries implements KeyValueBatch {
   }
 
   #grow(least: number): void {
-    const memory = new Uint8Array(Math.max(least, 2 * this.#memory.length));
+    let memory = spares.pop();
+    if (memory === undefined || memory.length < least) {
+      memory = new Uint8Array(Math.max(least, 2 * this.#memory.length));
+    }
     memory.set(this.#memory.subarray(0, this.#length));
     this.#memory = memory;
     this.#view = viewOf(memory);

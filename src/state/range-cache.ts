@@ -33,9 +33,7 @@ const unreadWritesMin = 4_096;
 const usualRecordBytes = 128;
 
 export class RangeCache {
-  readonly #bytesMax: number;
-  /** Of the records of a page. */
-  readonly #pageBytesMax: number;
+  #bytesMax: number;
   readonly #meter: CacheMeter | undefined;
   /** In the order of their keys. */
   readonly #pages: RangePage[] = [];
@@ -51,12 +49,21 @@ export class RangeCache {
 
   constructor(bytesMax: number, meter?: CacheMeter) {
     this.#bytesMax = bytesMax;
-    this.#pageBytesMax = Math.min(limits.rangePageBytes, bytesMax * pageShare);
     this.#meter = meter;
   }
 
   get bytes(): number {
     return this.#bytes;
+  }
+
+  /** Of the records of a page. */
+  get #pageBytesMax(): number {
+    return Math.min(limits.rangePageBytes, this.#bytesMax * pageShare);
+  }
+
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax;
+    this.#makeRoom();
   }
 
   /** Read it when taking a snapshot of the state whose records are to be added. */

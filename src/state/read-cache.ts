@@ -16,13 +16,19 @@ export class ReadCache {
   readonly ranges: RangeCache;
 
   constructor(bytesMax: number, meter?: ReadCacheMeter) {
-    const forRanges = Math.max(bytesMax / 8, Math.min(bytesMax / 2, rangeBytesMin));
+    const forRanges = rangeBytesOf(bytesMax);
     this.values = new RecordCache(bytesMax - forRanges, meter?.values);
     this.ranges = new RangeCache(forRanges, meter?.ranges);
   }
 
   get bytes(): number {
     return this.values.bytes + this.ranges.bytes;
+  }
+
+  resize(bytesMax: number): void {
+    const forRanges = rangeBytesOf(bytesMax);
+    this.values.resize(bytesMax - forRanges);
+    this.ranges.resize(forRanges);
   }
 
   /** An operation leaves the pending index: from now on it is the newest on its key. */
@@ -41,4 +47,8 @@ export class ReadCache {
     this.values.resume();
     this.ranges.resume();
   }
+}
+
+function rangeBytesOf(bytesMax: number): number {
+  return Math.max(bytesMax / 8, Math.min(bytesMax / 2, rangeBytesMin));
 }

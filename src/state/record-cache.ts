@@ -64,12 +64,12 @@ const movesMax = 8;
 const groups = 4096;
 
 export interface CacheMeter {
-  readonly hits: Counter;
-  readonly misses: Counter;
+  readonly hits: Pick<Counter, 'inc'>;
+  readonly misses: Pick<Counter, 'inc'>;
 }
 
 export class RecordCache {
-  readonly #bytesMax: number;
+  #bytesMax: number;
   readonly #meter: CacheMeter | undefined;
   #memory = Buffer.alloc(0);
   #words = new Int32Array(0);
@@ -93,6 +93,13 @@ export class RecordCache {
 
   get bytes(): number {
     return this.#used;
+  }
+
+  /** Drops all records, unless they have room and never wrapped around. */
+  resize(bytesMax: number): void {
+    this.#bytesMax = bytesMax - (bytesMax % bucketBytes);
+    const hasWrapped = this.#oldest !== 0 || this.#next !== this.#used;
+    if (hasWrapped || this.#memory.length > this.#bytesMax) this.#allocate(0);
   }
 
   /** Place of the key's record, or -1. It holds until the next call that changes the cache. */
@@ -163,7 +170,7 @@ export class RecordCache {
   /** Writes do not go through the pending index from now on: nothing is kept until `resume`. */
   pause(): void {
     this.#isPaused = true;
-    this.#empty();
+    this.#allocate(0);
   }
 
   resume(): void {
@@ -171,8 +178,12 @@ export class RecordCache {
     this.#emptied = ++this.#mark;
   }
 
-  #empty(): void {
-    this.#heads.fill(none);
+  /** Replaces the memory by an empty one. */
+  #allocate(length: number): void {
+    this.#memory = Buffer.from(new ArrayBuffer(length));
+    this.#words = new Int32Array(this.#memory.buffer);
+    this.#versions = new Float64Array(this.#memory.buffer);
+    this.#heads = new Int32Array(2 ** Math.ceil(Math.log2(length / bucketBytes))).fill(none);
     this.#oldest = 0;
     this.#next = 0;
     this.#used = 0;
@@ -299,12 +310,7 @@ export class RecordCache {
     const [memory, used] = [this.#memory, this.#used];
     const least = Math.min(this.#bytesMax, limits.recordCacheBytesMin);
     const doubled = Math.max(least, 2 * memory.length);
-    const length = doubled > this.#bytesMax * doubledShareMax ? this.#bytesMax : doubled;
-    this.#memory = Buffer.from(new ArrayBuffer(length));
-    this.#words = new Int32Array(this.#memory.buffer);
-    this.#versions = new Float64Array(this.#memory.buffer);
-    this.#heads = new Int32Array(2 ** Math.ceil(Math.log2(length / bucketBytes)));
-    this.#empty();
+    this.#allocate(doubled > this.#bytesMax * doubledShareMax ? this.#bytesMax : doubled);
     memory.copy(this.#memory, 0, 0, used);
     while (this.#next < used) {
       const at = this.#advance(this.#bytesAt(this.#next));

@@ -132,6 +132,12 @@ export class Log {
     return isRefused || this.isStateFull();
   }
 
+  /** Keeps the ring's memory within `bytes`, except for long records. */
+  limitMemory(bytes: number, discard: RingWriter['discard']): void {
+    this.#ring.discard = discard;
+    this.#ring.resize(bytes);
+  }
+
   /** Bytes of records appended since the start. */
   get appendedBytes(): number {
     return this.#appendedBytes;

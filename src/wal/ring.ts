@@ -119,17 +119,21 @@ export class RingReader {
 
 /**
  * The producer's end. Records stay in the first `windowBytes` of the ring, so that the rest takes
- * no memory. Those that are longer than half of it go beyond.
+ * no memory. A long record goes beyond, and `discard` gets that memory after its release.
  */
 export class RingWriter {
   readonly memory: Uint8Array;
   readonly #view: DataView;
   readonly #units: number;
-  readonly #windowUnits: number;
+  #windowUnits: number;
+  /** The units from the ring's start that may have been written since they were discarded. */
+  #touchedUnits = 0;
   #head = 0;
   #tail = 0;
   /** The units that were skipped last, and where they end. */
   #skipped = { units: 0, end: 0 };
+  /** Frees the pages of a view. */
+  discard: (bytes: Uint8Array) => void = () => undefined;
 
   constructor(memory: Uint8Array, windowBytes: number = memory.length) {
     this.memory = memory;
@@ -141,6 +145,17 @@ export class RingWriter {
   /** Position after the last record that was advanced over. */
   get head(): number {
     return this.#head;
+  }
+
+  /** The memory that the ring takes. */
+  get bytes(): number {
+    return this.#touchedUnits * unitBytes;
+  }
+
+  /** Sets the window. Memory beyond it is discarded once no record lies there. */
+  resize(windowBytes: number): void {
+    this.#windowUnits = Math.floor(Math.min(windowBytes, this.memory.length) / unitBytes);
+    this.#shrink();
   }
 
   /** Bytes in use, excluding skipped bytes. */
@@ -159,10 +174,11 @@ export class RingWriter {
     const needed = (recordHeaderBytes + payloadBytes + 7) >>> 3;
     const at = this.#head & (this.#units - 1);
     const rest = this.#units - at;
-    // With half of the window at most, an empty ring has room wherever it wraps.
-    const end = 2 * needed > this.#windowUnits ? this.#units : this.#windowUnits;
+    // An empty ring has room wherever it wraps, and several long records are in flight together.
+    const end = Math.min(this.#units, Math.max(this.#windowUnits, 4 * needed));
     const skipped = at + needed > end ? rest : 0;
     if (unitsBetween(this.#tail, this.#head) + skipped + needed > this.#units) return -1;
+    this.#touchedUnits = Math.max(this.#touchedUnits, skipped === 0 ? at + needed : needed);
     if (skipped === 0) return at * unitBytes;
     const restBytes = rest * unitBytes;
     if (restBytes >= recordHeaderBytes) {
@@ -190,5 +206,16 @@ export class RingWriter {
   release(position: number): void {
     assert(unitsBetween(this.#tail, position) <= unitsBetween(this.#tail, this.#head), 'release');
     this.#tail = position >>> 0;
+    this.#shrink();
+  }
+
+  #shrink(): void {
+    const window = this.#windowUnits;
+    if (this.#touchedUnits <= window) return;
+    const between = unitsBetween(this.#tail, this.#head);
+    if (between > 0 && (this.#tail & (this.#units - 1)) + between > window) return;
+    // To the end, for the page of the last header of kind `skip`.
+    this.discard(this.memory.subarray(window * unitBytes));
+    this.#touchedUnits = window;
   }
 }

@@ -15,7 +15,7 @@ import * as assert from 'uvu/assert';
 import { codeOf, MiB, messageOf } from '../../src/base/index.js';
 import type { ClusterStore } from '../../src/cluster/embedded/cluster-store.js';
 import { openClusterOn } from '../../src/cluster/embedded/open-cluster.js';
-import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
+import { planMemory, type ThemisOptions, validateOptions } from '../../src/config/index.js';
 import { createClusterBackends } from '../../src/store/backend/backend-node.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
@@ -24,7 +24,12 @@ const bytes = (text: string): Buffer => Buffer.from(text);
 function openIn(location: string, options: ThemisOptions = {}): Promise<ClusterStore> {
   const threads = { computeThreads: 1, deviceThreads: 1 };
   return openClusterOn(
-    createClusterBackends({ kernel: undefined, coder: undefined, ...threads, cacheBytes: MiB }),
+    createClusterBackends({
+      kernel: undefined,
+      coder: undefined,
+      ...threads,
+      memory: planMemory(validateOptions('node')),
+    }),
     validateOptions(location, { replicas: 3, segmentBytes: MiB, ...options }),
   );
 }

@@ -2,6 +2,8 @@
 import fc from 'fast-check';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { MiB } from '../../src/base/index.js';
+import { loadDiscard, loadLevelCalls } from '../../src/kernel/index.js';
 import { recordBytes, recordHeaderBytes, recordOffsets } from '../../src/wal/record.js';
 import { RingReader, RingWriter, unitsBetween } from '../../src/wal/ring.js';
 
@@ -20,6 +22,7 @@ test('records come out in order and whole, over many wraps and every rest at the
     fc.property(sizes, fc.integer({ min: 0, max: 3 }), windows, (lengths, lag, window) => {
       const memory = new Uint8Array(4096);
       const writer = new RingWriter(memory, window);
+      writer.discard = (bytes) => void bytes.fill(0xdd);
       const reader = new RingReader(memory);
       const queue: { length: number; mark: number }[] = [];
       let position = 0;
@@ -36,6 +39,7 @@ test('records come out in order and whole, over many wraps and every rest at the
       };
       lengths.forEach((length, i) => {
         const mark = i & 0xff;
+        if (length % 16 === 0) writer.resize(64 + 6 * length);
         let offset = writer.reserve(length);
         while (offset < 0) {
           assert.ok(queue.length > 0, 'an empty ring has room');
@@ -86,6 +90,22 @@ test('records of the usual length stay in the window, and what is skipped is not
   for (let i = 0; i < 50; i++) assert.ok(pass(200) + recordBytes(200) <= 1024);
   pass(2000);
   assert.is(pass(200), 0, 'and they return to it');
+});
+
+test('the memory of a long record goes back to the system when it is released', () => {
+  const memory = new Uint8Array(new SharedArrayBuffer(64 * MiB));
+  const writer = new RingWriter(memory, MiB);
+  writer.discard = loadDiscard(undefined);
+  const offset = writer.reserve(16 * MiB);
+  memory.fill(1, offset, offset + 16 * MiB);
+  writer.advance(16 * MiB);
+  writer.resize(MiB / 2);
+  assert.ok(writer.bytes > 16 * MiB && memory[8 * MiB] === 1, 'not while it is in use');
+  writer.release(writer.head);
+  assert.is(writer.bytes, MiB / 2);
+  if (process.platform === 'linux' && loadLevelCalls(undefined) !== null) {
+    assert.is(memory[8 * MiB], 0);
+  }
 });
 
 test('positions keep their order across the end of 32 bits', () => {

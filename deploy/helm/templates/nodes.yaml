@@ -63,6 +63,7 @@ spec:
             - --advertise=$(POD_NAME).{{ include "themis.domain" . }}:7101
             - --peers={{ include "themis.founders" . }}
             - --shards={{ .Values.shards }}
+            - --memory-bytes={{ .Values.memoryBytes }}
             - --certs=/certs/node
             - --http=0.0.0.0:9101
             - --log=json

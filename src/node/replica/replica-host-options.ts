@@ -5,6 +5,7 @@ import type { Backend, ComputeTarget, EngineMetrics } from '../../store/index.js
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { ReadJournalChanges } from './group-changes.js';
+import type { NodeMemory } from './node-memory.js';
 
 export interface ReplicaHostOptions<Host> {
   readonly backend: Backend;
@@ -16,6 +17,7 @@ export interface ReplicaHostOptions<Host> {
   readonly metrics: EngineMetrics;
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
+  readonly memory: NodeMemory;
   /** Called when the membership, the role or the serving status has changed. */
   readonly changed: (host: Host) => void;
   /** Other shards, for cross-shard transactions. */

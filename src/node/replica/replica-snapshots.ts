@@ -21,8 +21,10 @@ import {
   type SnapshotSurvey,
   type StateClient,
 } from '../../store/index.js';
+import type { NodeMemory } from './node-memory.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ShardLog } from './shard-log.js';
+import type { SnapshotTaker } from './snapshot-turns.js';
 
 export interface ReplicaSnapshotsDeps {
   readonly backend: Backend;
@@ -35,6 +37,7 @@ export interface ReplicaSnapshotsDeps {
   readonly found: SnapshotSurvey['snapshots'];
   readonly snapshotLogBytes: number;
   readonly metrics: EngineMetrics;
+  readonly memory: Pick<NodeMemory, 'snapshotTurns'>;
   /** The encoded session table. */
   readonly sessions: () => Uint8Array;
   /** Called when a snapshot, which reads the whole state, finds a damaged record. */
@@ -44,7 +47,7 @@ export interface ReplicaSnapshotsDeps {
 /** A follower waits one more snapshot interval for the leader's mark. */
 const followerIntervals = 2;
 
-export class ReplicaSnapshots {
+export class ReplicaSnapshots implements SnapshotTaker {
   readonly checkpoint: Checkpoint;
   readonly #deps: ReplicaSnapshotsDeps;
   /** The state waits at a mark for the snapshot that is being taken. */
@@ -52,8 +55,12 @@ export class ReplicaSnapshots {
   /** Index of the newest mark that was proposed here. */
   #markIndex = 0;
   #isMarking = false;
-  /** Blocks committed since a snapshot was begun; null while none is written. */
-  #since: EntryBlock[] | null = null;
+  /** Bytes of log when the next snapshot was first due. */
+  #waitsFromBytes: number | null = null;
+  /** Committed blocks among which the snapshot that is being written ends. */
+  #since: EntryBlock[] = [];
+  /** Of that snapshot (see HeldState); null once `#since` is complete. */
+  #begun: Int32Array | null = null;
 
   constructor(deps: ReplicaSnapshotsDeps) {
     const { backend, log, state, setting, metrics, found, snapshotLogBytes } = deps;
@@ -74,10 +81,20 @@ export class ReplicaSnapshots {
       taken: ({ index }) => {
         metrics.snapshotsTaken.inc();
         this.#compact(index);
+        deps.memory.snapshotTurns.ended();
       },
       spaceLeft: () => deps.node.room?.spaceLeft ?? Number.POSITIVE_INFINITY,
       due: () => this.#due(),
     });
+  }
+
+  get isBusy(): boolean {
+    const { log } = this.#deps;
+    return this.checkpoint.isRunning || (log.ballot !== 0 && this.#markIndex > log.committedIndex);
+  }
+
+  retry(): void {
+    this.checkpoint.committed();
   }
 
   /** Passes committed entries to the log, and holds the state at a mark. */
@@ -93,18 +110,24 @@ export class ReplicaSnapshots {
   }
 
   close(): void {
+    this.#deps.memory.snapshotTurns.leave(this);
     this.#held?.release();
   }
 
   #feed(blocks: readonly EntryBlock[], index: number): void {
-    this.#since?.push(...blocks);
+    if (this.#begun !== null && blocks.length > 0) {
+      this.#since.push(...blocks);
+      if (Atomics.load(this.#begun, 0) === 1) this.#begun = null;
+    }
     this.#deps.log.groupCommitted(blocks, index);
   }
 
   #due(): void {
-    const { log, backend } = this.#deps;
+    const { log, backend, memory } = this.#deps;
     if (log.ballot === 0) {
-      if (this.checkpoint.isDue(followerIntervals)) this.checkpoint.begin();
+      if (!this.checkpoint.isDue(followerIntervals) || !this.#hasTurn()) return;
+      this.checkpoint.begin();
+      memory.snapshotTurns.began(this);
     } else if (!this.#isMarking && this.#markIndex < log.committedIndex) {
       this.#isMarking = true;
       // A replica accepts no proposal during a step.
@@ -112,14 +135,23 @@ export class ReplicaSnapshots {
     }
   }
 
+  /** A group waits for other snapshots until its log has grown by half an interval. */
+  #hasTurn(): boolean {
+    const { log, memory, snapshotLogBytes } = this.#deps;
+    this.#waitsFromBytes ??= log.takenBytes;
+    const isOverdue = log.takenBytes - this.#waitsFromBytes >= snapshotLogBytes / 2;
+    return isOverdue || memory.snapshotTurns.isFreeFor(this);
+  }
+
   #mark(): void {
-    const { node, group, log } = this.#deps;
+    const { node, group, log, memory } = this.#deps;
     this.#isMarking = false;
-    if (!node.isRunning || !this.checkpoint.isDue()) return;
+    if (!node.isRunning || !this.checkpoint.isDue() || !this.#hasTurn()) return;
     log.flush();
     // The flush may have used the space for proposals.
     if (log.ballot === 0) return;
     this.#markIndex = node.propose(group, [stateMark]);
+    memory.snapshotTurns.began(this);
   }
 
   /** Called when the entries up to a mark, and no later ones, were passed to the log. */
@@ -131,21 +163,26 @@ export class ReplicaSnapshots {
     if (log.committedIndex === mark && state.appliedIndex <= mark) {
       this.#held = new HeldState(state, backend.timers);
       this.#since = blocks.slice(-1);
+      this.#begun = this.#held.begun;
     }
     this.checkpoint.begin();
   }
 
   async #write(): Promise<CheckpointResult> {
-    const { backend, setting, node, group } = this.#deps;
+    const { backend, setting, node, group, state, memory } = this.#deps;
     const held = this.#held?.isHeld === true ? this.#held : null;
-    if (held === null) this.#since = [];
+    const begun = held?.begun ?? new Int32Array(new SharedArrayBuffer(4));
+    if (held === null) {
+      const replica = node.isRunning ? node.replica(group) : undefined;
+      this.#since = replica?.blocksBetween(state.appliedIndex + 1, replica.commitIndex) ?? [];
+      this.#begun = begun;
+    }
     const wallMs = backend.clock.wallMs();
-    const argument = { ...setting, membershipEpoch: 1, wallMs };
+    const argument = { ...setting, membershipEpoch: 1, wallMs, begun };
+    this.#waitsFromBytes = null;
+    memory.snapshotTurns.began(this);
     try {
-      const written = await backend.compute(
-        'write-snapshot',
-        held === null ? argument : { ...argument, begun: held.begun },
-      );
+      const written = await backend.compute('write-snapshot', argument);
       if (node.isRunning) node.stateHash(group, written.index, written.stateHash);
       return written;
     } catch (error) {
@@ -153,14 +190,17 @@ export class ReplicaSnapshots {
       throw error;
     } finally {
       held?.release();
+      // The task may have failed before it began.
+      Atomics.store(begun, 0, 1);
     }
   }
 
   /** The snapshot's last entry may have been evicted from memory while it was written. */
   #compact(index: number): void {
     const { node, group, sessions } = this.#deps;
-    const since = this.#since ?? [];
-    this.#since = null;
+    const since = this.#since;
+    this.#since = [];
+    this.#begun = null;
     const replica = node.isRunning ? node.replica(group) : undefined;
     // After a crash the state may be ahead of the log's commit index.
     if (replica === undefined || index > replica.commitIndex) return;

@@ -112,6 +112,11 @@ export class ShardLog implements ReplicatedLog {
     return this.#takenBytes;
   }
 
+  /** For the memory of the node. */
+  get ring(): Pick<RingWriter, 'bytes' | 'resize' | 'discard'> {
+    return this.#ring;
+  }
+
   get usedBytes(): number {
     return this.#ring.used;
   }

@@ -36,7 +36,9 @@ import { recordKeys, type TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import { ShardValues } from '../values/shard-values.js';
 import type { ValueRepair } from '../values/value-repair.js';
+import { groupBuffers, usingMemory } from './group-buffers.js';
 import type { ReadJournalChanges } from './group-changes.js';
+import type { GroupMemory, NodeMemory } from './node-memory.js';
 import { ReadBarriers } from './read-barriers.js';
 import type { ReplicaNode } from './replica-node.js';
 import type { ReplicaState } from './replica-state.js';
@@ -56,6 +58,7 @@ export interface ShardReplicaDeps {
   readonly metrics: EngineMetrics;
   /** Shared by all replicas of the node. */
   readonly values: ClusterValues;
+  readonly memory: NodeMemory;
   /** Of the group's committed entries. */
   readonly sessions: SessionTable;
   readonly commandBytesMax: number;
@@ -79,6 +82,7 @@ export class ShardReplica {
   readonly #pending: PendingIndex;
   /** Used only while this replica serves: entries of other leaders bypass the pending index. */
   readonly #cache: ReadCache;
+  readonly #memory: GroupMemory;
   readonly #committer: Committer;
   readonly #reader: VersionedReader;
   readonly #sessions: WriteSessions;
@@ -94,8 +98,13 @@ export class ShardReplica {
     this.#deps = deps;
     this.log = this.#createLog();
     this.#pending = new PendingIndex(state.ring);
-    this.#cache = new ReadCache(backend.cacheBytes, metrics.cachedReads);
+    const meter = usingMemory(metrics.cachedReads, () => this.#memory);
+    this.#cache = new ReadCache(backend.cacheBytes, meter);
     this.#cache.pause();
+    this.log.ring.discard = backend.discard;
+    this.#memory = deps.memory.join(
+      groupBuffers(deps, { ring: this.log.ring, cache: this.#cache }),
+    );
     this.#sessions = new WriteSessions(deps.sessions);
     const { committer, expiries } = createExpiringCommitter({
       backend,
@@ -137,13 +146,22 @@ export class ShardReplica {
       confirm: () => this.confirm(),
     });
     this.barriers = new ReadBarriers(this.log, committer, this.store, backend.timers);
-    // A failed state would end the store; a replica instead lets others serve until it is restored.
+    this.#listenToState();
+  }
+
+  /** A failed state would end the store; a replica lets others serve until it is restored. */
+  #listenToState(): void {
+    const { state, metrics } = this.#deps;
     const { listener } = state.client;
+    let reportedBytes = 0;
     state.client.listener = {
       ...listener,
       applied: (index, position) => {
         metrics.appliedBatches.inc();
         listener.applied(index, position);
+        const { takenBytes } = this.log;
+        this.#memory.applied(takenBytes - reportedBytes);
+        reportedBytes = takenBytes;
       },
       failed: (error) => this.stateFailed(error),
       // After a slot move another shard may refer to them; nodes then ask all shards first.
@@ -305,6 +323,7 @@ export class ShardReplica {
   async close(): Promise<void> {
     this.leadershipLost();
     this.#isClosed = true;
+    this.#memory.leave();
     await this.store.close();
   }
 

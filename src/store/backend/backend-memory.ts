@@ -9,6 +9,7 @@
 
 import { KiB, ThemisError } from '../../base/index.js';
 import { type BlobCompute, inlineCompute, TaskContext } from '../../blob/index.js';
+import type { MemoryPlan } from '../../config/index.js';
 import { limits } from '../../config/index.js';
 import { type DeviceTasks, deviceTaskDeps, runDeviceTaskOn } from '../../device/index.js';
 import { EventLog } from '../../events/index.js';
@@ -68,6 +69,17 @@ export interface MemoryBackend extends Backend {
 
 /** Small enough that records are evicted. */
 const memoryCacheBytes = 32 * KiB;
+/** So small that the groups of a node compete for it all the time. */
+const memoryPlan: MemoryPlan = {
+  cacheBytes: 2 * memoryCacheBytes,
+  blockCacheBytes: 0,
+  memtablesBytes: 128 * KiB,
+  memtableBytes: 64 * KiB,
+  ringsBytes: 64 * KiB,
+  logRingBytes: 64 * KiB,
+  entriesBytes: 1024 * KiB,
+  settledBytes: 16 * KiB,
+};
 
 /** The locked folders of each simulated disk. */
 const locked = new WeakMap<RepairableStores, Set<string>>();
@@ -118,6 +130,8 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
       return { log: new Log(shared.ring, control, logDriver), report };
     },
     cacheBytes: memoryCacheBytes,
+    memory: memoryPlan,
+    discard: (bytes) => void bytes.fill(0xdd),
     openReadHandle: (statePath) => stores.open(statePath),
     startState: (serve, shared, renew) => {
       const start = (started: StateServe) => startStateInline(started, shared, deps, defer);

@@ -1,6 +1,6 @@
 /** The production backend: a log thread, a state thread, compute threads, real files. */
 
-import { limits } from '../../config/index.js';
+import { limits, type MemoryPlan, planMemory } from '../../config/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
 import { EventLog } from '../../events/index.js';
 import {
@@ -20,6 +20,7 @@ import {
 import {
   type LoadedCodingKernel,
   loadCodingKernel,
+  loadDiscard,
   loadFileSystem,
   loadFragmentReads,
   loadKernel,
@@ -50,8 +51,10 @@ export interface NodeBackendOptions {
   readonly coder: string | undefined;
   readonly computeThreads: number;
   readonly deviceThreads: number;
-  /** Size of the read cache of one state, in bytes. */
+  /** Size of the read cache, in bytes. */
   readonly cacheBytes: number;
+  /** Absent for a plain store. */
+  readonly memory?: MemoryPlan;
   /** No value expires: none is read as absent, and none is deleted. Default false. */
   readonly keepsExpired?: boolean | undefined;
   /** Threads that the nodes of one cluster share; the caller closes them. */
@@ -111,7 +114,9 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
     },
     startLog: (start, shared) => logs.start(start, shared),
     cacheBytes: options.cacheBytes,
-    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel),
+    memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),
+    discard: loadDiscard(kernel),
+    openReadHandle: (statePath) => openLevelStore(statePath, fileSystem, kernel, options.memory),
     startState: (serve, shared, renew) => {
       isOpening = false;
       const start = (started: StateServe) => startStateIn(states, kernel, started, shared);
@@ -158,10 +163,11 @@ async function startStateIn(
 
 /** The backends of a cluster in one process: its own, and one for each node. */
 export function createClusterBackends(
-  options: Omit<NodeBackendOptions, 'shared'>,
+  options: Omit<NodeBackendOptions, 'shared' | 'cacheBytes'> & { readonly memory: MemoryPlan },
 ): ClusterBackends {
   const compute = shareOfCompute(options.computeThreads);
-  const member = () => createNodeBackend({ ...options, shared: { compute } });
+  const { cacheBytes } = options.memory;
+  const member = () => createNodeBackend({ ...options, cacheBytes, shared: { compute } });
   const own = member();
   const close = async (): Promise<void> => {
     await own.close();

@@ -5,6 +5,7 @@
 
 import type { ThemisError } from '../../base/index.js';
 import type { BlobCompute } from '../../blob/index.js';
+import type { MemoryPlan } from '../../config/index.js';
 import type { DeviceThreads } from '../../device/index.js';
 import type { EventLog } from '../../events/index.js';
 import type { Clock, FileSystem, HostMeter, Random, Timers } from '../../io/index.js';
@@ -58,8 +59,12 @@ export interface Backend {
     start: LogStart,
     shared: Pick<SharedDeps, 'ring' | 'metrics'>,
   ): Promise<StartedLogClient>;
-  /** Size of the read cache of one state, in bytes. */
+  /** Size of the read cache of a store, or of all those of a node, in bytes. */
   readonly cacheBytes: number;
+  /** Of a node; a plain store does not use it. */
+  readonly memory: MemoryPlan;
+  /** Frees the pages of a view, if it can; its contents are undefined afterwards. */
+  readonly discard: (bytes: Uint8Array) => void;
   /** Opens the handle that the main loop reads through; before `startState`. */
   openReadHandle(statePath: string): Promise<KeyValueStore>;
   /** Starts the loop that applies committed records to a prepared state. */

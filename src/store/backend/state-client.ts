@@ -62,6 +62,7 @@ export class StateClient {
   #watching = false;
   #failure: ThemisError | null = null;
   #isHeld = false;
+  #eagerBytes: number = limits.applyEagerBytes;
   #interruption: ThemisError | null = null;
   #restarting: Promise<void> | null = null;
   /** A read found damage, but LevelDB still accepts writes. */
@@ -116,10 +117,15 @@ export class StateClient {
     const mayWait =
       this.#waiters.length === 0 &&
       index - this.#appliedIndex < limits.applyEagerRecords &&
-      unitsBetween(this.#appliedPosition, position) * unitBytes < limits.applyEagerBytes;
+      unitsBetween(this.#appliedPosition, position) * unitBytes < this.#eagerBytes;
     if (mayWait) this.#driver.wakeSoon();
     else this.#driver.wake();
     this.#watch();
+  }
+
+  /** The ring must not fill up while applying waits for a larger batch. */
+  ringResized(windowBytes: number): void {
+    this.#eagerBytes = Math.min(limits.applyEagerBytes, windowBytes / 4);
   }
 
   /** Restarts the loop on a rebuilt state, if possible, after a read found damage. */

@@ -133,8 +133,9 @@ test('each instrument moves the metric of its name', () => {
 test('reads of the cache are counted by result', () => {
   const arena = new MetricsArena();
   const { cachedReads } = defineMetrics(arena);
-  cachedReads.values.hits.add(2);
-  cachedReads.values.misses.add(1);
+  cachedReads.values.hits.inc();
+  cachedReads.values.hits.inc();
+  cachedReads.values.misses.inc();
   assert.is(readValue(arena, 'themis_state_cache_reads_total', 'hit'), 2);
   assert.is(readValue(arena, 'themis_state_cache_reads_total', 'miss'), 1);
 });

@@ -10,6 +10,7 @@ import { failoverFlags } from './failover-flags.js';
 const decidedByNode: ReadonlySet<string> = new Set([
   'syncMode',
   'kernel',
+  'memoryBytes',
   'cacheBytes',
   'computeThreads',
   'segmentBytes',

@@ -1,0 +1,21 @@
+/** The memory of a node, and how it is divided. */
+import { KiB, MiB } from '../base/index.js';
+import { shareOfMemory } from './memory.js';
+
+/** Of a process without its buffers: code, the heaps of its threads, and uncollected garbage. */
+export const runtimeBytes = 256 * MiB;
+/** The buffers of a process get this much in the smallest container, too. */
+export const buffersBytesMin = 32 * MiB;
+/** Default of `memoryBytes`. */
+export const nodeMemoryBytes = shareOfMemory(3 / 4, {
+  least: runtimeBytes + buffersBytesMin,
+  most: 512 * MiB,
+});
+/** A group's ring, or its cache, is never cut below this. */
+export const memoryShareBytesMin = 16 * KiB;
+/** V8's objects for one block of entries. */
+export const blockObjectBytes = 320;
+/** Reads that miss the caches of a node between two divisions of their memory. */
+export const cacheMissesPerDivision = 256;
+/** The young generation of a thread's heap. V8's default is 48 MiB, which each would fill. */
+export const threadYoungMiB = 6;

@@ -1,0 +1,52 @@
+/** Divides `memoryBytes` between the buffers of a node. */
+import { MiB } from '../base/index.js';
+import * as limits from './limits.js';
+
+/** All in bytes, and for all groups of one node together unless noted. */
+export interface MemoryPlan {
+  readonly cacheBytes: number;
+  /** LevelDB's blocks; for all nodes of the process. */
+  readonly blockCacheBytes: number;
+  readonly memtablesBytes: number;
+  /** Of one group. */
+  readonly memtableBytes: number;
+  readonly ringsBytes: number;
+  readonly logRingBytes: number;
+  /** Entries for members that lag. */
+  readonly entriesBytes: number;
+  /** Entries that the leader of one group keeps although every member has them. */
+  readonly settledBytes: number;
+}
+
+interface MemoryOptions {
+  readonly memoryBytes?: number | undefined;
+  readonly cacheBytes: number;
+  readonly ringBytes: number;
+}
+
+/** The default of `cacheBytes` beside `memoryBytes`; it may be three times as much. */
+export function cacheBytesWithin(memoryBytes: number): number {
+  return Math.floor((memoryBytes - limits.runtimeBytes) / 4);
+}
+
+/** `nodes` share the process. Without `memoryBytes` the cache takes nothing from the others. */
+export function planMemory(options: MemoryOptions, nodes = 1): MemoryPlan {
+  const { memoryBytes, cacheBytes, ringBytes } = options;
+  const rest =
+    memoryBytes === undefined
+      ? 3 * cacheBytesWithin(limits.nodeMemoryBytes)
+      : memoryBytes - limits.runtimeBytes - cacheBytes;
+  // The parts leave a fifth to malloc, whose arenas do not share their free memory.
+  const part = (divisor: number): number => Math.floor(rest / divisor / nodes);
+  const isRingRaised = ringBytes > limits.ringBytes;
+  return {
+    cacheBytes: Math.floor(cacheBytes / nodes),
+    blockCacheBytes: Math.floor(rest / 4),
+    memtablesBytes: part(6),
+    memtableBytes: Math.max(MiB, Math.min(limits.stateWriteBufferBytes, part(48))),
+    ringsBytes: isRingRaised ? ringBytes : Math.min(ringBytes, part(24)),
+    logRingBytes: Math.min(ringBytes, part(48)),
+    entriesBytes: part(3),
+    settledBytes: limits.acceptBytesMax,
+  };
+}
