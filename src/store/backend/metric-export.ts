@@ -14,6 +14,10 @@ import type {
 /** Lines that are written in one tick: about half a millisecond. */
 const linesAtOnce = 150;
 
+export function nextTick(): Promise<void> {
+  return new Promise((resolve) => setImmediate(resolve));
+}
+
 export function scrapeOf(arena: MetricsArena, others: readonly MetricFamily[] = []) {
   const scrape = new Map<string, () => Collected>();
   for (const name of arena.names()) scrape.set(name, () => collectedOf(arena.read(name)));
@@ -25,6 +29,7 @@ export function scrapeOf(arena: MetricsArena, others: readonly MetricFamily[] = 
 export async function scrapeText(scrape: Scrape): Promise<string> {
   const parts: string[] = [];
   let lines: string[] = [];
+  await nextTick();
   for (const collect of scrape.values()) {
     const { name, help, type, values } = collect();
     lines.push(`# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`);
@@ -32,7 +37,7 @@ export async function scrapeText(scrape: Scrape): Promise<string> {
       if (lines.push(lineOf(name, value)) < linesAtOnce) continue;
       parts.push(lines.join(''));
       lines = [];
-      await new Promise((resolve) => setImmediate(resolve));
+      await nextTick();
     }
     lines.push('\n');
   }

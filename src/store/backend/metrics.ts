@@ -17,7 +17,7 @@ import {
 } from '../../telemetry/index.js';
 import type { Backend } from './backend.js';
 import type { DelaySample, EventLoopDelay } from './event-loop-delay.js';
-import { scrapeOf, scrapeText } from './metric-export.js';
+import { nextTick, scrapeOf, scrapeText } from './metric-export.js';
 import { startMetricsServer } from './metrics-server.js';
 
 export interface MetricsOptions {
@@ -54,6 +54,8 @@ export class Metrics {
     this.#eventLoop ??= backend.eventLoopDelay();
     sample();
     const delay = this.#eventLoop.sample();
+    // At 64 shards, the steps before and after take milliseconds until they are optimized.
+    await nextTick();
     const ofArchive = archive?.running?.metrics();
     const sampled = [
       ...(families?.() ?? []),
