@@ -76,8 +76,13 @@ export interface SurvivingGroup {
   readonly forced: ForcedGroup | null;
 }
 
-/** Null when none of the nodes has a replica of the group. */
-export function survivingGroup(all: Omit<Found, 'lostEnds'>, group: number): SurvivingGroup | null {
+/** Null when none of the nodes has a replica of the group; with `mayBeEmpty`, a journal of it. */
+export function survivingGroup(
+  given: Omit<Found, 'lostEnds'>,
+  group: number,
+  mayBeEmpty: boolean,
+): SurvivingGroup | null {
+  const all = { ...given, nodes: given.nodes.filter(({ hosts }) => hosts[group] !== undefined) };
   const { kernel } = all.backend.kernel;
   const isMember = (self: MemberName, { recovered }: Pick<RepairedLog, 'recovered'>): boolean => {
     return newestMembership(recovered, kernel).members.some(({ node, incarnation }) => {
@@ -85,9 +90,9 @@ export function survivingGroup(all: Omit<Found, 'lostEnds'>, group: number): Sur
     });
   };
   // Every node has a journal of every group; it is empty where the group has no replica.
-  const nodes = logsOf(all, group)
-    .filter((log) => isMember(log.self, log) && lastIndexOf(log.recovered) > 0)
-    .map(({ node }) => node);
+  const logs = logsOf(all, group);
+  const replicas = logs.filter((log) => isMember(log.self, log) && lastIndexOf(log.recovered) > 0);
+  const nodes = (replicas.length === 0 && mayBeEmpty ? logs : replicas).map(({ node }) => node);
   const found = { ...all, nodes, lostEnds: new Map() };
   const best = furthest(found, group);
   if (best === null) return null;

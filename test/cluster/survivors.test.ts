@@ -1,6 +1,6 @@
 /** The stopped nodes that are left after a majority was lost. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
-import { renameSync } from 'node:fs';
+import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -105,6 +105,45 @@ test('one node of three gives its data back, goes on alone, and fences the other
     await world.close();
   }
 });
+
+for (const moment of ['logged', 'known', 'joined'] as const) {
+  test(`a survivor finishes a split that it had only ${moment}`, async () => {
+    const world = new NodeWorld(3);
+    try {
+      await world.startAll([1, 2, 3], { shards: 1 });
+      let client = await clientOf(world);
+      await putAll(client, 'kept');
+      await client.close();
+      await caughtUp(world);
+      const before = join(world.root, 'before');
+      cpSync(join(world.folder(3), 'node'), before);
+      // A file in the place of its folder keeps a node from joining the new shard.
+      for (const node of moment === 'joined' ? [1, 2] : [1, 2, 3]) {
+        writeFileSync(join(world.folder(node), 'shards', 'group-2'), '');
+      }
+      await world.change({ kind: 'split', shard: 1 });
+      await world.until(() => {
+        const { shards, groups } = must(world.running.get(3), 'it runs').status();
+        return (moment === 'joined' ? groups : shards).length === 3;
+      });
+      await caughtUp(world);
+      for (const node of [1, 2, 3]) await world.stop(node);
+      if (moment !== 'joined') rmSync(join(world.folder(3), 'shards', 'group-2'));
+      if (moment === 'logged') cpSync(before, join(world.folder(3), 'node'));
+
+      const plan = await planRecovery(world.machine, [world.folder(3)], signal);
+      assert.is(plan.entries, keys.length);
+      await recoverCluster(world.machine, [world.folder(3)]);
+      const [node] = await world.startAll([3], { shards: undefined });
+      assert.is(node.status().groups.length, 3);
+      client = await clientOf(world);
+      assert.equal(await valuesIn(client), ['kept']);
+      await client.close();
+    } finally {
+      await world.close();
+    }
+  });
+}
 
 test('two nodes of five go on when they have every shard between them', async () => {
   const world = new NodeWorld(5);

@@ -94,14 +94,16 @@ export async function recoverCluster(
     for (const directory of directories) {
       await machine.files.replace(`${directory}/${recoveringName}`, new Uint8Array(0));
     }
-    const fence = async (nodes: readonly NodeRecord[]): Promise<void> => {
+    const fence = async (nodes: readonly NodeRecord[], hosted = 0): Promise<void> => {
       const missing = absentNodes(nodes, folders);
       for (const [at, { membership }] of readFolders(machine, directories).entries()) {
-        await locked[at]?.write(fenced({ ...membership, nodes }, missing));
+        const groups = Math.max(membership.groups, hosted);
+        await locked[at]?.write(fenced({ ...membership, nodes, groups }, missing));
       }
     };
     await fence(newestOf(folders).nodes);
-    await fence(await goOn(machine, survivors, folders));
+    const { nodes, shards } = await goOn(machine, survivors, folders);
+    await fence(nodes, shards.length);
     for (const directory of directories) {
       machine.fileSystem.unlink(`${directory}/${recoveringName}`);
       machine.fileSystem.syncDirectory(directory);
@@ -113,18 +115,18 @@ export async function recoverCluster(
   await undo.run();
 }
 
-/** Steps 4 and 5. Resolves with the nodes of the directory, which may list more than the folders. */
+/** Steps 4 and 5. Resolves with the directory, which may list more than the folders. */
 async function goOn(
   { clock }: NodeMachine,
   survivors: Survivors,
   folders: readonly SurvivingFolder[],
-): Promise<readonly NodeRecord[]> {
+): Promise<Topology> {
   const store = await survivors.start();
   const record = await store.get(versionFloorKey);
   await store.writeFloor(floorAbove(record, { record, splits: true }, clock.wallMs()));
   const directory = await survivors.directory();
   await directory.update((known) => ({ nodes: recoveredNodes(known, folders) }));
-  return (await directory.read()).nodes;
+  return directory.read();
 }
 
 /** The records of the survivors come from their folders if the directory has lost them. */

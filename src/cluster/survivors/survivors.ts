@@ -2,10 +2,10 @@
  * Runs the stopped nodes that are left of a cluster in this process, without sockets. A group that
  * has no majority among them is forced to go on from the best log (node/unsafe-recover.ts).
  */
-import { must, ThemisError, type Undo } from '../../base/index.js';
+import { must, ThemisError, Undo } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { holdProcess, MemoryNetwork, nodeTimers, setImmediate } from '../../io/index.js';
-import type { ClusterDirectory } from '../../metadata/index.js';
+import { type ClusterDirectory, groupOf, type Topology } from '../../metadata/index.js';
 import {
   NodeEngine,
   type NodeMachine,
@@ -17,6 +17,8 @@ import type { ShardService } from '../../shard/index.js';
 import { SlotMover } from '../slot-mover.js';
 import { newestOf, type SurvivingFolder } from './surviving-folders.js';
 
+type KnownShards = Pick<Topology, 'shards' | 'slots'>;
+
 export class Survivors {
   /** By number; 0 is the metadata shard. */
   readonly groups: SurvivingGroup[] = [];
@@ -24,8 +26,8 @@ export class Survivors {
   readonly #undo: Undo;
   readonly #engines: NodeEngine[] = [];
   readonly #timers = nodeTimers();
-  readonly #metadata: ShardLeader;
-  readonly #clusterId: string;
+  readonly #folders: readonly SurvivingFolder[];
+  #metadata: ShardLeader | null = null;
   #store: RoutedStore | null = null;
 
   /**
@@ -37,48 +39,27 @@ export class Survivors {
     folders: readonly SurvivingFolder[],
     undo: Undo,
   ): Promise<Survivors> {
-    const { clusterId, shards } = newestOf(folders);
-    const survivors = new Survivors(machine, clusterId, undo);
-    const network = new MemoryNetwork({ defer: setImmediate });
-    for (const folder of folders) await survivors.#add(folder, network);
-    const found = { backend: machine, nodes: survivors.#engines.map(({ node }) => node) };
-    const groups = shards.map(({ shard }) => survivingGroup(found, shard));
-    const lacking = shards.filter((_, at) => groups[at] === null);
-    if (lacking.length > 0) {
-      const where = lacking.map(({ shard, members }) => `${shard} (nodes ${members.join(', ')})`);
-      const message =
-        `No folder has a replica of shard ${where.join(', ')}. Give themis cluster recover the ` +
-        'folder of one of those nodes, too, or restore a backup into a new cluster.';
-      throw new ThemisError('THEMIS_UNAVAILABLE', message);
-    }
-    survivors.groups.push(...groups.flatMap((group) => group ?? []));
+    const survivors = new Survivors(machine, folders, undo);
+    survivors.groups.push(...(await survivors.#open(folders, newestOf(folders))));
     return survivors;
   }
 
-  private constructor(machine: NodeMachine, clusterId: string, undo: Undo) {
+  private constructor(machine: NodeMachine, folders: readonly SurvivingFolder[], undo: Undo) {
     this.#machine = machine;
-    this.#clusterId = clusterId;
+    this.#folders = folders;
     this.#undo = undo;
     // Nodes wait on timers that do not hold the event loop.
     const release = holdProcess();
     undo.add(async () => release());
-    this.#metadata = new ShardLeader({
-      group: 0,
-      services: () => this.#servicesOf(0),
-      timers: this.#timers,
-      hold: holdProcess,
-      leaderWaitMs: limits.leaderWaitMs,
-    });
-    undo.add(async () => this.#metadata.close());
+    undo.add(() => this.#stop());
   }
 
   /** Forces the groups, and resolves with their store when each has a leader. */
   async start(): Promise<RoutedStore> {
-    for (const engine of this.#engines) {
-      const own = this.groups.filter(({ node }) => node === engine.node.self.node);
-      const forced = own.flatMap(({ group, forced }) => (forced ? [[group, forced] as const] : []));
-      await engine.start(new Map(forced));
-    }
+    await this.#force(this.groups);
+    const known = await (await this.directory()).read();
+    checkReplicas(known, (group) => (this.groups[group]?.lastIndex ?? 0) > 0 || this.#lacks(group));
+    if (this.#lacks(known.shards.length - 1)) await this.#joinNewShard(known);
     const readSlots = async () => {
       return must((await (await this.directory()).read()).slots, 'a cluster that ran has slots');
     };
@@ -90,7 +71,7 @@ export class Survivors {
     };
     const { kernel } = this.#machine.kernel;
     const store = new RoutedStore({
-      ...{ form: 'embedded', kernel, source, clusterId: this.#clusterId },
+      ...{ form: 'embedded', kernel, source, clusterId: newestOf(this.#folders).clusterId },
       ...{ clock: this.#machine.clock, timers: this.#timers, hold: holdProcess },
       services: (shard) => this.#servicesOf(shard),
     });
@@ -106,12 +87,66 @@ export class Survivors {
 
   /** The cluster's directory, at the leader of the metadata shard. */
   directory(): Promise<ClusterDirectory> {
-    return this.#metadata.call(async ({ node }) => {
+    return must(this.#metadata, 'the nodes are open').call(async ({ node }) => {
       const engine = this.#engines.find((one) => one.node.self.node === node);
       const directory = (await engine?.directory()) ?? null;
       if (directory !== null) return directory;
       throw new ThemisError('THEMIS_NOT_LEADER', 'Another node leads the metadata shard.');
     });
+  }
+
+  /** Returns the groups that some node hosts, in order. */
+  async #open(folders: readonly SurvivingFolder[], known: KnownShards): Promise<SurvivingGroup[]> {
+    const network = new MemoryNetwork({ defer: setImmediate });
+    for (const folder of folders) await this.#add(folder, network);
+    this.#metadata = new ShardLeader({
+      group: 0,
+      services: () => this.#servicesOf(0),
+      timers: this.#timers,
+      hold: holdProcess,
+      leaderWaitMs: limits.leaderWaitMs,
+    });
+    const found = { backend: this.#machine, nodes: this.#engines.map(({ node }) => node) };
+    const length = Math.max(...this.#engines.map(({ groupCount }) => groupCount));
+    const groups = Array.from({ length }, (_, group) => {
+      return survivingGroup(found, group, !isNeeded(known, group));
+    });
+    checkReplicas(known, (group) => (groups[group] ?? null) !== null);
+    return groups.flatMap((group) => group ?? []);
+  }
+
+  async #force(groups: readonly SurvivingGroup[]): Promise<void> {
+    for (const engine of this.#engines) {
+      const own = groups.filter(({ node }) => node === engine.node.self.node);
+      const forced = own.flatMap(({ group, forced }) => (forced ? [[group, forced] as const] : []));
+      await engine.start(new Map(forced));
+    }
+  }
+
+  #lacks(group: number): boolean {
+    return this.#engines.some(({ groupCount }) => groupCount <= group);
+  }
+
+  /** A node stopped before it had joined the new shard of a split. Only a start can force that. */
+  async #joinNewShard(known: KnownShards): Promise<void> {
+    const groups = known.shards.length;
+    for (const engine of this.#engines) {
+      for (const { founders } of known.shards.slice(engine.groupCount)) {
+        await engine.addGroup(must(founders, 'a shard that is added has founders'));
+      }
+    }
+    await this.#stop();
+    const folders = this.#folders.map(({ directory, membership }) => {
+      return { directory, membership: { ...membership, groups } };
+    });
+    await this.#force(await this.#open(folders, known));
+  }
+
+  async #stop(): Promise<void> {
+    this.#metadata?.close();
+    const undo = new Undo();
+    for (const engine of this.#engines.splice(0)) undo.add(() => engine.stop());
+    await undo.run();
   }
 
   async #add({ directory, membership }: SurvivingFolder, network: MemoryNetwork): Promise<void> {
@@ -130,10 +165,24 @@ export class Survivors {
       failed: () => undefined, // The calls to the node reject.
     });
     this.#engines.push(engine);
-    this.#undo.add(() => engine.stop());
   }
 
   #servicesOf(shard: number): ShardService[] {
     return this.#engines.flatMap((engine) => engine.serviceOf(shard) ?? []);
   }
+}
+
+/** The new shard of a split has no slots until all its keys are copied, which can be repeated. */
+function isNeeded({ slots }: KnownShards, group: number): boolean {
+  return group === 0 || slots === null || slots.shards.some((shard) => groupOf(shard) === group);
+}
+
+function checkReplicas(known: KnownShards, hasReplica: (group: number) => boolean): void {
+  const lacking = known.shards.filter(({ shard }) => isNeeded(known, shard) && !hasReplica(shard));
+  if (lacking.length === 0) return;
+  const where = lacking.map(({ shard, members }) => `${shard} (nodes ${members.join(', ')})`);
+  const message =
+    `No folder has the data of shard ${where.join(', ')}. Give themis cluster recover the ` +
+    'folder of another of those nodes, too, or restore a backup into a new cluster.';
+  throw new ThemisError('THEMIS_UNAVAILABLE', message);
 }
