@@ -108,7 +108,8 @@ export class NodeObserver {
     const { engine } = this.#state;
     const own = this.latest?.nodes.find(({ node }) => node === this.#self);
     this.#ready.set(readinessOf(this.checks()).reasons.length === 0 ? 1 : 0);
-    this.#mayStop.set(own?.whyNotStop === null ? 1 : 0);
+    // The verdict does not list a node that has left.
+    this.#mayStop.set(this.latest !== null && (own?.whyNotStop ?? null) === null ? 1 : 0);
     const archive = (await this.#deps.environment.archiver?.metricsText()) ?? '';
     return ((await engine?.metricsText()) ?? '') + (await arenaText(this.#arena)) + archive;
   }

@@ -121,7 +121,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /** Recent events, oldest first: elections, joins, clears, repairs. */
   events(options?: EventQuery & SignalOptions): Promise<ThemisEvent[]> {
-    return this.#call(options, (store) => store.events(checkEventQuery(options ?? {})));
+    const read = (store: PublicStore) => store.events(checkEventQuery(options ?? {}));
+    return this.#call(options, read, optionNames.events);
   }
 
   /** Kernel, durability, positions, queues and the report of the last recovery. */

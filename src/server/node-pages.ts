@@ -11,6 +11,7 @@
 
 import { escapedLine, isThemisError } from '../base/index.js';
 import { type NodeCheck, type RunningNode, readinessOf } from '../cluster/index.js';
+import { nearestWord } from '../config/index.js';
 import type { HttpPages, HttpReply } from '../io/index.js';
 
 type Observed = Pick<RunningNode, 'checks' | 'health' | 'status' | 'metrics' | 'slo'>;
@@ -43,6 +44,9 @@ export function nodePages(node: () => Observed | null): HttpPages {
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
     '/readyz': async (query) => {
       if (query.has('maintenance')) return maintenancePage(node());
+      // A misspelled question must not get the answer to another one.
+      const meant = [...query.keys()].find((name) => nearestWord(name, ['maintenance']) !== null);
+      if (meant !== undefined) return { status: 400, body: 'Did you mean ?maintenance\n' };
       return readyPage(node()?.checks() ?? [opening], query.has('verbose'));
     },
     '/metrics': () => metrics(() => true),

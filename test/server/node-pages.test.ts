@@ -44,6 +44,7 @@ test('a node is always alive, and ready only while clients should use it', async
   const node = () => ({ checks: () => [serving, leaderless, lonely], ...others });
   const all = '[+] serving\n[-] leaders: no leader of shard 2\n[-] peers: node 2 is away\n';
   assert.equal(await get(node, '/readyz', 'verbose'), [503, all]);
+  assert.is((await get(node, '/readyz', 'maintenence'))[0], 400);
 });
 
 test('metrics of sharding are those of consensus and redundancy', async () => {

@@ -104,7 +104,8 @@ spec:
           readinessProbe:
             httpGet: { path: /readyz, port: http }
             periodSeconds: 2
-            failureThreshold: 1
+            # An election or a split leaves a shard without a leader for a moment, at every node.
+            failureThreshold: 2
           resources: {{ toJson .Values.resources }}
           securityContext:
             allowPrivilegeEscalation: false
