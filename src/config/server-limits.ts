@@ -77,6 +77,8 @@ export const rpcReconnectMs = 100;
 export const certificatePollMs = 5_000;
 /** Longest file of certificates, keys or revoked serial numbers. */
 export const certificateFileBytesMax = 1 * MiB;
+/** Certificates of clients, and addresses of nodes, for which a TLS session can be resumed. */
+export const resumedPeersMax = 1_024;
 /** Certificates in one file. */
 export const certificatesInFileMax = 16;
 /** Health warns this long before a certificate expires. */

@@ -1,6 +1,9 @@
 /**
  * TLS by a folder of certificates: version 1.3 alone, with a certificate of both sides. New
  * connections follow replaced files; open ones end when their peer is no longer acceptable.
+ *
+ * A resumed session is judged like a new one: each side keeps the chain of the full handshake, and
+ * admits it again. Any change of the files ends all tickets, so that OpenSSL judges again, too.
  */
 import { X509Certificate } from 'node:crypto';
 import {
@@ -8,15 +11,17 @@ import {
   createSecureContext,
   type DetailedPeerCertificate,
   type PeerCertificate,
+  type SecureContext,
   type Server,
   TLSSocket,
   type TlsOptions,
 } from 'node:tls';
-import { messageOf, ThemisError } from '../base/index.js';
+import { messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ByteSocket, Timers } from '../io/index.js';
 import {
   type CertificateFolder,
+  type CertificateIdentity,
   type Chain,
   identityText,
   mayCall,
@@ -24,6 +29,7 @@ import {
   rolesFor,
   tlsContextOf,
 } from '../security/index.js';
+import { ResumedChains } from './resumed-chains.js';
 import type { Peer } from './server-stream.js';
 
 export type Certificates = Pick<
@@ -31,23 +37,93 @@ export type Certificates = Pick<
   'material' | 'identify' | 'admit' | 'isKnown' | 'onChange'
 >;
 
-/** For connections to nodes. */
-export type ClientTls = Pick<ConnectionOptions, 'secureContext' | 'checkServerIdentity'>;
+/** For one connection to a node. */
+export type DialledTls = Pick<
+  ConnectionOptions,
+  'secureContext' | 'checkServerIdentity' | 'session'
+>;
 
-export function clientTls(certificates: Certificates): ClientTls {
-  return {
-    secureContext: createSecureContext(tlsContextOf(certificates.material)),
-    // Host names are ignored: the certificate identifies the server, which must be a node.
-    checkServerIdentity: (_, server) => {
-      try {
-        if (certificates.identify(linkedChain(server)).identity.kind === 'node') return undefined;
-        const message = 'The server has the certificate of a client, not of a node.';
-        return new ThemisError('THEMIS_UNAUTHENTICATED', message);
-      } catch (error) {
-        return error instanceof Error ? error : new ThemisError('THEMIS_IO', messageOf(error));
-      }
-    },
-  };
+/** A node's ticket, and the chain that it presented in the full handshake. */
+interface NodeTicket {
+  readonly session: Buffer;
+  readonly chain: Chain;
+}
+
+/** For connections to nodes, until the certificates change. */
+export class ClientTls {
+  readonly #certificates: Certificates;
+  readonly #context: SecureContext;
+  /** By address, oldest first. */
+  readonly #tickets = new Map<string, NodeTicket>();
+
+  constructor(certificates: Certificates) {
+    this.#certificates = certificates;
+    this.#context = createSecureContext(tlsContextOf(certificates.material));
+  }
+
+  /** The socket is destroyed, with the reason, once the node's certificate is not acceptable. */
+  connect<Socket extends ByteSocket>(address: string, dial: (tls: DialledTls) => Socket): Socket {
+    const ticket = this.#tickets.get(address);
+    const socket = dial({
+      secureContext: this.#context,
+      checkServerIdentity: (_, server) => this.#refusalOf(linkedChain(server)),
+      ...(ticket === undefined ? {} : { session: ticket.session }),
+    });
+    if (socket instanceof TLSSocket) {
+      socket.once('secureConnect', () => this.#follow(socket, address, ticket));
+    }
+    return socket;
+  }
+
+  /** Host names are ignored: the certificate identifies the server, which must be a node. */
+  #refusalOf(chain: Chain): Error | undefined {
+    try {
+      requireNode(this.#certificates.identify(chain).identity);
+      return undefined;
+    } catch (error) {
+      return error instanceof Error ? error : new ThemisError('THEMIS_IO', messageOf(error));
+    }
+  }
+
+  /** Node does not call `checkServerIdentity` for a resumed session. */
+  #follow(socket: TLSSocket, address: string, offered: NodeTicket | undefined): void {
+    const lost = (why: Error): void => void socket.destroy(why);
+    try {
+      const chain = socket.isSessionReused()
+        ? must(offered, 'a resumed session was offered').chain
+        : linkedChain(socket.getPeerCertificate(true));
+      const { identity, release } = this.#certificates.admit(chain, lost);
+      socket.once('close', release);
+      requireNode(identity);
+      socket.on('session', (session) => this.#keep(address, { session, chain }));
+    } catch (error) {
+      this.#tickets.delete(address);
+      lost(new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error));
+    }
+  }
+
+  #keep(address: string, ticket: NodeTicket): void {
+    const tickets = this.#tickets;
+    tickets.delete(address);
+    tickets.set(address, ticket);
+    const [oldest = ''] = tickets.keys();
+    if (tickets.size > limits.resumedPeersMax) tickets.delete(oldest);
+  }
+}
+
+function requireNode({ kind }: CertificateIdentity): void {
+  if (kind === 'node') return;
+  const message = 'The server has the certificate of a client, not of a node.';
+  throw new ThemisError('THEMIS_UNAUTHENTICATED', message);
+}
+
+const resumedChains = new WeakMap<Certificates, ResumedChains>();
+
+/** Shared by all servers of these certificates. */
+function resumedChainsOf(certificates: Certificates): ResumedChains {
+  const chains = resumedChains.get(certificates) ?? new ResumedChains();
+  resumedChains.set(certificates, chains);
+  return chains;
 }
 
 /** Each connection must go through `certifiedPeer`, which refuses those that TLS did not verify. */
@@ -61,19 +137,6 @@ export function serverTls(certificates: Certificates): TlsOptions {
   };
 }
 
-/** Destroys a client's socket, with the reason, once the node's certificate is not acceptable. */
-export function followServer(socket: TLSSocket, certificates: Certificates): void {
-  const lost = (why: Error): void => void socket.destroy(why);
-  socket.once('secureConnect', () => {
-    try {
-      const { release } = certificates.admit(linkedChain(socket.getPeerCertificate(true)), lost);
-      socket.once('close', release);
-    } catch (error) {
-      lost(new ThemisError('THEMIS_UNAUTHENTICATED', messageOf(error), error));
-    }
-  });
-}
-
 /**
  * Makes a server's new connections use the current certificates. Returns a function that
  * unsubscribes.
@@ -82,7 +145,11 @@ export function followCertificates(
   certificates: Certificates,
   server: Pick<Server, 'setSecureContext'>,
 ): () => void {
-  return certificates.onChange(() => server.setSecureContext(tlsContextOf(certificates.material)));
+  const renew = (): void => server.setSecureContext(tlsContextOf(certificates.material));
+  const undos = [certificates.onChange(renew), resumedChainsOf(certificates).onCleared(renew)];
+  return () => {
+    for (const undo of undos) undo();
+  };
 }
 
 /**
@@ -127,10 +194,16 @@ export function certifiedPeer(
 
 /** Throws THEMIS_UNAUTHENTICATED unless both TLS and the folder accept the client. */
 function admitClient(socket: ByteSocket, certificates: Certificates, lost: PeerLost) {
-  const presented = socket instanceof TLSSocket ? presentedByClient(socket) : null;
-  if (!(socket instanceof TLSSocket) || presented === null) throw stranger(socket);
+  if (!(socket instanceof TLSSocket)) throw stranger(socket);
+  const chains = resumedChainsOf(certificates);
+  const presented = socket.isSessionReused()
+    ? resumedBy(socket, chains)
+    : presentedByClient(socket);
+  if (presented === null) throw stranger(socket);
+  if (!socket.authorized && !certificates.isKnown(presented)) throw stranger(socket);
+  // Also of a refused client, which has a ticket as well.
+  chains.add(presented, socket.authorized);
   if (!socket.authorized) {
-    if (!certificates.isKnown(presented)) throw stranger(socket);
     // Throws a more exact reason, if it has one.
     certificates.identify(presented);
     const why = `is refused by TLS (${socket.authorizationError})`;
@@ -143,6 +216,12 @@ function admitClient(socket: ByteSocket, certificates: Certificates, lost: PeerL
 function stranger(socket: ByteSocket): ThemisError {
   socket.destroy();
   return new ThemisError('THEMIS_UNAUTHENTICATED', 'The client has no certificate of a known CA.');
+}
+
+/** Node calls a resumed session without any certificate `authorized`; that has null here. */
+function resumedBy(socket: TLSSocket, chains: ResumedChains): Chain | null {
+  const own = socket.getPeerX509Certificate();
+  return own === undefined ? null : chains.of(own, socket.authorized);
 }
 
 /** Null for none. Not for a client's socket: `getPeerX509Certificate` empties the chain there. */

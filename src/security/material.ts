@@ -2,7 +2,6 @@
  * Certificate, key and authorities for TLS, validated together when they are read. Anything that a
  * peer would refuse in a handshake is refused here, with the name of the file.
  */
-import { constants } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { Authorities, type Chain, endOf, issuerText, startOf, subjectText } from './authorities.js';
 import type { CertificateIdentity } from './identity.js';
@@ -81,15 +80,13 @@ export async function readMaterial(
   throw invalidFile(certificate, `is refused by TLS: ${refusal}; issue another`);
 }
 
-/** Complete: a server resets every setting that a new context lacks. */
+/** Complete: a server resets every setting that a new context lacks, and its keys for tickets. */
 export function tlsContextOf({
   ca,
   certificate,
   key,
 }: Pick<Material, 'ca' | 'certificate' | 'key'>): SecureContextOptions {
-  // A resumed session presents no intermediates, so their revocation could not be checked.
-  const secureOptions = constants.SSL_OP_NO_TICKET;
-  return { ca, cert: certificate, key, minVersion: 'TLSv1.3', secureOptions };
+  return { ca, cert: certificate, key, minVersion: 'TLSv1.3' };
 }
 
 function validChain(

@@ -10,7 +10,7 @@ import { limits } from '../../config/index.js';
 import { type ByteSocket, holdProcess, type TimerHandle, type Timers } from '../../io/index.js';
 import { readFirstBytes } from '../bare/first-bytes.js';
 import { bareProtocol, greeting } from '../bare/records.js';
-import { type Certificates, type ClientTls, followServer } from '../credentials.js';
+import type { ClientTls } from '../credentials.js';
 import { BareClientConnection } from './bare-connection.js';
 import { type ClientConnection, type ConnectionOwner, reasonOf, silentFor } from './client-call.js';
 import { type Dial, encrypt } from './dial.js';
@@ -18,8 +18,6 @@ import { type Dial, encrypt } from './dial.js';
 export interface ConnectorOptions {
   /** host:port. */
   readonly address: string;
-  /** Null: plaintext. */
-  readonly certificates: Certificates | null;
   readonly timers: Timers;
   readonly dial: Dial;
 }
@@ -47,14 +45,15 @@ export class Connector implements ConnectionOwner {
     this.#timer = timers.after(limits.rpcConnectMs, () => {
       this.giveUp(silentFor(limits.rpcConnectMs));
     });
-    const socket = dial(address, tls);
+    const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
     this.#socket = socket;
     socket.on('error', (error) => this.#phase === 'asking' && this.giveUp(error));
     socket.on('close', () => this.#phase === 'asking' && this.giveUp(null));
     if (!(socket instanceof TLSSocket)) this.#greet();
     else {
-      this.#follow(socket);
       socket.once('secureConnect', () => {
+        // A refused node: the error follows.
+        if (socket.destroyed) return;
         if (socket.alpnProtocol === bareProtocol) this.#greet();
         else if (socket.alpnProtocol === 'h2') this.#changeToGrpc();
         else this.giveUp('the server does not speak HTTP/2');
@@ -126,15 +125,10 @@ export class Connector implements ConnectionOwner {
   async #secure(plain: Socket): Promise<Socket> {
     if (this.#phase !== 'changing') throw silentFor(limits.rpcConnectMs);
     if (this.#tls === null) return plain;
-    const socket = encrypt(plain, this.#options.address, this.#tls);
-    this.#follow(socket);
+    const { address } = this.#options;
+    const socket = this.#tls.connect(address, (one) => encrypt(plain, address, one));
     await once(socket, 'secureConnect');
     return socket;
-  }
-
-  #follow(socket: TLSSocket): void {
-    const { certificates } = this.#options;
-    if (certificates !== null) followServer(socket, certificates);
   }
 }
 

@@ -4,10 +4,10 @@ import { connect as connectTls, type TLSSocket } from 'node:tls';
 import { hostPortOf, must } from '../../base/index.js';
 import type { ByteSocket } from '../../io/index.js';
 import { bareProtocol } from '../bare/records.js';
-import type { ClientTls } from '../credentials.js';
+import type { DialledTls } from '../credentials.js';
 
 /** `tls`: null for plaintext. */
-export type Dial = (address: string, tls: ClientTls | null) => ByteSocket;
+export type Dial = (address: string, tls: DialledTls | null) => ByteSocket;
 
 export const dial: Dial = (address, tls) => {
   const place = placeOf(address);
@@ -17,7 +17,7 @@ export const dial: Dial = (address, tls) => {
 };
 
 /** TLS for HTTP/2 alone, over a socket that grpc-js has opened. */
-export function encrypt(socket: Socket, address: string, tls: ClientTls): TLSSocket {
+export function encrypt(socket: Socket, address: string, tls: DialledTls): TLSSocket {
   const { host } = placeOf(address);
   return connectTls({ socket, host, ...tls, ...nameOf(host), ALPNProtocols: ['h2'] });
 }

@@ -1,6 +1,6 @@
 /** Makes channels to peers, with the certificates that all of them share. */
 import type { Timers } from '../../io/index.js';
-import { type Certificates, type ClientTls, clientTls } from '../credentials.js';
+import { type Certificates, ClientTls } from '../credentials.js';
 import { type Dial, dial } from './dial.js';
 import { RpcChannel } from './rpc-channel.js';
 
@@ -41,9 +41,9 @@ export class RpcClient {
   channel(address: string): RpcChannel {
     const { timers, certificates, dial: dialled = dial } = this.#options;
     const tls = (): ClientTls | null => {
-      if (certificates !== null) this.#tls ??= clientTls(certificates);
+      if (certificates !== null) this.#tls ??= new ClientTls(certificates);
       return this.#tls;
     };
-    return new RpcChannel({ address, timers, certificates, tls, dial: dialled });
+    return new RpcChannel({ address, timers, tls, dial: dialled });
   }
 }
