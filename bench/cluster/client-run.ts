@@ -10,6 +10,8 @@ export interface ClientRun extends Place, Timing {
   readonly call: 'put' | 'get';
   readonly inFlight: number;
   readonly valueBytes: number;
+  /** Keys that puts overwrite in turn. Default: each put has a new one. */
+  readonly keys?: number;
 }
 
 const randomKeys = 100_000_000;
@@ -29,7 +31,7 @@ export async function runClient(run: ClientRun): Promise<Sample> {
     const shuffle = new Shuffle(randomKeys, seed);
     const values = new ValueSource(seed, valueBytes);
     const numberOf = (i: number): number =>
-      shuffle.at(i % (call === 'put' ? randomKeys : storedKeys));
+      shuffle.at(i % (call === 'put' ? (run.keys ?? randomKeys) : storedKeys));
     const put = (i: number): Promise<void> => {
       return db.put(keyOf(numberOf(i)), values.next(numberOf(i), i));
     };

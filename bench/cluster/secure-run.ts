@@ -3,8 +3,13 @@ import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
 import { performance } from 'node:perf_hooks';
-import { type ConnectionOptions, connect as connectTls, createSecureContext } from 'node:tls';
-import { hostPortOf, must } from '../../src/base/index.js';
+import {
+  type ConnectionOptions,
+  connect as connectTls,
+  createSecureContext,
+  type TLSSocket,
+} from 'node:tls';
+import { assert, hostPortOf, must } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
 import { openLoop, realPacer, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, ValueSource } from '../kv/index.js';
@@ -27,6 +32,8 @@ export interface HandshakeRun extends SecureNodes {
   readonly times: number;
   /** A whole `connect()` and its first get, instead of the handshake of TLS alone. */
   readonly isClient: boolean;
+  /** Each handshake resumes the session of the one before. */
+  readonly resumes?: boolean;
 }
 
 const randomKeys = 100_000;
@@ -80,12 +87,24 @@ export async function runHandshakes(run: HandshakeRun): Promise<Sample> {
     }
     const socket = connectTls(options);
     await once(socket, 'secureConnect').then(record);
+    if (run.resumes === true) {
+      assert(socket.isSessionReused(), 'the node resumes a session');
+      options.session = await ticketOf(socket);
+    }
     socket.destroy();
   };
+  if (run.resumes === true) options.session = await ticketOf(connectTls(options));
   meter.span.start();
   const began = performance.now();
   for (let i = 0; i < times; i++) await Promise.all(Array.from({ length: atOnce }, shake));
   const elapsedMs = performance.now() - began;
   meter.span.stop();
   return meter.sample({ operations: atOnce * times, elapsedMs });
+}
+
+/** Ends the connection once the node has sent a ticket. */
+async function ticketOf(socket: TLSSocket): Promise<Buffer> {
+  const [session] = await once(socket.resume(), 'session');
+  socket.destroy();
+  return session;
 }

@@ -34,7 +34,9 @@ export async function measureSecure(options: ClusterOptions, { rows }: SuiteResu
       const paced = { ...timingOf(options), valueBytes, putsPerSecond: rates.client };
       await measure('themis client', { ...place, ...paced });
       await measure('handshakes', { ...place, atOnce, times, isClient: false });
-      if (atOnce === 1) await measure('connect', { ...place, atOnce, times, isClient: true });
+      if (atOnce > 1) continue;
+      await measure('resumed', { ...place, atOnce, times, isClient: false, resumes: true });
+      await measure('connect', { ...place, atOnce, times, isClient: true });
     } finally {
       await nodes.close();
     }

@@ -8,6 +8,7 @@ import { accountWorkloads } from './accounts-run.js';
 import { measureAccounts } from './accounts-suite.js';
 import { measureCalls } from './calls.js';
 import { measureFailover } from './failover.js';
+import { measureIdle, measureMemory } from './footprint.js';
 import { measureOne, measureYcsb } from './forms.js';
 import { measureKills } from './kills.js';
 import type { ClusterOptions } from './options.js';
@@ -23,6 +24,8 @@ const groups: readonly (readonly [readonly string[], Measure])[] = [
   [accountWorkloads, measureAccounts],
   [['one'], measureOne],
   [['secure', 'secure-one'], measureSecure],
+  [['memory'], measureMemory],
+  [['idle'], measureIdle],
   [['kill'], measureKills],
   [['failover'], measureFailover],
   [['restore'], measureRestore],

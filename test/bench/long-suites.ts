@@ -101,7 +101,7 @@ test('cluster kills a leader, wants certificates, restores, and runs YCSB', asyn
   const report = await runBench({
     ...tiny,
     suite: 'cluster',
-    workload: ['kill', 'secure', 'secure-one', 'restore', 'ycsb-e'],
+    workload: ['kill', 'secure', 'secure-one', 'memory', 'idle', 'restore', 'ycsb-e'],
     seconds: 0.5,
     keys: 200,
   });
@@ -110,7 +110,9 @@ test('cluster kills a leader, wants certificates, restores, and runs YCSB', asyn
     [
       ['secure', 'themis client'],
       ['secure', 'handshakes'],
-      ...['themis client', 'handshakes', 'connect'].map((name) => ['secure-one', name]),
+      ...['themis client', 'handshakes', 'resumed', 'connect'].map((name) => ['secure-one', name]),
+      ['memory', 'one node'],
+      ['idle', 'three nodes'],
       ['kill', 'themis client'],
       ...(report.notes.some((note) => note.includes('etcd-server')) ? [] : [['kill', 'etcd']]),
       ['restore', 'restore'],
