@@ -113,6 +113,7 @@ export class NodeProcess implements RunningNode {
       clock,
       timers,
       hold: heldByServer,
+      policy: this.#policy,
       identity: () => identityOf(record.current),
       serviceOf: (group) => this.#engine?.serviceOf(group),
       engine: () => this.#opened(),

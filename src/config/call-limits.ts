@@ -54,6 +54,10 @@ export const overloadAfterMs = 500;
 export const overloadedWaitMs = 10;
 /** Calls that an overloaded queue always takes. */
 export const overloadedCallsMin = 32;
+/** A node refuses calls only while so many clients wait at the shard: fewer judge by themselves. */
+export const overloadClientsMin = 8;
+/** So does a client with more open calls than this at a shard; each KiB counts as a call. */
+export const burstCalls = 1_024;
 /** An overload is over after this long without a refusal. */
 export const overloadEndsMs = 1_000;
 /** Upper bound of the option `timeoutMs`. */

@@ -4,6 +4,7 @@
  *   CallPolicy    the budget, breakers, pauses and metrics that all calls of a process share
  *   PeerCalls     a read at any of several peers: deadline, retries, hedges
  *   LoadLimit     refuses calls past a peer's saturation
+ *   SharedLoad    the same at a node, over the calls of many clients
  *   SilenceWatch  notices a peer that stops answering
  *
  * The router's ShardLeader applies the same policy to calls that only a leader answers.
@@ -21,4 +22,5 @@ export { Deadline } from './deadline.js';
 export { LatencyWindow } from './latency-window.js';
 export type { LoadLimit } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';
+export { LoadShare, SharedLoad } from './shared-load.js';
 export { SilenceWatch } from './silence-watch.js';

@@ -8,7 +8,7 @@
  * A shard that has given slots away refuses writes that name its former number. Its log shows in
  * the same way which writes were made; the rest stay here until `leave`.
  */
-import { assert, errorCodes, isThemisError, must, ThemisError, Waiters } from '../base/index.js';
+import { assert, isThemisError, must, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { LoadLimit } from '../resilience/index.js';
 import {
@@ -21,6 +21,7 @@ import {
 import { type AsideWrite, AsideWrites, type AsideWritesDeps } from './aside-writes.js';
 import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
 import type { ShardLeader } from './shard-leader.js';
+import { isRefusal, keepsFailing, mayBeRepeated, outcomeUnknown } from './write-errors.js';
 
 interface UnansweredWrite {
   /** Rises with the calls. */
@@ -288,7 +289,7 @@ export class SessionWriter {
     write.sentTo = attached;
     attached.service.write({ client: attached.client, sequence, after, operations }).then(
       () => this.#written(write),
-      (error: unknown) => this.#failed(attached, write, error),
+      (error: unknown) => this.#failed(attached, write, after, error),
     );
   }
 
@@ -296,7 +297,12 @@ export class SessionWriter {
     if (this.#end(write)) write.resolve();
   }
 
-  #failed(attached: SessionAttachment, write: UnansweredWrite, error: unknown): void {
+  #failed(
+    attached: SessionAttachment,
+    write: UnansweredWrite,
+    after: number,
+    error: unknown,
+  ): void {
     if (isRefusal(error) && write.sentTo === attached) write.sentTo = null;
     const isLocked = isThemisError(error) && error.hints.isLocked === true;
     write.isLocked ||= isLocked && this.#mayLeave && !write.hasValues;
@@ -309,7 +315,11 @@ export class SessionWriter {
       this.#losses++;
       this.#loss = error;
       this.#detach();
-    } else if (this.#end(write)) write.reject(error);
+    } else {
+      // Otherwise the next write would find a gap, and the session would attach again.
+      if (this.#after === write.sequence) this.#after = after;
+      if (this.#end(write)) write.reject(error);
+    }
   }
 
   /** Attaches again, to find out which writes are in the shard's log. */
@@ -467,34 +477,6 @@ export class SessionWriter {
   }
 }
 
-/** A leader refuses a write of an evicted session before it proposes it. */
-function isRefusal(error: unknown): boolean {
-  if (!isThemisError(error) || error.code === 'THEMIS_SESSION_EXPIRED') return true;
-  return errorCodes[error.code].outcome !== 'unknown';
-}
-
-/** Another leader, or the same one when the session is attached again, may take the write. */
-function mayBeRepeated(error: unknown): boolean {
-  if (!isThemisError(error)) return false;
-  const { code } = error;
-  const isElsewhere = code === 'THEMIS_NOT_LEADER' || code === 'THEMIS_UNAVAILABLE';
-  return isElsewhere || code === 'THEMIS_SESSION_GAP' || errorCodes[code].outcome === 'unknown';
-}
-
-function keepsFailing(cause: unknown): ThemisError {
-  const message = 'The leader of the shard was lost each time that it got the write; retry later.';
-  return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
-}
-
 function namesValues(operations: readonly WriteOperation[]): boolean {
   return operations.some(({ type }) => type === 'blob');
-}
-
-function outcomeUnknown(cause: unknown): ThemisError {
-  return new ThemisError(
-    'THEMIS_OUTCOME_UNKNOWN',
-    'The leader of the shard was lost before it answered, and no other one could say what became ' +
-      'of the write; it may or may not survive. Read it before you write it again.',
-    cause,
-  );
 }

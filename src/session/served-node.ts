@@ -12,6 +12,7 @@ import {
   packageVersion,
   type Timers,
 } from '../io/index.js';
+import type { CallPolicy } from '../resilience/index.js';
 import type {
   NodeCoordinator,
   NodeReport,
@@ -25,6 +26,7 @@ import { methods, readNames, readOperations } from './calls.js';
 import { coordinatorHandlers } from './coordinator-calls.js';
 import { fragmentHandlers } from './fragment-calls.js';
 import { type NodeIdentity, nodeGreeting } from './node-identity.js';
+import { NodeLoad } from './node-load.js';
 import { type MeasuredEngine, observeHandlers } from './observe-calls.js';
 import { rangeHandlers } from './range-calls.js';
 import { commitHandlers } from './remote-commits.js';
@@ -54,6 +56,8 @@ export interface ServedNodeDeps {
   readonly coordinator: () => NodeCoordinator;
   readonly report: () => NodeReport;
   readonly events?: EventLog;
+  /** Without it, no call is refused for overload. */
+  readonly policy?: CallPolicy;
   /** A session with another node of the cluster. Throws THEMIS_UNAVAILABLE for a non-member. */
   readonly openPeer: (node: number) => FramePort;
 }
@@ -76,9 +80,12 @@ export class ServedNode {
   readonly #deps: ServedNodeDeps;
   readonly #shards = new Map<number, Served>();
   readonly #open = new Set<Answerer>();
+  readonly #load: NodeLoad | undefined;
 
   constructor(deps: ServedNodeDeps) {
+    const { policy, serviceOf } = deps;
     this.#deps = deps;
+    this.#load = policy && new NodeLoad(policy, (shard) => serviceOf(shard) !== undefined);
   }
 
   /** Connections that are served. */
@@ -86,7 +93,10 @@ export class ServedNode {
     return this.#open.size;
   }
 
-  /** Serves a connection until it ends or is silent for too long. `admit` may refuse each call. */
+  /**
+   * Serves a connection until it ends or is silent for too long. That of another node has `admit`,
+   * which may refuse each call.
+   */
   serve(port: FramePort, guard: SessionGuard, admit?: () => void): void {
     const check = new CallCheck(guard);
     const servedAt = (group: number): Served => {
@@ -112,6 +122,7 @@ export class ServedNode {
       ...fragmentHandlers(() => engine().largeValues.fragments),
       ...relayHandlers((node) => this.#openRelayed(node), guard, calls),
     };
+    const limited = admit === undefined ? this.#load?.forClient() : undefined;
     const answerer = new Answerer(port, {
       timers: this.#deps.timers,
       greeting: nodeGreeting(identity()),
@@ -119,7 +130,7 @@ export class ServedNode {
         const handler = handlers[method] ?? refuse(method);
         admit?.();
         check.begin(method);
-        return handler(body);
+        return limited === undefined ? handler(body) : limited(method, body, handler);
       },
       ended: () => {
         this.#open.delete(answerer);
