@@ -17,6 +17,8 @@ export class ReadBarriers {
   readonly #committer: Committer;
   readonly #store: Store;
   readonly #timers: Timers;
+  /** Of the newest pause. Its cut counts as earlier than later reads, so they must not lack it. */
+  #pausedVersion = 0;
 
   constructor(log: ShardLog, committer: Committer, store: Store, timers: Timers) {
     this.#log = log;
@@ -34,7 +36,7 @@ export class ReadBarriers {
     const { participant, locks } = this.#store.transactionShard;
     if (!participant.settle()) throw notLeader(null);
     const { proposedIndex, committedIndex } = this.#log;
-    if (locks.isEmpty || proposedIndex === committedIndex) {
+    if ((locks.isEmpty && !this.isBehindCut) || proposedIndex === committedIndex) {
       return { version: committedIndex, committed: null };
     }
     return { version: proposedIndex, committed: this.#committer.whenCommitted(proposedIndex) };
@@ -46,12 +48,23 @@ export class ReadBarriers {
    */
   pause(limitMs: number): { readonly version: number; readonly end: () => boolean } {
     const pause = this.#log.pause();
+    this.#pausedVersion = pause.index;
     const deadline = new RunDeadline(this.#timers, limitMs, () => this.#log.resume(pause));
     const end = (): boolean => {
       deadline.cancel();
       return this.#log.resume(pause);
     };
     return { version: pause.index, end };
+  }
+
+  /** Whether a cut has writes that are not committed yet. */
+  get isBehindCut(): boolean {
+    return this.#pausedVersion > this.#log.committedIndex;
+  }
+
+  /** Resolves when the writes of these keys that a cut has are committed. */
+  caughtUp(keys: readonly Uint8Array[]): Promise<void> {
+    return this.#store.transactionShard.whenReadCommitted(keys.map(nameOf), this.#pausedVersion);
   }
 
   /** Whether the state may have records of cross-shard transactions. */

@@ -353,6 +353,7 @@ export class ReplicaService implements ShardService {
       this.#check(replica.territory.generation);
       const read = () => Promise.all([work(replica.store), replica.confirm()]);
       const { barriers } = replica;
+      if (barriers.isBehindCut) await barriers.caughtUp(keys);
       const [result] = await (barriers.hasLocks ? barriers.whileUnlocked(keys, read) : read());
       this.#check(replica.territory.generation);
       return result;
@@ -362,6 +363,7 @@ export class ReplicaService implements ShardService {
   /** Reads committed data after the replica has confirmed its leadership. */
   #read<T>(work: (store: Store) => Promise<T>, keys: readonly Uint8Array[] = []): Promise<T> {
     return this.#atLeader(async (replica) => {
+      if (replica.barriers.isBehindCut) await replica.barriers.caughtUp(keys);
       if (replica.barriers.hasLocks) await replica.barriers.unlocked(keys);
       await replica.confirm();
       return work(replica.store);
