@@ -85,7 +85,7 @@ export const acceptRetryMs = 300;
 /** A leader steps down after this long without answers from a quorum. */
 export const quorumLossMs = 500;
 /** Longest delay before the leader notifies followers of a commit. */
-export const commitNoticeMs = 10;
+export const commitNoticeMs = 50;
 /** A transfer of leadership that takes longer is given up, in milliseconds. */
 export const transferMs = 2_000;
 /** Bytes of entries of one accept, or of one answer to a fetch, unless one block is longer. */

@@ -43,6 +43,8 @@ export const pausingScansMax = 15;
 export const readOrderMs = 5_000;
 /** Longest time that a write of a locked key holds up the later writes of its session. */
 export const lockedSessionMs = 20;
+/** Bytes of a transaction's first shard that a node writes with the entry of its decision. */
+export const decisionWritesBytesMax = 64 * KiB;
 /** Default of `maxStalenessMs` for reads at the nearest replica. */
 export const staleReadMs = 1_000;
 /** Upper bound of `maxStalenessMs`. */

@@ -4,10 +4,12 @@
  */
 
 import { isThemisError, must, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import { notLeader, type ShardService, type TransactionCommit } from '../shard/index.js';
 import { type CallMeter, kinds } from '../slo/index.js';
 import {
   type CommittingShard,
+  commandOperationBytes,
   commitProtocols,
   isRefused,
   type TransactionOperation,
@@ -73,18 +75,32 @@ async function commitAtHome(
       return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
     });
   }
+  const routed = partAt(first, routeTo);
+  let isWritten = false;
   const own: CommittingShard = {
-    ...partAt(first, routeTo),
+    ...routed,
     lock: (id) => home.commits.prepare(id, { ...first, home: null }),
-    decide: (id, others) => {
-      return commits.write(ballot, unchecked, (check) => participant.decide(id, others, check));
+    decide: async (id, others) => {
+      const writes = isShort(first.operations);
+      await commits.write(ballot, unchecked, (check) =>
+        participant.decide(id, others, check, writes),
+      );
+      isWritten = writes;
     },
+    finish: async (id, isCommitted) => (isWritten ? undefined : routed.finish(id, isCommitted)),
     stage: (id, at, others) => {
       return commits.write(ballot, unchecked, (check) => participant.stage(id, at, others, check));
     },
   };
   const others = parts.slice(1).map((part) => partAt(part, routeTo));
   return commitProtocols[protocol].commit({ name, home: own, others });
+}
+
+/** A long part goes into the record first, whose bound is the same at every shard. */
+function isShort(operations: NumberedPart['operations']): boolean {
+  let bytes = 0;
+  for (const operation of operations) bytes += commandOperationBytes(operation);
+  return bytes <= limits.decisionWritesBytesMax;
 }
 
 /** The same from any process. */

@@ -177,6 +177,43 @@ test('a scan of a range that is not written needs no call between nodes', () =>
     await client.close();
   }));
 
+test('a get does not lack a write that an earlier cut has', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const [{ key, shard }] = await apart(store);
+    const client = await connect();
+    await client.put(key, bytes('old'));
+    const leader = must(store.cluster.leaders[shard], 'there is such a shard');
+    const service = await leader.call(async (found) => found);
+    // Stands for a slow round of the log.
+    const slow = await service.pause(limits.shardPauseMsMax);
+    const written = client.put(key, bytes('new'));
+    const { log } = must(store.cluster.leaderOf(shard), 'it is led');
+    while (log.proposedIndex === slow.version) await turn();
+    const paused = await service.pause(limits.shardPauseMsMax);
+    const read = client.get(key);
+    for (let turns = 0; turns < 200; turns++) await turn();
+    for (const pause of [slow, paused]) pause.close();
+    assert.is(String(await read), 'new');
+    await written;
+    await client.close();
+  }));
+
+test('the first shard of a transaction logs its decision and its writes as one entry', () =>
+  inCluster(2, async ({ store, connect }) => {
+    const [home, other] = await apart(store);
+    const client = await connect();
+    const { log } = must(store.cluster.leaderOf(home.shard), 'it is led');
+    const write = (value: string) => client.write([put(home.key, value), put(other.key, value)]);
+    // The first one opens sessions.
+    await write('1');
+    await whenNothingIsLeft(store);
+    const before = log.proposedIndex;
+    await write('2');
+    assert.is(log.proposedIndex, before + 1);
+    assert.equal((await client.getMany([home.key, other.key])).map(String), ['2', '2']);
+    await client.close();
+  }));
+
 test('what is committed is in a scan although a shard has not written it', () =>
   inCluster(2, async ({ store, connect }) => {
     const [home, other] = await apart(store);

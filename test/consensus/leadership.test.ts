@@ -117,11 +117,12 @@ test('the next entries tell a commit; a message of its own does when none follow
   accepted(2, 2);
   accepted(3, 2);
   sent();
-  at(1_010);
+  const { commitNoticeMs } = state.timing;
+  at(1_000 + commitNoticeMs);
   leader.pump();
   assert.equal(sent(), [], 'told of the first commit a moment ago');
-  assert.is(leader.wakeAtMs, 1_019);
-  at(1_019);
+  assert.is(leader.wakeAtMs, 1_009 + commitNoticeMs);
+  at(1_009 + commitNoticeMs);
   leader.pump();
   assert.equal(sent(), ['accept 2', 'accept 3']);
 });

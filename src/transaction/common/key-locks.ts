@@ -11,7 +11,7 @@
 import { assert, must, ThemisError } from '../../base/index.js';
 import type { KeyRange } from '../../state/index.js';
 import { type Claim, KeyClaims, noTicket } from './key-claims.js';
-import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
+import { isInRange, isInSpans, joined, type KeySpan, nameOf } from './key-span.js';
 import type { Reads } from './recent-writes.js';
 
 export interface LockedKeys {
@@ -117,8 +117,11 @@ export class KeyLocks {
   }
 
   /** The write at `endsAt` is committed. */
-  ended(writes: readonly string[], endsAt: number): void {
-    for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
+  ended(operations: readonly { readonly key: Uint8Array }[], endsAt: number): void {
+    for (const { key } of operations) {
+      const name = nameOf(key);
+      if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
+    }
   }
 
   /** Drops all locks when this replica loses leadership. */

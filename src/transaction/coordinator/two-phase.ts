@@ -6,6 +6,8 @@
  *   3  all shards write, in one tick                                   the caller has its answer
  *   4  home's record is deleted when all of that is committed
  *
+ * Between nodes, which share no tick, home writes its part with the entry of step 2.
+ *
  * A failure before step 2 ends the attempt, and the shards release the keys.
  */
 import {

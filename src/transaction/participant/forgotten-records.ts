@@ -8,6 +8,9 @@ import { recordKey } from '../common/record.js';
 const deletedMax = 1_000;
 /** How long the first one waits for others, in milliseconds. */
 const gatherMs = 20;
+/** Fewer records wait up to so many times as long: their entry costs a round of the log. */
+const deletedMin = 32;
+const gathersMax = 10;
 
 export interface ForgottenRecordsDeps {
   readonly timers: Timers;
@@ -25,9 +28,14 @@ export class ForgottenRecords {
 
   add(transaction: string): void {
     this.#names.push(transaction);
-    this.#gathering ??= this.#deps.timers.after(gatherMs, () => {
+    if (this.#gathering === null) this.#gather(1);
+  }
+
+  #gather(round: number): void {
+    this.#gathering = this.#deps.timers.after(gatherMs, () => {
       this.#gathering = null;
-      void this.#deleteAll();
+      if (this.#names.length < deletedMin && round < gathersMax) this.#gather(round + 1);
+      else void this.#deleteAll();
     });
   }
 

@@ -26,7 +26,7 @@ import {
   recordKey,
   transactionOf,
 } from '../common/record.js';
-import { TickWrites, type TickWritesDeps } from '../common/tick-writes.js';
+import { type TickWrite, TickWrites, type TickWritesDeps } from '../common/tick-writes.js';
 import {
   type PartsOfShard,
   type PartsWanted,
@@ -206,13 +206,24 @@ export class Participant implements TransactionPeer, PartsOfShard {
     meter.answered('prepare', (nowMs() - startMs) / 1000);
   }
 
-  /** Commits a transaction at home; after that it cannot be aborted. */
-  async decide(transaction: string, others: readonly number[], options: WriteCheck): Promise<void> {
+  /** Commits a transaction at home, for good. With `writes`, the same entry writes home's part. */
+  async decide(
+    transaction: string,
+    others: readonly number[],
+    options: WriteCheck,
+    writes = false,
+  ): Promise<void> {
     const part = this.#parts.get(transaction);
     if (part?.state.kind !== 'locked') throw keysLocked();
-    const value = encodeRecord({ kind: 'committed', others, operations: part.operations });
+    const value = encodeRecord({
+      kind: 'committed',
+      others,
+      operations: writes ? [] : part.operations,
+    });
     const before = part.state;
-    const written = this.#log(transaction, part, value, options);
+    const written = writes
+      ? this.#logWithWrites(transaction, part, value, options)
+      : this.#log(transaction, part, value, options);
     part.state = { kind: 'deciding', written };
     try {
       await written;
@@ -250,13 +261,33 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /** Logs the record of a part whose keys are locked, unless it was aborted meanwhile. */
-  #log(transaction: string, part: Part, value: Uint8Array, options: WriteCheck): Promise<void> {
+  #log(
+    transaction: string,
+    part: Part,
+    value: Uint8Array,
+    write: Omit<TickWrite, 'operations'>,
+    own: readonly CommandOperation[] = [],
+  ): Promise<void> {
     const check = (): void => {
       if (this.#parts.get(transaction) !== part) throw keysLocked();
-      options.check();
+      write.check();
     };
-    const operations = [{ type: 'put', key: recordKey(transaction), value }] as const;
-    return this.#writes.add({ ...options, operations, check });
+    const operations = [...own, { type: 'put', key: recordKey(transaction), value }] as const;
+    return this.#writes.add({ ...write, operations, check });
+  }
+
+  async #logWithWrites(transaction: string, part: Part, value: Uint8Array, options: WriteCheck) {
+    const { locks, nextIndex } = this.#deps;
+    const { operations } = part;
+    let endsAt = 0;
+    const check = (): void => {
+      options.check();
+      endsAt = nextIndex();
+      part.operations = [];
+    };
+    const proposed = () => locks.release(transaction, endsAt);
+    await this.#log(transaction, part, value, { ...options, check, proposed }, operations);
+    locks.ended(operations, endsAt);
   }
 
   /** Resolves when the end is committed. It is proposed in this tick, if the log has room. */
@@ -312,10 +343,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       throw error;
     }
     if (!isCommitted) return;
-    locks.ended(
-      operations.map(({ key }) => nameOf(key)),
-      endsAt,
-    );
+    locks.ended(operations, endsAt);
     meter.answered('commit', (nowMs() - startMs) / 1000);
   }
 

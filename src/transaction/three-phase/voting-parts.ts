@@ -301,12 +301,7 @@ export class VotingParts {
     };
     const command = [...(isWritten ? operations : []), record, vote];
     if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
-    if (isWritten) {
-      locks.ended(
-        operations.map((operation) => nameOf(operation.key)),
-        endsAt,
-      );
-    }
+    if (isWritten) locks.ended(operations, endsAt);
     if (position.place > 0) return true;
     if (isWritten) meter.committed((nowMs() - part.sinceMs) / 1000);
     else meter.aborted();
