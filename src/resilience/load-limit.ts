@@ -25,8 +25,11 @@ interface Overload {
   /** Answers per millisecond, smoothed. */
   readonly capacity: number;
   readonly callsMax: number;
-  /** Shared by the refusals of an interval: a stack trace costs more than a call. */
-  readonly error: ThemisError;
+  /**
+   * Shared by the refusals of an interval. A stack trace costs more than a call; so do a throw, and
+   * a rejection that has no handler yet.
+   */
+  readonly refusal: Promise<never>;
 }
 
 /** Weight of a slower answer in the usual time. */
@@ -65,8 +68,8 @@ export class LoadLimit {
     return this.#usualMs ?? 0;
   }
 
-  /** The THEMIS_OVERLOADED for a further call, or null if it may begin. */
-  refusal(): ThemisError | null {
+  /** The result of a further call, rejected with THEMIS_OVERLOADED; null if it may begin. */
+  refusal(): Promise<never> | null {
     // Only answers change the verdict, so the calls of one burst share a reading of the clock.
     if (this.#overload === null && this.#own.answers === this.#judgedAnswers) return null;
     this.#judgedAnswers = this.#own.answers;
@@ -78,7 +81,7 @@ export class LoadLimit {
     if (this.#overload === null || this.#own.open < this.#overload.callsMax) return null;
     this.#refusedMs = nowMs;
     refusals.inc();
-    return this.#overload.error;
+    return this.#overload.refusal;
   }
 
   began(): void {
@@ -118,10 +121,12 @@ export class LoadLimit {
       `${name} arrive faster than the ${Math.round(capacity * 1000)} a second that are answered. ` +
       'Nothing was done; await earlier calls, or retry later.';
     const hints = { retryAfterMs: limits.loadIntervalMs };
+    const refusal = Promise.reject(new ThemisError('THEMIS_OVERLOADED', message, undefined, hints));
+    refusal.catch(() => undefined); // Refused callers get it.
     this.#overload = {
       capacity,
       callsMax: Math.max(limits.overloadedCallsMin, capacity * waitMs),
-      error: new ThemisError('THEMIS_OVERLOADED', message, undefined, hints),
+      refusal,
     };
   }
 }

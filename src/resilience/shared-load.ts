@@ -30,11 +30,11 @@ export class LoadShare {
     this.#load = load;
   }
 
-  /** Begins a call with arguments of this size. Throws THEMIS_OVERLOADED. */
+  /** Begins a call with arguments of this size. Rejects with THEMIS_OVERLOADED. */
   admit<T>(bytes: number, begin: () => Promise<T>): Promise<T> {
     const load = this.#load;
     const refusal = this.#isBurst ? null : load.limit.refusal();
-    if (refusal !== null && load.clients >= limits.overloadClientsMin) throw refusal;
+    if (refusal !== null && load.clients >= limits.overloadClientsMin) return refusal;
     const answer = begin();
     const weight = 1 + Math.floor(bytes / KiB);
     this.#weight += weight;

@@ -147,7 +147,7 @@ export class SessionWriter {
     if (waiting > 0 && waiting + bytes > this.#bytesMax) throw this.#overloaded();
     // Manifests of values that are stored already add no load worth refusing.
     const refusal = namesValues(operations) ? null : (this.#load?.refusal() ?? null);
-    if (refusal !== null) throw refusal;
+    if (refusal !== null) return refusal;
     const number = ++this.#calls;
     return new Promise((resolve, reject) => {
       const write = { number, operations, bytes, resolve, reject };

@@ -156,7 +156,7 @@ export class ShardLeader {
     if (this.#load === null) return this.call(work);
     const { reads } = this.#load;
     const refusal = reads.limit.refusal();
-    if (refusal !== null) return Promise.reject(refusal);
+    if (refusal !== null) return refusal;
     return new Promise((resolve, reject) => {
       void this.#send(reads, reads.add(work, resolve as OpenRead['resolve'], reject));
     });

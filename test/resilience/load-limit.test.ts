@@ -25,7 +25,7 @@ class Peer {
 
   offer(nowMs: number, calls: number): void {
     for (let call = 0; call < calls; call++) {
-      if (this.limit.refusal()?.code === 'THEMIS_OVERLOADED') this.refused++;
+      if (this.limit.refusal() !== null) this.refused++;
       else {
         this.limit.began();
         this.queue.push(nowMs);

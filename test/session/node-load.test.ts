@@ -1,7 +1,7 @@
 /** Clients of a shard that answers ten writes a millisecond, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf, must } from '../../src/base/index.js';
 import { bodyReader } from '../../src/frames/index.js';
 import { seededRandom } from '../../src/io/index.js';
 import { CallPolicy } from '../../src/resilience/index.js';
@@ -39,14 +39,14 @@ function world(clientCount: number) {
       }
       await Promise.resolve();
       for (let call = 0; call < perMs; call++) {
-        try {
-          void clients[next++ % clientCount]?.(methods.writeInSession, bodyReader(body), write);
-        } catch (error) {
+        const admit = must(clients[next++ % clientCount], 'there is such a client');
+        admit(methods.writeInSession, bodyReader(body), write).catch((error: unknown) => {
           assert.is(codeOf(error), 'THEMIS_OVERLOADED');
           result.refused++;
-        }
+        });
       }
     }
+    await Promise.resolve();
     return result;
   };
 }
