@@ -1,7 +1,7 @@
 /**
  * A node's queue of calls from many clients, each of which sends too little to notice an overload
- * by itself. It refuses like a LoadLimit, with two exceptions that keep a fixed number of calls from
- * being refused: a few clients judge their own queues, and so does one that sends a burst.
+ * by itself. It refuses like a LoadLimit, with two exceptions that keep a fixed number of calls
+ * from being refused: a few clients judge their own queues, and so does one that sends a burst.
  */
 import { KiB } from '../base/index.js';
 import { limits } from '../config/index.js';
