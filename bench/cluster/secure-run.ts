@@ -32,7 +32,7 @@ export interface HandshakeRun extends SecureNodes {
   readonly times: number;
   /** A whole `connect()` and its first get, instead of the handshake of TLS alone. */
   readonly isClient: boolean;
-  /** Each handshake resumes the session of the one before. */
+  /** Each handshake resumes the session of a first one, which is not measured. */
   readonly resumes?: boolean;
 }
 
@@ -87,10 +87,7 @@ export async function runHandshakes(run: HandshakeRun): Promise<Sample> {
     }
     const socket = connectTls(options);
     await once(socket, 'secureConnect').then(record);
-    if (run.resumes === true) {
-      assert(socket.isSessionReused(), 'the node resumes a session');
-      options.session = await ticketOf(socket);
-    }
+    assert(socket.isSessionReused() === (run.resumes === true), 'the node accepts a ticket');
     socket.destroy();
   };
   if (run.resumes === true) options.session = await ticketOf(connectTls(options));

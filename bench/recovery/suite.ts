@@ -23,6 +23,7 @@ import {
   type Sample,
   sampleOfTimes,
 } from '../harness/index.js';
+import { type ClusterRestart, type ClusterRun, directoryRecords } from './cluster-run.js';
 import type { FillRun, RecoveryKind, Restart, RestartRun } from './run.js';
 
 export interface RecoverySuiteOptions {
@@ -36,7 +37,7 @@ export interface RecoverySuiteOptions {
   readonly progress: (line: string) => void;
 }
 
-const workloadNames: readonly RecoveryKind[] = ['log', 'cluster'];
+const workloadNames = ['log', 'cluster', 'metadata', 'transactions'] as const;
 
 const conditions = ['killed', 'state lost'] as const;
 
@@ -51,7 +52,9 @@ export async function runRecoverySuite(
   for (const what of chosen) {
     const folder = path.join(options.folder, what);
     try {
-      const measured = await measure(what, folder, options);
+      const measured = await (what === 'log' || what === 'cluster'
+        ? measure(what, folder, options)
+        : measureHeld(what, folder, options));
       rows.push(...measured.rows);
       notes.push(...measured.notes);
     } finally {
@@ -99,6 +102,34 @@ async function measure(what: RecoveryKind, folder: string, options: RecoverySuit
   return { rows, notes: conditions.map((name) => noteOf(what, name, restarts.get(name) ?? [])) };
 }
 
+/** A cluster with a full directory, or with an open transaction for every ten entries. */
+async function measureHeld(
+  what: ClusterRun['what'],
+  folder: string,
+  { valueBytes, progress, ...options }: RecoverySuiteOptions,
+) {
+  const entries = what === 'metadata' ? directoryRecords : Math.ceil(options.entries / 10);
+  const [filled, copy] = [path.join(folder, 'filled'), path.join(folder, 'copy')];
+  fs.mkdirSync(filled, { recursive: true });
+  progress(`recovery: ${what}, writing ${entries} of them`);
+  await runOne({ kind: 'fill', what, folder: filled, entries, valueBytes }, progress);
+  const opens: number[] = [];
+  const run = async (): Promise<Sample> => {
+    fs.rmSync(copy, { recursive: true, force: true });
+    fs.cpSync(filled, copy, { recursive: true });
+    const request = { kind: 'restart', what, folder: copy, entries, valueBytes } as const;
+    const restart = (await runOne(request, progress)) as ClusterRestart;
+    opens.push(restart.openedMs);
+    return sampleOf(restart, entries);
+  };
+  const samples = await runInTurns([{ name: 'killed', run }], options);
+  const parameters = { entries, bytes: valueBytes };
+  return {
+    rows: rowsOf({ workload: what, parameters, samples, durability: 'sync per group' }),
+    notes: [`${what}, killed: opened after ${Math.round(median(opens))} ms`],
+  };
+}
+
 /** The folders of applied states: of the store, or of every replica. */
 function statesIn(folder: string): string[] {
   return fs
@@ -107,7 +138,10 @@ function statesIn(folder: string): string[] {
     .map((name) => path.join(folder, name));
 }
 
-function runOne(request: FillRun | RestartRun, progress: (line: string) => void): Promise<unknown> {
+function runOne(
+  request: FillRun | RestartRun | ClusterRun,
+  progress: (line: string) => void,
+): Promise<unknown> {
   return runIsolated({
     entry: entryUrl('../recovery/child.js'),
     request,
@@ -117,7 +151,7 @@ function runOne(request: FillRun | RestartRun, progress: (line: string) => void)
 }
 
 /** One restart as a sample: entries recovered for each second until the first write was served. */
-function sampleOf({ writtenMs, rssMiB, cpuMs }: Restart, entries: number): Sample {
+function sampleOf({ writtenMs, rssMiB, cpuMs }: ClusterRestart, entries: number): Sample {
   const cpuUsPerOperation = (cpuMs * 1000) / entries;
   return sampleOfTimes([writtenMs * 1000], { operations: entries, cpuUsPerOperation, rssMiB });
 }

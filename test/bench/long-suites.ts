@@ -3,6 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { runErasureSuite } from '../../bench/erasure/index.js';
 import { renderReport, runBench } from '../../bench/main.js';
+import { directoryRecords } from '../../bench/recovery/cluster-run.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const dir = temporaryFolder();
@@ -132,6 +133,8 @@ test('recovery restarts on a log and on a cluster, in processes', async () => {
       ['log', 'state lost', 300],
       ['cluster', 'killed', 300],
       ['cluster', 'state lost', 300],
+      ['metadata', 'killed', directoryRecords],
+      ['transactions', 'killed', 30],
     ],
   );
   const lost = report.notes.filter((note) => note.includes('state lost'));
