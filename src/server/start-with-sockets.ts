@@ -28,6 +28,8 @@ import { nodeAdmin } from './node-admin.js';
 import { powerPolicyOf } from './power-policy.js';
 
 export async function startWithSockets(options: NodeOptions): Promise<RunningNode> {
+  // Loaded before the node serves: at the first scrape it would hold up calls.
+  await import('prom-client');
   const clock = nodeClock();
   const timers = nodeTimers();
   const { certificates, directory, engine } = validateNodeOptions(options);

@@ -1,4 +1,8 @@
-/** Metrics as text, and in the prom-client Registry of an application. */
+/**
+ * Hands metrics to prom-client: to a Registry of our own that writes the text, or to that of an
+ * application. The first text loads prom-client, which would add a third to the load time.
+ */
+import type { Metric } from 'prom-client';
 import { ThemisError } from '../../base/index.js';
 import type { MetricsRegistry } from '../../config/index.js';
 import { setImmediate } from '../../io/index.js';
@@ -27,34 +31,28 @@ export function scrapeOf(arena: MetricsArena, others: readonly MetricFamily[] = 
 
 /** The Prometheus text format, version 0.0.4. */
 export async function scrapeText(scrape: Scrape): Promise<string> {
-  const parts: string[] = [];
-  let lines: string[] = [];
-  await nextTick();
-  for (const collect of scrape.values()) {
-    const { name, help, type, values } = collect();
-    lines.push(`# HELP ${name} ${escaped(help)}\n# TYPE ${name} ${type}\n`);
-    for (const value of values) {
-      if (lines.push(lineOf(name, value)) < linesAtOnce) continue;
-      parts.push(lines.join(''));
-      lines = [];
-      await nextTick();
+  const { Registry } = await import('prom-client');
+  const registry = new Registry();
+  let [text, lines] = ['', linesAtOnce];
+  for (const [name, collect] of scrape) {
+    const { values, ...family } = collect();
+    for (let at = 0; at === 0 || at < values.length; at += linesAtOnce) {
+      const slice = { ...family, values: values.slice(at, at + linesAtOnce) };
+      lines += 2 + slice.values.length;
+      if (lines > linesAtOnce) {
+        lines = slice.values.length;
+        await nextTick();
+      }
+      const metric: object = { name, get: async () => slice };
+      registry.removeSingleMetric(name);
+      registry.registerMetric(metric as Metric);
+      const part = await registry.getSingleMetricAsString(name);
+      // Only the first slice keeps the lines HELP and TYPE.
+      text += at === 0 ? part : part.slice(part.indexOf('\n', part.indexOf('\n') + 1));
     }
-    lines.push('\n');
+    text += '\n\n';
   }
-  return [...parts, ...lines].join('').slice(0, -1);
-}
-
-function lineOf(family: string, { metricName = family, labels, value }: SampleValue): string {
-  let pairs = '';
-  for (const name in labels) {
-    pairs += `${pairs === '' ? '{' : ','}${name}="${escaped(`${labels[name]}`, /[\\\n"]/g)}"`;
-  }
-  const number = Math.abs(value) === Infinity ? `${value < 0 ? '-' : '+'}Inf` : value;
-  return `${metricName}${pairs}${pairs === '' ? '' : '}'} ${number}\n`;
-}
-
-function escaped(text: string, special = /[\\\n]/g): string {
-  return text.replace(special, (one) => (one === '\n' ? '\\n' : `\\${one}`));
+  return text.slice(0, -1);
 }
 
 /** The series of an arena alone. */
