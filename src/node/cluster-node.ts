@@ -15,7 +15,7 @@ import {
   type Membership,
   type RecoveredGroup,
 } from '../consensus/index.js';
-import { type Network, systemFailure, type Transport } from '../io/index.js';
+import { type Network, pause, systemFailure, type Transport } from '../io/index.js';
 import { generationOf, generationsMax, groupOf, type NodeBoot } from '../metadata/index.js';
 import type { FragmentNode, ShardService } from '../shard/index.js';
 import type { CallMeter } from '../slo/index.js';
@@ -25,12 +25,14 @@ import {
   firstGroup,
   type LogReport,
   SpaceRelief,
+  stateDirectory,
 } from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { Log } from '../wal/index.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
+import { shardFolder } from './node-folder.js';
 import { DiskRoom, type PeerDisks } from './replica/disk-room.js';
 import type { ReplicaHost } from './replica/replica-host.js';
 import { ReplicaNode } from './replica/replica-node.js';
@@ -40,6 +42,9 @@ import { portsOf } from './sealed-file.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
 import { FragmentUpkeep, type FragmentUpkeepDeps } from './values/fragment-upkeep.js';
+
+/** Heartbeats for which the other states wait for one that found no space. */
+const reopenLooksMax = 50;
 
 export interface ClusterNodeOptions {
   readonly backend: Backend;
@@ -319,6 +324,26 @@ export class ClusterNode {
     }
   }
 
+  /** One state after the other, since each needs space before it frees some. */
+  async #freeSpace(): Promise<boolean> {
+    const { backend, directory, metrics } = this.#options;
+    const paths = this.hosts.map(({ group }) => stateDirectory(shardFolder(directory, group)));
+    let isComplete = true;
+    for (const host of this.hosts) {
+      try {
+        if ((await host.replica?.freeSpace(paths)) === false) isComplete = false;
+      } catch (error) {
+        metrics.countFailure(error);
+        // The tables of a compaction that failed fill the disk until its state is opened again.
+        for (let looks = 0; looks < reopenLooksMax; looks++) {
+          if (!this.isRunning || host.replica?.isReadable === true) break;
+          await pause(backend.timers, limits.heartbeatMs);
+        }
+      }
+    }
+    return isComplete;
+  }
+
   #createRoom(): DiskRoom {
     const { backend, metrics, disks } = this.#options;
     const { clock, timers, events } = backend;
@@ -327,10 +352,7 @@ export class ClusterNode {
       timers,
       isFull: () => this.isRunning && this.#log.isFull,
       committedIndex: () => this.hosts.reduce((sum, host) => sum + host.appliedIndex, 0),
-      // One after the other, since each needs space before it frees some.
-      free: async () => {
-        for (const host of this.hosts) await host.replica?.freeSpace().catch(metrics.countFailure);
-      },
+      free: () => this.#freeSpace(),
       failed: metrics.countFailure,
     });
     this.#undo.add(() => relief.close());

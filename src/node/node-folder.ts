@@ -16,8 +16,9 @@ import { limits } from '../config/index.js';
 import { readDamaged, systemFailure } from '../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
-import { nodeFileName, prepareFolder } from '../store/index.js';
-import { releaseReserve, superblockPath } from '../wal/index.js';
+import { removeUnusedTables } from '../state/index.js';
+import { nodeFileName, prepareFolder, stateDirectory } from '../store/index.js';
+import { prepareSnapshots, releaseReserve, stateSpaceOf, superblockPath } from '../wal/index.js';
 import { lastBootOf, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
 import { type ClusterPorts, portsOf } from './sealed-file.js';
@@ -66,6 +67,7 @@ export class NodeFolder {
     const unlock = await machine.lock(directory);
     try {
       // A start writes the file `node` before it opens the log.
+      removeLeftovers(portsOf(machine), directory);
       releaseReserve(machine.fileSystem, directory);
     } catch (error) {
       await unlock();
@@ -129,6 +131,20 @@ export class NodeFolder {
 
   get #path(): string {
     return `${this.directory}/${nodeFileName}`;
+  }
+}
+
+/**
+ * Each state cleans its folder when it is opened. On a full disk that is too late: the files that
+ * one has left may take the space that the states before it need.
+ */
+function removeLeftovers({ fileSystem, kernel }: ClusterPorts, directory: string): void {
+  for (let group = 0; fileSystem.stat(shardFolder(directory, group)) !== null; group++) {
+    const space = fileSystem.space(directory);
+    if (space.freeBytes >= stateSpaceOf(space)) return;
+    const folder = shardFolder(directory, group);
+    removeUnusedTables(fileSystem, stateDirectory(folder), kernel);
+    prepareSnapshots(fileSystem, folder);
   }
 }
 

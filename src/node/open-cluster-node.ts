@@ -13,7 +13,7 @@ import {
   reviveGroup,
 } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
-import type { Identity, LogWriterStatus } from '../wal/index.js';
+import { type Identity, type LogWriterStatus, withWholeReserve } from '../wal/index.js';
 import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';
 import {
@@ -53,8 +53,14 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   undo.add(await backend.lock(directory));
   const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
   const identity: Identity = { clusterId: found, nodeId };
-  const prepared = await prepareShards(options, identity);
-  const { log, report } = await startLog(options, identity, prepared);
+  const { prepared, log, report } = await withWholeReserve(
+    backend.fileSystem,
+    directory,
+    async () => {
+      const prepared = await prepareShards(options, identity);
+      return { prepared, ...(await startLog(options, identity, prepared)) };
+    },
+  );
   undo.add(() => log.close());
   const recovered = recoveredGroups(options, report);
   const hosts: ReplicaHost[] = [];

@@ -46,6 +46,7 @@ export type {
 } from './key-value-store.js';
 export { levelStores, openLevelStore } from './key-value-store-leveldb.js';
 export { type AuditResult, auditLevelDb, repairLevelDb } from './leveldb-audit.js';
+export { type CompactionStep, nextCompactionStep, type StepQuery } from './leveldb-steps.js';
 export { removeUnusedTables } from './leveldb-unused.js';
 export { LiveSnapshots } from './live-snapshots.js';
 export { LogReplay } from './log-replay.js';

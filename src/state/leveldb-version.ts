@@ -25,6 +25,17 @@ const tags = {
 type Tag = (typeof tags)[keyof typeof tags];
 const knownTags: ReadonlySet<number> = new Set(Object.values(tags));
 
+/** Sequence and type, which follow the key of an entry in a table. */
+const keyTrailerBytes = 8;
+
+export interface LiveTable {
+  readonly number: number;
+  readonly bytes: number;
+  /** Its lowest and its highest key. */
+  readonly first: Uint8Array;
+  readonly last: Uint8Array;
+}
+
 /** The sum of the edits so far. */
 export class LevelDbVersion {
   /** Logs below this number are not replayed; null until an edit names it. */
@@ -33,12 +44,12 @@ export class LevelDbVersion {
   /** Of the newest write when the last edit was made; null until an edit names it. */
   lastSequence: number | null = null;
   #nextFile: number | null = null;
-  /** Bytes by `level:number`: a file that moves between levels is deleted and added in one edit. */
-  readonly #tables = new Map<string, { readonly number: number; readonly bytes: number }>();
+  /** By `level:number`: a file that moves between levels is deleted and added in one edit. */
+  readonly #tables = new Map<string, LiveTable>();
 
   /** Applies one edit; returns its problem, or null. */
   apply(record: Uint8Array): string | null {
-    const added: [string, { readonly number: number; readonly bytes: number }][] = [];
+    const added: [string, LiveTable][] = [];
     const problem = tryRead(record, (reader) => {
       while (reader.left > 0) {
         const tag = reader.varint();
@@ -65,11 +76,11 @@ export class LevelDbVersion {
     return new Map([...this.#tables.values()].map(({ number, bytes }) => [number, bytes]));
   }
 
-  #field(
-    tag: Tag,
-    reader: ByteReader,
-    added: [string, { readonly number: number; readonly bytes: number }][],
-  ): string | null {
+  get liveTables(): LiveTable[] {
+    return [...this.#tables.values()];
+  }
+
+  #field(tag: Tag, reader: ByteReader, added: [string, LiveTable][]): string | null {
     switch (tag) {
       case tags.comparator: {
         const name = Buffer.from(reader.blob()).toString('latin1');
@@ -94,9 +105,9 @@ export class LevelDbVersion {
       case tags.newFile: {
         const level = reader.varint();
         const table = { number: reader.varint(), bytes: reader.varint() };
-        reader.blob();
-        reader.blob();
-        added.push([`${level}:${table.number}`, table]);
+        const first = reader.blob().subarray(0, -keyTrailerBytes);
+        const last = reader.blob().subarray(0, -keyTrailerBytes);
+        added.push([`${level}:${table.number}`, { ...table, first, last }]);
         return null;
       }
       case tags.previousLog:

@@ -71,6 +71,11 @@ export class Checkpoint {
     return this.#snapshots[0]?.index ?? 0;
   }
 
+  /** Whether the log has grown since a snapshot was last tried. */
+  get isBehind(): boolean {
+    return this.#options.logBytes() > this.#takenAtBytes;
+  }
+
   get isRunning(): boolean {
     return this.#running !== null;
   }

@@ -9,7 +9,7 @@
  *   6  serve      the state thread applies the backlog while reads begin
  */
 
-import { bufferOf, isThemisError, Undo } from '../base/index.js';
+import { bufferOf, Undo } from '../base/index.js';
 import { checkReplicasObjective, limits, type ValidatedOptions } from '../config/index.js';
 import { SingleVoter } from '../consensus/index.js';
 import { systemFailure } from '../io/index.js';
@@ -29,7 +29,7 @@ import {
   SwitchedStore,
 } from '../state/index.js';
 import { MetricsArena } from '../telemetry/index.js';
-import { type LogWriterStatus, releaseWholeReserve, setSnapshotAside } from '../wal/index.js';
+import { type LogWriterStatus, setSnapshotAside, withWholeReserve } from '../wal/index.js';
 import type { Backend, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
 import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
@@ -212,12 +212,7 @@ async function startBoth(
       const first = await opener.prepare(0);
       return { first, ...(await startLog(opening, setting, first.meta.appliedIndex)) };
     };
-    return start().catch((error: unknown) => {
-      const isFull = isThemisError(error, 'THEMIS_DISK_FULL');
-      if (isFull && releaseWholeReserve(opening.backend.fileSystem, setting.directory))
-        return start();
-      throw error;
-    });
+    return withWholeReserve(opening.backend.fileSystem, setting.directory, start);
   }
   const starting = [opener.prepare(0), startLog(opening, setting, 0)] as const;
   // Both have settled before a failure is reported.
@@ -445,7 +440,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
 /** Frees space when the disk is full. */
 function relieveDisk(
   { backend, metrics, undo }: StoreOpening,
-  { log, replicated, state, readHandle }: Recovered,
+  { log, replicated, state, readHandle, renewal, setting }: Recovered,
   checkpoint: Checkpoint,
 ): void {
   const relief = new SpaceRelief({
@@ -457,6 +452,10 @@ function relieveDisk(
       freeSpace({
         applied: () => state.whenApplied(replicated.committedIndex),
         state: readHandle,
+        stepAfter: (after) => {
+          const paths = { statePath: renewal.path, statePaths: [renewal.path] };
+          return backend.compute('plan-compaction', { ...setting, ...paths, after });
+        },
         syncState: () => state.sync(),
         checkpoint,
       }),

@@ -6,7 +6,7 @@
  * refuses. So deletes trigger them here.
  */
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
-import type { KeyValueStore } from '../state/index.js';
+import type { CompactionStep, KeyValueStore } from '../state/index.js';
 import type { Checkpoint } from './checkpoint.js';
 
 export interface SpaceReliefOptions {
@@ -17,7 +17,7 @@ export interface SpaceReliefOptions {
   /** The newest record that is committed. */
   readonly committedIndex: () => number;
   /** See `freeSpace`. */
-  readonly free: () => Promise<void>;
+  readonly free: () => Promise<boolean>;
   readonly failed: (error: unknown) => void;
 }
 
@@ -27,6 +27,8 @@ const gatherMs = 100;
 const pauseFactor = 4;
 /** LevelDB keeps a table that a reader was using until the next compaction. */
 const timesMax = 2;
+/** Least pause before a compaction that stopped early goes on. */
+const resumeMs = 1_000;
 
 /** Bounds that enclose every key of the state. */
 const firstKey = new Uint8Array(0);
@@ -73,10 +75,15 @@ export class SpaceRelief {
     const index = committedIndex();
     this.#doneTimes = index === this.#doneIndex ? this.#doneTimes + 1 : 1;
     this.#doneIndex = index;
-    await free().catch(failed);
+    const isComplete = await free().catch((error: unknown) => {
+      failed(error);
+      return true;
+    });
+    if (!isComplete) this.#doneTimes = 0;
     if (this.#state.kind === 'closed') return;
     this.#state = { kind: 'idle' };
-    this.#pauseMs = Math.max(gatherMs, pauseFactor * (clock.monotonicMs() - beganMs));
+    const leastMs = isComplete ? gatherMs : resumeMs;
+    this.#pauseMs = Math.max(leastMs, pauseFactor * (clock.monotonicMs() - beganMs));
     if (isFull()) this.start();
   }
 }
@@ -86,22 +93,42 @@ interface FreedState {
   /** Resolves when all that is committed is applied. */
   readonly applied: () => Promise<void>;
   readonly state: Pick<KeyValueStore, 'compact'>;
+  /** See nextCompactionStep. */
+  readonly stepAfter: (key: Uint8Array) => Promise<CompactionStep>;
   /** Writes to the state, which shows whether LevelDB still accepts writes. */
   readonly syncState: () => Promise<unknown>;
-  readonly checkpoint: Pick<Checkpoint, 'alone' | 'take'>;
+  readonly checkpoint: Pick<Checkpoint, 'alone' | 'take' | 'isBehind'>;
 }
 
-/** Compacts the committed deletions out of the state, then truncates the log. */
-export async function freeSpace({
-  applied,
-  state,
-  syncState,
-  checkpoint,
-}: FreedState): Promise<void> {
+/**
+ * Compacts the committed deletions out of the state, then truncates the log. False if a part of the
+ * compaction is left for later.
+ */
+export async function freeSpace(freed: FreedState): Promise<boolean> {
+  const { applied, syncState, checkpoint } = freed;
   await applied();
-  await checkpoint.alone(() => state.compact(firstKey, lastKey));
+  let isComplete = false;
+  await checkpoint.alone(async () => {
+    isComplete = await compactInSteps(freed);
+  });
   // A compaction that ran out of space ends without an error, and its tables fill the disk. The
   // log may wait for that space, so nothing else would write to the state and find the failure.
   await syncState();
-  await checkpoint.take();
+  if (isComplete || checkpoint.isBehind) await checkpoint.take();
+  return isComplete;
+}
+
+async function compactInSteps({ state, stepAfter }: FreedState): Promise<boolean> {
+  // No table has the first key: that step writes the memtable out, and deletes tables that readers
+  // have left.
+  let key: Uint8Array = firstKey;
+  for (let steps = 0; ; steps++) {
+    await state.compact(key, key);
+    const step = await stepAfter(key);
+    if (step.kind === 'whole') await state.compact(firstKey, lastKey);
+    if (step.kind !== 'key') return step.kind !== 'later';
+    // Deletes that go on make new tables, while the log and other states wait for their turn.
+    if (steps > 2 * step.tables) return false;
+    key = step.key;
+  }
 }

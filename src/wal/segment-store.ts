@@ -71,9 +71,17 @@ export function releaseReserve(fileSystem: FileSystem, directory: string): void 
   release(fileSystem, directory, openBytes);
 }
 
-/** Deletes all reserve files, whatever the system reports as free; false when there are none. */
-export function releaseWholeReserve(fileSystem: FileSystem, directory: string): boolean {
-  return release(fileSystem, directory, Number.POSITIVE_INFINITY);
+/** Repeats an open that found no space without any reserve file, whatever is reported as free. */
+export function withWholeReserve<T>(
+  fileSystem: FileSystem,
+  directory: string,
+  open: () => Promise<T>,
+): Promise<T> {
+  return open().catch((error: unknown) => {
+    const isFull = isThemisError(error, 'THEMIS_DISK_FULL');
+    if (isFull && release(fileSystem, directory, Number.POSITIVE_INFINITY)) return open();
+    throw error;
+  });
 }
 
 function release(fileSystem: FileSystem, directory: string, wantedBytes: number): boolean {

@@ -4,7 +4,7 @@
  */
 // real-time: nodes gossip, elect leaders and look for free space by the real clock
 import { randomBytes } from 'node:crypto';
-import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -44,6 +44,15 @@ function fill(mount: string): void {
   writeFileSync(join(mount, 'filler'), Buffer.alloc(bavail * bsize - 8 * MiB));
 }
 
+/** As a process leaves it that is killed in a compaction of its last group. */
+function leaveNoByte(mount: string): void {
+  const log = join(mount, 'node', 'log');
+  for (const name of readdirSync(log)) if (!name.endsWith('.wal')) rmSync(join(log, name));
+  const { bavail, bsize } = statfsSync(mount);
+  const table = join(mount, 'node', 'shards', 'group-2', 'state', '999999.ldb');
+  writeFileSync(table, Buffer.alloc(bavail * bsize));
+}
+
 async function checkFull(db: Themis, written: string[]): Promise<void> {
   assert.equal(await db.keys().all(), written.toSorted());
   await db.del(written.pop() as string);
@@ -71,6 +80,7 @@ test(name, async () => {
       }
       await checkFull(db, written);
       await Promise.all(nodes.map((node) => node.stop()));
+      mounts.forEach(leaveNoByte);
       nodes = await startAll(mounts, peers);
       await Promise.all(nodes.map((node) => node.whenReady()));
       await until('puts are refused again', async () => (await overwrite()) === full);

@@ -31,6 +31,7 @@ import {
   isStateBroken,
   type OperationKind,
   type Store,
+  stateDirectory,
 } from '../../store/index.js';
 import { recordKeys, type TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
@@ -297,12 +298,15 @@ export class ShardReplica {
     this.store.transactionShard.recorded.stop();
   }
 
-  /** On a full disk: frees the space of deleted entries. */
-  freeSpace(): Promise<void> {
-    const { client, store } = this.#deps.state;
+  /** On a full disk: frees the space of deleted entries. `statePaths`: all states of the node. */
+  freeSpace(statePaths: readonly string[]): Promise<boolean> {
+    const { backend, setting, state } = this.#deps;
+    const { client, store } = state;
+    const query = { ...setting, statePath: stateDirectory(setting.directory), statePaths };
     return freeSpace({
       applied: () => client.whenApplied(this.log.committedIndex),
       state: store,
+      stepAfter: (after) => backend.compute('plan-compaction', { ...query, after }),
       syncState: () => client.sync(),
       checkpoint: this.checkpoint,
     });

@@ -11,10 +11,14 @@ import { type Outcome, outcomeOf } from '../../pool/index.js';
 import { type PackedPage, packPage } from '../../shard/index.js';
 import {
   type AuditResult,
+  type CompactionStep,
   type KeyOperation,
   type KeyValueStores,
   levelStores,
+  nextCompactionStep,
+  removeUnusedTables,
   repairLevelDb,
+  type StepQuery,
   type WrittenSnapshot,
   writeStateSnapshot,
 } from '../../state/index.js';
@@ -107,6 +111,7 @@ export interface ComputeTasks {
   'write-snapshot': { argument: SnapshotArgument; result: WrittenSnapshot };
   'adopt-snapshot': { argument: AdoptArgument; result: null };
   'prune-snapshots': { argument: PruneArgument; result: null };
+  'plan-compaction': { argument: ComputeTarget & StepQuery; result: CompactionStep };
   'copy-state': { argument: CopyArgument; result: boolean };
   'rebuild-state': { argument: StateRebuildArgument; result: RebuiltState | null };
   'remove-state': { argument: RemoveArgument; result: null };
@@ -159,6 +164,7 @@ const tasks: ComputeTaskTable = {
     pruneSnapshots(fileSystem, directory, list.valid, kept);
     return null;
   },
+  'plan-compaction': nextCompactionStep,
   'copy-state': copyState,
   'rebuild-state': rebuildState,
   'remove-state': ({ statePath }, { stores }) => {
@@ -222,9 +228,10 @@ function nodeTaskDeps(force: string | undefined): ComputeTaskDeps {
 /** A corruption marker counts as damage found by the audit. */
 function auditState(
   { directory }: ComputeTarget,
-  { repair, fileSystem }: ComputeTaskDeps,
+  { repair, fileSystem, kernel }: ComputeTaskDeps,
 ): AuditResult {
   adoptMovedState(fileSystem, directory);
+  removeUnusedTables(fileSystem, stateDirectory(directory), kernel);
   const why = readCorruptionMarker(fileSystem, directory);
   if (why !== null) return { kind: 'damaged', file: 'state', offset: 0, why };
   return repair(stateDirectory(directory));
