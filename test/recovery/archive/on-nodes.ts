@@ -1,15 +1,22 @@
-/** The archive of a cluster of nodes, through transfers, a split and the loss of its writer. */
+/** The archive of a cluster: through transfers, a split, the loss of its writer or all nodes. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { once } from 'node:events';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../../src/base/index.js';
+import { connect, type Themis } from '../../../src/index.js';
 import { nodeClock, nodeTimers, systemRandom, type Timers } from '../../../src/io/index.js';
 import { readSegment } from '../../../src/recovery/archive/segments.js';
 import { Archiver, openArchive, readContents, rehearse } from '../../../src/recovery/index.js';
 import type { PublicStore } from '../../../src/shard/index.js';
 import type { Attempt } from '../../../src/transaction/index.js';
+import { startCli } from '../../admin/cli/spawn-cli.js';
 import { NodeWorld } from '../../cluster/node-world.js';
+import { temporaryFolder } from '../../fixtures/temporary-folder.js';
+import { until } from '../../promises/trial.js';
 import { clientOf } from '../../server/client-of.js';
+import { freeAddresses } from '../../server/free-ports.js';
 import { bytes, stateAt } from './archived.js';
 
 const accounts = 24;
@@ -96,5 +103,55 @@ async function checkMoments(location: string): Promise<void> {
   }
   await rehearse(archive, () => undefined);
 }
+
+const lackingMsMax = 5_000;
+const loadMs = 15_000;
+
+/** Puts rising numbers until it is stopped; notes when each one was acknowledged. */
+async function count(db: Themis, lane: number, times: number[], stop: AbortSignal): Promise<void> {
+  while (!stop.aborted) {
+    await db.put(`${lane} ${times.length}`, 'v'.repeat(100), { signal: stop });
+    times.push(performance.now());
+  }
+}
+
+test('when all nodes are killed under load, it lacks at most 5 s of writes', async () => {
+  const cwd = temporaryFolder();
+  const archive = join(cwd, 'archive');
+  const peers = await freeAddresses(3);
+  const nodes = peers.map((address, at) => {
+    const place = ['--dir', `n${at}`, '--listen', address, '--peers', peers.join(), '--insecure'];
+    const node = startCli(['node', ...place, '--shards', '3', '--archive', archive], { cwd });
+    for (const output of [node.stdout, node.stderr]) output?.resume();
+    return { node, closed: once(node, 'close') };
+  });
+  const killAll = () =>
+    Promise.all(nodes.map(({ node, closed }) => node.kill('SIGKILL') && closed));
+  const lanes = Array.from({ length: 64 }, (): number[] => []);
+  const stop = new AbortController();
+  try {
+    const db = await connect<string, string>(peers, { insecure: true });
+    await until('it ships', async () => (await db.info()).archive?.state === 'shipping');
+    const load = Promise.allSettled(
+      lanes.map((times, lane) => count(db, lane, times, stop.signal)),
+    );
+    // The kill falls anywhere between two moments.
+    const endMs = performance.now() + loadMs + systemRandom().stream('kill').below(1_000);
+    await until('the load has lasted', () => lanes.every((times) => (times.at(-1) ?? 0) > endMs));
+    const killedMs = performance.now();
+    await killAll();
+    stop.abort();
+    await Promise.all([load, db.close()]);
+    const state = await stateAt(archive, null);
+    const lacking = lanes.flatMap((times, lane) => times.filter((_, n) => !state[`${lane} ${n}`]));
+    const lackingMs = Math.ceil(killedMs - lacking.reduce((a, b) => Math.min(a, b), killedMs));
+    const found = `${lacking.length} of ${lanes.flat().length} puts are lacking, ${lackingMs} ms`;
+    console.log(found);
+    assert.ok(lackingMs <= lackingMsMax, found);
+  } finally {
+    stop.abort();
+    await killAll();
+  }
+});
 
 test.run();
