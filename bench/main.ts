@@ -20,11 +20,13 @@ import {
   describeEnvironment,
   type Environment,
   endIsolated,
+  inFolder,
   readReport,
   renderReport as renderTables,
   type SuiteResult,
 } from './harness/index.js';
 import { peerNames, runKvSuite, themisName } from './kv/index.js';
+import { runManualSuite } from './manual/index.js';
 import { microSuites, runMicroSuite } from './micro/index.js';
 import { type BenchOptions, type BenchPlan, planOf } from './options.js';
 import { runOverview } from './overview.js';
@@ -47,7 +49,7 @@ export function renderReport(report: BenchReport): string {
   return report.suite === 'cluster' ? renderClusterReport(report) : renderTables(report);
 }
 
-type SuiteOutput = Partial<{ readonly [Part in keyof SuiteResult]: Readonly<SuiteResult[Part]> }>;
+type SuiteOutput = Partial<SuiteResult>;
 
 /** The environment that a suite runs in. */
 interface Bench {
@@ -127,6 +129,11 @@ const suites: Readonly<Record<BenchPlan['suite'], (bench: Bench) => Promise<Suit
       // The others differ from these only in how they group writes.
       contestants: contestantsOf(bench.plan).filter((name) => !name.endsWith('-group')),
       valueBytes: bench.plan.valueBytes ?? [100],
+    }),
+
+  manual: (bench) =>
+    runManualSuite(bench.plan, (plan) => {
+      return inFolder(bench.folder, (folder) => suites[plan.suite]({ ...bench, plan, folder }));
     }),
 
   wal: ({ plan, folder }) =>

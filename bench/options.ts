@@ -4,6 +4,9 @@
  */
 import { parseArgs } from 'node:util';
 import { messageOf, ThemisError } from '../src/base/index.js';
+import type { ClusterOptions } from './cluster/index.js';
+import type { KvSuiteOptions } from './kv/index.js';
+import type { RecoverySuiteOptions } from './recovery/index.js';
 
 export const suiteNames = [
   'overview',
@@ -19,6 +22,7 @@ export const suiteNames = [
   'txn',
   'micro',
   'check',
+  'manual',
 ] as const;
 export type SuiteName = (typeof suiteNames)[number];
 
@@ -54,7 +58,10 @@ export interface BenchOptions {
 }
 
 /** Options with every default filled in. */
-export type BenchPlan = ReturnType<typeof planOf>;
+export type BenchPlan = ReturnType<typeof planOf> &
+  Pick<KvSuiteOptions, 'writersOf' | 'peerWarmupMs'> &
+  Pick<ClusterOptions, 'nodesWarmupMs'> &
+  Pick<RecoverySuiteOptions, 'isKilledOnly'>;
 
 /** Tails of windows below ten seconds leave out most garbage collection. */
 const tailSeconds = 20;
@@ -62,21 +69,31 @@ const tailSeconds = 20;
 /** Transactions and nodes run through much code: V8 needs seconds until it has compiled most of it. */
 const longWarmupMs = 4_000;
 
+const quickRun = { seconds: 0.3, rounds: 1 };
+const usuals: Partial<Record<SuiteName, typeof quickRun>> = {
+  overview: { seconds: 0.5, rounds: 3 },
+  cluster: { seconds: 1.2, rounds: 3 },
+  txn: { seconds: 0.5, rounds: 1 },
+  manual: { seconds: 1, rounds: 3 },
+};
+
 export function planOf(options: BenchOptions) {
   const quick = options.quick === true;
-  const isOverview = options.suite === 'overview';
-  const isCluster = options.suite === 'cluster';
-  const isTxn = options.suite === 'txn';
-  const secondsDefault = quick ? 0.3 : isOverview || isTxn ? 0.5 : isCluster ? 1.2 : 3;
-  const seconds = positive('seconds', options.seconds ?? secondsDefault);
+  const { suite, writers, valueBytes, keys, peers } = options;
+  if (suite === 'manual' && (writers ?? valueBytes ?? keys ?? peers) !== undefined) {
+    throw usage(
+      'manual has its own --writers, --value-bytes, --keys and --peers; use kv or cluster',
+    );
+  }
+  const usual = { seconds: 3, rounds: 5, ...usuals[suite], ...(quick ? quickRun : {}) };
+  const seconds = positive('seconds', options.seconds ?? usual.seconds);
+  const isOverview = suite === 'overview';
+  const isSlowToWarm = (suite === 'txn' || suite === 'cluster') && !quick;
   return Object.freeze({
     suite: options.suite,
     dir: options.dir ?? null,
-    rounds: whole(
-      'rounds',
-      options.rounds ?? (quick || isTxn ? 1 : isOverview || isCluster ? 3 : 5),
-    ),
-    warmupMs: (isTxn || isCluster) && !quick ? longWarmupMs : Math.min(1000, seconds * 300),
+    rounds: whole('rounds', options.rounds ?? usual.rounds),
+    warmupMs: isSlowToWarm ? longWarmupMs : Math.min(1000, seconds * 300),
     durationMs: seconds * 1000,
     tailMs: (quick ? seconds : Math.max(seconds, tailSeconds)) * 1000,
     workloads: options.workload ?? [],

@@ -3,6 +3,7 @@
  * May import: harness, kv (keys, values, measuring), and src.
  */
 
+export type { ClusterOptions } from './options.js';
 export { pidsOf } from './processes.js';
 export { renderClusterReport } from './report-text.js';
 export { runClusterSuite } from './suite.js';

@@ -9,7 +9,7 @@ import {
   createSecureContext,
   type TLSSocket,
 } from 'node:tls';
-import { assert, hostPortOf, must } from '../../src/base/index.js';
+import { assert, codeOf, hostPortOf, must } from '../../src/base/index.js';
 import { connect } from '../../src/client/index.js';
 import { openLoop, realPacer, type Sample, type Timing } from '../harness/index.js';
 import { keyOf, Meter, ValueSource } from '../kv/index.js';
@@ -37,6 +37,7 @@ export interface HandshakeRun extends SecureNodes {
 }
 
 const randomKeys = 100_000;
+const retryMs = 100;
 const outstandingMax = 20_000;
 
 export async function runPaced(run: PacedRun): Promise<Sample> {
@@ -46,12 +47,19 @@ export async function runPaced(run: PacedRun): Promise<Sample> {
   try {
     const meter = new Meter(servers);
     const values = new ValueSource(seed, valueBytes);
+    // A refused put is repeated, and its latency includes the wait.
+    const put = (i: number): Promise<void> => {
+      return db.put(keyOf(i % randomKeys), values.next(i % randomKeys, i + 1)).catch((error) => {
+        if (codeOf(error) !== 'THEMIS_OVERLOADED') throw error;
+        return realPacer.pause(retryMs).then(() => put(i));
+      });
+    };
     const result = await openLoop({
       ...run,
       ...meter,
       ratePerSecond: putsPerSecond,
       outstandingMax,
-      operation: (i) => db.put(keyOf(i % randomKeys), values.next(i % randomKeys, i + 1)),
+      operation: put,
       pacer: realPacer,
     });
     return meter.sample({ operations: result.completed, elapsedMs: result.elapsedMs });

@@ -10,6 +10,7 @@ import {
   rowsOf,
   runIsolated,
   type SuiteOptions,
+  type SuiteResult,
   sampleOfRate,
 } from '../harness/index.js';
 import {
@@ -33,13 +34,9 @@ export interface ErasureSuiteOptions extends SuiteOptions {
   readonly withPeers: boolean;
 }
 
-export interface ErasureSuiteResult {
-  readonly rows: readonly Row[];
-  readonly notes: readonly string[];
-  readonly versions: Readonly<Record<string, string>>;
-}
-
-export async function runErasureSuite(options: ErasureSuiteOptions): Promise<ErasureSuiteResult> {
+export async function runErasureSuite(
+  options: ErasureSuiteOptions,
+): Promise<Pick<SuiteResult, 'rows' | 'notes' | 'versions'>> {
   const chosen = (operation: string): boolean =>
     options.workloads.length === 0 || options.workloads.includes(operation);
   const compiled = compileKernels(options.folder);

@@ -84,7 +84,7 @@ export async function loadKv(load: KvLoad, find: FindPeer = loadPeer): Promise<v
       await peer.load(entries);
     }
     await peer.settle();
-    if (load.keys >= manyKeys) await untilWritesRest();
+    if (load.keys >= manyKeys && !module.loadsInOrder) await untilWritesRest();
   } finally {
     await peer.close();
   }

@@ -1,7 +1,7 @@
 /** Suite `micro`: runs the registry through benchmark.js. */
 import type Benchmark from 'benchmark';
 import { codeOf } from '../../src/base/index.js';
-import { type Row, sampleOfTimes } from '../harness/index.js';
+import { type Row, type SuiteResult, sampleOfTimes } from '../harness/index.js';
 import { loadAwsCrt, measureChecksums } from './checksums.js';
 import type { MicroSuite } from './micro-suite.js';
 
@@ -17,13 +17,9 @@ export interface MicroSuiteOptions {
   readonly progress: (line: string) => void;
 }
 
-export interface MicroResult {
-  readonly rows: readonly Row[];
-  readonly notes: readonly string[];
-  readonly versions: Readonly<Record<string, string>>;
-}
-
-export async function runMicroSuite(options: MicroSuiteOptions): Promise<MicroResult> {
+export async function runMicroSuite(
+  options: MicroSuiteOptions,
+): Promise<Pick<SuiteResult, 'rows' | 'notes' | 'versions'>> {
   const benchmark = await loadBenchmark();
   if (benchmark === null) {
     const note = 'micro skipped: benchmark.js is not installed; npm install benchmark';

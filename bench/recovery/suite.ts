@@ -14,54 +14,42 @@ import path from 'node:path';
 import { MiB } from '../../src/base/index.js';
 import {
   type Contestant,
+  chosenOf,
+  emptyResult,
   entryUrl,
+  inFolder,
   median,
-  type Row,
   rowsOf,
   runInTurns,
   runIsolated,
   type Sample,
+  type SuiteOptions,
+  type SuiteResult,
   sampleOfTimes,
 } from '../harness/index.js';
 import { type ClusterRestart, type ClusterRun, directoryRecords } from './cluster-run.js';
 import type { FillRun, RecoveryKind, Restart, RestartRun } from './run.js';
 
-export interface RecoverySuiteOptions {
-  /** An existing folder; the suite removes its files afterwards. */
-  readonly folder: string;
-  /** Names of workloads; empty is all. */
-  readonly workloads: readonly string[];
-  readonly rounds: number;
+export interface RecoverySuiteOptions extends SuiteOptions {
   readonly entries: number;
   readonly valueBytes: number;
-  readonly progress: (line: string) => void;
+  /** Leaves out the restarts without a state. */
+  readonly isKilledOnly?: boolean;
 }
 
 const workloadNames = ['log', 'cluster', 'metadata', 'transactions'] as const;
 
-const conditions = ['killed', 'state lost'] as const;
-
-export async function runRecoverySuite(
-  options: RecoverySuiteOptions,
-): Promise<{ readonly rows: Row[]; readonly notes: string[] }> {
-  const rows: Row[] = [];
-  const notes: string[] = [];
-  const chosen = workloadNames.filter(
-    (name) => options.workloads.length === 0 || options.workloads.includes(name),
-  );
-  for (const what of chosen) {
-    const folder = path.join(options.folder, what);
-    try {
-      const measured = await (what === 'log' || what === 'cluster'
-        ? measure(what, folder, options)
-        : measureHeld(what, folder, options));
-      rows.push(...measured.rows);
-      notes.push(...measured.notes);
-    } finally {
-      fs.rmSync(folder, { recursive: true, force: true });
-    }
+export async function runRecoverySuite(options: RecoverySuiteOptions): Promise<SuiteResult> {
+  const result = emptyResult();
+  for (const what of chosenOf(workloadNames, options.workloads)) {
+    const { rows, notes } = await inFolder(options.folder, (folder) => {
+      const isFilled = what === 'log' || what === 'cluster';
+      return isFilled ? measure(what, folder, options) : measureHeld(what, folder, options);
+    });
+    result.rows.push(...rows);
+    result.notes.push(...notes);
   }
-  return { rows, notes };
+  return result;
 }
 
 async function measure(what: RecoveryKind, folder: string, options: RecoverySuiteOptions) {
@@ -70,6 +58,7 @@ async function measure(what: RecoveryKind, folder: string, options: RecoverySuit
   fs.mkdirSync(filled, { recursive: true });
   progress(`recovery: ${what}, writing ${entries} entries of ${valueBytes} bytes`);
   await runOne({ kind: 'fill', what, folder: filled, entries, valueBytes }, progress);
+  const conditions = options.isKilledOnly === true ? ['killed'] : ['killed', 'state lost'];
   const restarts = new Map<string, Restart[]>(conditions.map((name) => [name, []]));
   const contestants = conditions.map((name): Contestant<Sample> => {
     return {
@@ -92,13 +81,8 @@ async function measure(what: RecoveryKind, folder: string, options: RecoverySuit
     };
   });
   const samples = await runInTurns(contestants, { rounds: options.rounds });
-  const rows = rowsOf({
-    workload: what,
-    parameters: { entries, bytes: valueBytes },
-    samples,
-    durability: () => 'sync per group',
-    subject: conditions[0],
-  });
+  const parameters = { entries, bytes: valueBytes };
+  const rows = rowsOf({ workload: what, parameters, samples, durability: 'sync per group' });
   return { rows, notes: conditions.map((name) => noteOf(what, name, restarts.get(name) ?? [])) };
 }
 

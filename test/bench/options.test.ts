@@ -56,6 +56,7 @@ const senseless = [
   { writers: [] },
   { writers: [0] },
   { valueBytes: [2.5] },
+  { suite: 'manual' as const, keys: 5 },
 ];
 
 for (const options of senseless) {

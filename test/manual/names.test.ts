@@ -111,6 +111,7 @@ const foreignNames = [
   'doesExist',
   'getRange',
   'openDB',
+  'transactionSync',
 ];
 
 test('every error code, variable, metric, option and method is in the product', async () => {

@@ -14,7 +14,7 @@ function benchFlag(key: string, placeholder: string, description: string): Flag 
 const benchFlags: readonly Flag[] = [
   secondsFlag('how long one measurement takes'),
   benchFlag('rounds', 'n', 'how often each is repeated; figures are medians (default: 5, alone 3)'),
-  benchFlag('workload', 'names', 'only these workloads of kv, or parts of names in micro'),
+  benchFlag('workload', 'names', 'only these workloads of the suite, or parts of names in micro'),
   benchFlag('writers', 'counts', 'requests in flight, such as 1,64,256'),
   benchFlag('valueBytes', 'sizes', 'bytes of a value, such as 100,1024'),
   benchFlag('keys', 'n', 'how many keys, such as 500k'),
@@ -39,12 +39,13 @@ export const benchCommand: Command = {
     'kv the store with more workloads, blob large values, erasure their coding, consensus three ' +
     'replicas beside one voter, recovery a restart, cost a store that does little, rpc calls ' +
     'without a store, cluster three nodes beside etcd, txn transactions, micro the arithmetic, ' +
-    'check a short verdict on this machine. Nothing else should run meanwhile.',
+    'check a short verdict on this machine, manual all rows of docs/BENCHMARKS.md in ten ' +
+    'minutes. Nothing else should run meanwhile.',
   arguments: [
     {
       name: 'suite',
       description:
-        'wal, kv, blob, erasure, consensus, recovery, cost, rpc, cluster, txn, micro or check',
+        'wal, kv, blob, erasure, consensus, recovery, cost, rpc, cluster, txn, micro, check or manual',
       isOptional: true,
       choices: [
         'overview',
@@ -60,6 +61,7 @@ export const benchCommand: Command = {
         'txn',
         'micro',
         'check',
+        'manual',
       ],
     },
   ],

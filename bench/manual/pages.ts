@@ -1,0 +1,124 @@
+/**
+ * The files that show the stored results. In a page, the text between `<!-- bench:name -->` and
+ * `<!-- /bench -->` is written from them.
+ */
+import fs from 'node:fs';
+import path from 'node:path';
+import { must } from '../../src/base/index.js';
+import { chartOf } from './chart.js';
+import { byMerit, embedded, isRate, nodes, type Table, tables } from './figures.js';
+import { lineOf, type Results, ratioText, standingOf, valueText } from './results.js';
+import { sectionNames } from './sections.js';
+
+const resultsFile = 'docs/benchmarks.json';
+/** Runs of one program on one machine differ by a tenth. */
+const noise = 0.1;
+
+export function readResults(root: string): Results {
+  return JSON.parse(fs.readFileSync(path.join(root, resultsFile), 'utf8')) as Results;
+}
+
+/** The contents of the files, by their paths from `root`. */
+export function filesOf(root: string, results: Results): Map<string, string> {
+  const blocks: Record<string, string[]> = {
+    run: [...runLines(results), ...warning(results)],
+    headlines: [...headlines(results), ...warning(results)],
+    ...Object.fromEntries(tables.map((table) => [table.name, tableLines(results, table)])),
+  };
+  const pages = ['README.md', 'docs/BENCHMARKS.md'].map((page): [string, string] => {
+    const marked = /<!-- bench:(\w+) -->\n[\s\S]*?<!-- \/bench -->/g;
+    const text = fs.readFileSync(path.join(root, page), 'utf8').replace(marked, (_, name) => {
+      const lines = must(blocks[name], `a block called ${name}`);
+      return [`<!-- bench:${name} -->`, '', ...lines, '', '<!-- /bench -->'].join('\n');
+    });
+    return [page, text];
+  });
+  // A figure takes one line.
+  const json = JSON.stringify(results, null, 2).replace(/\n {8,}|\n {6}(?=\})/g, ' ');
+  return new Map([...pages, ['docs/benchmarks.svg', chartOf(results)], [resultsFile, `${json}\n`]]);
+}
+
+export function writeFiles(root: string, results: Results): void {
+  for (const [file, text] of filesOf(root, results)) fs.writeFileSync(path.join(root, file), text);
+}
+
+/** Where the sections differ, each text names its own. */
+function runLines(results: Results): string[] {
+  const all = Object.entries(results);
+  const described = (part: 'machine' | 'run' | 'method'): string => {
+    const texts = [...new Set(all.map(([, result]) => result[part]))];
+    if (texts.length === 1) return texts.join();
+    const having = (text: string) => all.filter(([, result]) => result[part] === text);
+    return texts
+      .map(
+        (text) =>
+          `${text} (${having(text)
+            .map(([name]) => name)
+            .join(', ')})`,
+      )
+      .join('; ');
+  };
+  return [
+    '| | |',
+    '|---|---|',
+    `| Machine | ${described('machine')} |`,
+    `| Run | ${described('run')} |`,
+    `| Rounds | ${described('method')} |`,
+    `| Peers | ${[...new Set(all.flatMap(([, { versions }]) => versions))].join(', ')} |`,
+  ];
+}
+
+function warning(results: Results): string[] {
+  const names = Object.entries(results).flatMap(([name, one]) => (one.isDisturbed ? name : []));
+  const during = names.length === sectionNames.length ? 'the run' : names.join(', ');
+  const text = `**Do not quote these figures:** other programs were busy during ${during}.`;
+  return names.length === 0 ? [] : ['', text];
+}
+
+function tableLines(results: Results, table: Table): string[] {
+  const columns = Object.keys(table.columns);
+  const hasPeers = table.peers.length > 0;
+  const rows = table.figures.map((figure) => {
+    const line = lineOf(results, figure);
+    const [best] = Object.values(line).toSorted(([a], [b]) => byMerit(figure, a, b));
+    const cells = columns.map((column) => {
+      const cell = line[column];
+      if (cell === undefined) return '';
+      const [value, percent] = [valueText(figure, cell[0]), cell[1]];
+      const text = hasPeers && cell[0] === best?.[0] ? `**${value}**` : value;
+      return percent >= 100 * noise ? `${text} ±${percent} %` : text;
+    });
+    const ratio = hasPeers ? [ratioText(standingOf(results, table, figure).ratio)] : [];
+    return [figure.title, ...cells, ...ratio];
+  });
+  const head = ['', ...columns, ...(hasPeers ? ['Against the best peer'] : [])];
+  const [first = '', ...rest] = [head, ...rows].map((cells) => `| ${cells.join(' | ')} |`);
+  return [first, `|---|${'--:|'.repeat(head.length - 1)}`, ...rest];
+}
+
+/** Every rate against the fastest peer: wins, draws and losses. */
+function headlines(results: Results): string[] {
+  const kinds = [
+    ['Faster', (ratio: number) => ratio > 1 + noise],
+    ['Within a tenth', (ratio: number) => ratio <= 1 + noise && ratio >= 1 - noise],
+    ['Slower', (ratio: number) => ratio < 1 - noise],
+  ] as const;
+  const rows = kinds.map(([kind, isOfKind]) => {
+    const cells = [embedded, nodes].map((table) => {
+      const items = table.figures.filter(isRate).flatMap((figure) => {
+        const { ratio } = standingOf(results, table, figure);
+        return isOfKind(Number.parseFloat(ratioText(ratio)))
+          ? `${figure.title}: ${ratioText(ratio)}`
+          : [];
+      });
+      return items.join('<br>') || 'none';
+    });
+    return `| ${kind} | ${cells.join(' | ')} |`;
+  });
+  const machines = new Set(Object.values(results).map(({ machine }) => machine.split(',')[0]));
+  return [
+    `| On ${[...machines].join(' and ')} | Embedded, against the faster of lmdb and SQLite | Three nodes, against etcd |`,
+    '|---|---|---|',
+    ...rows,
+  ];
+}
