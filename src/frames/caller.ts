@@ -9,6 +9,7 @@ import type { BodyReader } from './body-reader.js';
 import type { BodyWriter } from './body-writer.js';
 import { Connection, type ConnectionDeps } from './connection.js';
 import { kinds, type MethodNumber, readError } from './message.js';
+import { OpenCalls } from './open-calls.js';
 
 /** Reads an answer; `null` for a call that succeeded and answers nothing. */
 export type Decode<T> = (body: BodyReader | null) => T;
@@ -19,8 +20,9 @@ export interface CallerDeps extends ConnectionDeps {
 }
 
 interface OpenCall {
-  readonly resolve: (value: never) => void;
-  readonly reject: (error: ThemisError) => void;
+  readonly number: number;
+  resolve: (value: never) => void;
+  reject: (error: ThemisError) => void;
   readonly decode: Decode<unknown>;
   /** It may have taken effect when its answer is lost. */
   readonly isWrite: boolean;
@@ -32,7 +34,7 @@ export class Caller {
   readonly #connection: Connection;
   readonly #keep: () => void;
   readonly #timers: Timers;
-  readonly #open = new Map<number, OpenCall>();
+  readonly #open = new OpenCalls<OpenCall>();
   /** Called when the connection ends, with the reason. */
   readonly #onEnd = new Set<(error: ThemisError) => void>();
   #next = 0;
@@ -109,7 +111,7 @@ export class Caller {
     if (this.#ended !== null) throw this.#ended;
     this.#keep();
     do this.#next = (this.#next + 1) >>> 0;
-    while (this.#open.has(this.#next));
+    while (this.#open.get(this.#next) !== undefined);
     const body = this.#connection.out.begin(kinds.call, this.#next);
     body.u8(method);
     return body;
@@ -138,7 +140,7 @@ export class Caller {
    * limits.closeStalledMs is not awaited.
    */
   async written(): Promise<void> {
-    const writes = [...this.#open].filter(([, { isWrite }]) => isWrite);
+    const writes = this.#open.all(this.#next).filter(({ isWrite }) => isWrite);
     if (writes.length === 0) return;
     let answers = 0;
     let answersBefore = -1;
@@ -154,18 +156,16 @@ export class Caller {
       const answered = (): void => {
         if (++answers === writes.length) end();
       };
-      for (const [number, { resolve: accept, reject, ...call }] of writes) {
-        this.#open.set(number, {
-          ...call,
-          resolve: (value) => {
-            accept(value);
-            answered();
-          },
-          reject: (error) => {
-            reject(error);
-            answered();
-          },
-        });
+      for (const call of writes) {
+        const { resolve: accept, reject } = call;
+        call.resolve = (value) => {
+          accept(value);
+          answered();
+        };
+        call.reject = (error) => {
+          reject(error);
+          answered();
+        };
       }
     });
   }
@@ -178,7 +178,7 @@ export class Caller {
     this.#connection.out.end();
     const number = this.#next;
     return new Promise<T>((resolve, reject) => {
-      this.#open.set(number, { resolve, reject, decode, isWrite });
+      this.#open.add({ number, resolve, reject, decode, isWrite });
     });
   }
 
@@ -198,17 +198,16 @@ export class Caller {
   }
 
   #taken(number: number): OpenCall {
-    const call = this.#open.get(number);
+    const call = this.#open.take(number);
     if (call === undefined) throw unexpected(`call ${number} was answered, and never made`);
-    this.#open.delete(number);
     return call;
   }
 
   #end(error: ThemisError): void {
     if (this.#ended !== null) return;
     this.#ended = error;
-    const open = [...this.#open.values()];
-    this.#open.clear();
+    const open = this.#open.all(this.#next);
+    for (const { number } of open) this.#open.take(number);
     const wasSent = error.hints.wasSent !== false;
     for (const { reject, isWrite } of open) {
       reject(isWrite && wasSent ? unknownOutcome(error) : error);

@@ -71,7 +71,7 @@ export interface SessionWriterDeps {
 }
 
 /** Minimum number of answered writes that are removed at once. */
-const trimmedMin = 256;
+const trimmedMin = 16;
 
 export class SessionWriter {
   readonly #leader: ShardLeader;
