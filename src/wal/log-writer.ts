@@ -46,6 +46,8 @@ export interface LogWriterStatus {
   readonly position: number;
   readonly syncedPosition: number;
   readonly segments: number;
+  /** Without the short ones at the start of the log. */
+  readonly longSegments: number;
   readonly spares: number;
   readonly ballast: 'kept' | 'released';
   readonly bytesInUse: number;
@@ -282,6 +284,7 @@ export class LogWriter {
       position: this.position,
       syncedPosition: this.#syncedPosition,
       segments: this.#sealed.count + 1,
+      longSegments: this.#sealed.countAfter(this.#store.lastShort) + 1,
       spares: this.#store.spares(),
       ballast: this.#store.ballast,
       bytesInUse: this.#store.bytesInUse(),

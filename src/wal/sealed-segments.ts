@@ -16,6 +16,10 @@ export class SealedSegments {
     return this.#segments.length;
   }
 
+  countAfter(sequence: number): number {
+    return this.#segments.filter((segment) => segment.sequence > sequence).length;
+  }
+
   add(segment: SegmentExtent): void {
     this.#segments.push(segment);
   }

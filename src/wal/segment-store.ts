@@ -239,6 +239,13 @@ export class SegmentStore {
     this.syncNames();
   }
 
+  /** Sequence of the last of the short segments with which every log begins. */
+  get lastShort(): number {
+    let sequence = 0;
+    for (let bytes = firstBytes; bytes < this.#segmentBytes; bytes *= growth) sequence++;
+    return sequence;
+  }
+
   /** Makes the names of segments durable. */
   syncNames(): void {
     this.#fileSystem.syncDirectory(this.#folder);

@@ -19,14 +19,14 @@ export function watchPinnedSegments(
   { log, timers, logSegmentsMax = 0 }: ReplicaNodeOptions,
   groups: PinningGroups,
 ): TimerHandle {
-  const unpin = ({ pinning, segments }: LogWriterStatus): void => {
+  const unpin = ({ pinning, longSegments }: LogWriterStatus): void => {
     for (const group of pinning) {
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
       const { appends } = hosted;
       groups.rebase(group);
       // No append: the journal is too long to be written again, and must be shortened first.
-      const isTooLong = hosted.appends === appends && segments > logSegmentsMax;
+      const isTooLong = hosted.appends === appends && longSegments > logSegmentsMax;
       if (isTooLong) hosted.listener.compactionWanted();
     }
   };
