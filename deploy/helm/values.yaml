@@ -13,12 +13,12 @@ storage:
   # Empty: the default class.
   className: ''
 
-# Sizes the buffers and caches of a node. Keep the limit below at twice this.
+# Sizes the buffers and caches of a node. The limit below must be at least twice this.
 memoryBytes: 512MiB
 
 resources:
   requests: { cpu: '1', memory: 512Mi }
-  limits: { memory: 1Gi }
+  limits: { memory: 2Gi }
 
 spread:
   # No two nodes share a machine.
