@@ -109,7 +109,7 @@ export class ClusterNode {
   readonly #options: ClusterNodeOptions;
   readonly #log: Log;
   readonly #undo: Undo;
-  readonly #recovered: ReadonlyMap<number, RecoveredGroup>;
+  readonly #recovered: Map<number, RecoveredGroup>;
   readonly #ends: readonly LogEnd[] | null;
   #replicaNode: ReplicaNode | null = null;
   #isStarted = false;
@@ -121,7 +121,7 @@ export class ClusterNode {
     this.#options = parts.options;
     this.#log = parts.log;
     this.#undo = parts.undo;
-    this.#recovered = parts.recovered;
+    this.#recovered = new Map(parts.recovered);
     this.#ends = parts.ends;
     this.report = parts.report;
     this.largeValues = parts.largeValues;
@@ -194,7 +194,10 @@ export class ClusterNode {
     return this.hosts.flatMap(({ replica }) => replica?.valueRepair?.repair ?? []);
   }
 
-  /** A group as recovered from this node's journal; null when the node never participated. */
+  /**
+   * A group as recovered from this node's journal; null when the node never participated. After
+   * `start` its replica has the entries, and this has none.
+   */
   recovered(group: number): RecoveredGroup | null {
     return this.#recovered.get(group) ?? null;
   }
@@ -300,6 +303,8 @@ export class ClusterNode {
       const known = force?.recovered ?? this.#recovered.get(group);
       const recovered = known ?? firstGroup(membershipOf(group));
       await host.start(this.#replicaNode, recovered, force?.records);
+      const own = this.#recovered.get(group);
+      if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
     }
     this.#isStarted = true;
   }

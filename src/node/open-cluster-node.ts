@@ -53,7 +53,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   undo.add(await backend.lock(directory));
   const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
   const identity: Identity = { clusterId: found, nodeId };
-  const { prepared, log, report } = await withWholeReserve(
+  const { prepared, log, ...started } = await withWholeReserve(
     backend.fileSystem,
     directory,
     async () => {
@@ -62,7 +62,9 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     },
   );
   undo.add(() => log.close());
-  const recovered = recoveredGroups(options, report);
+  const recovered = recoveredGroups(options, started.report);
+  // The report stays as long as the node, and would retain the entries.
+  const report = { ...started.report, journals: [] };
   const hosts: ReplicaHost[] = [];
   const hasSnapshot = (group: number): boolean => (hosts[group]?.replica?.liveSnapshots ?? 0) > 0;
   const largeValues = await openValues(options, { identity, hasSnapshot }, undo);

@@ -40,7 +40,27 @@ export interface JournalFound {
 }
 
 /** Bytes of one piece of memory for records. */
-const pieceBytes = 1 * MiB;
+const pieceBytes = 256 * KiB;
+
+/** The records of one group. In shared pieces, a quiet group would retain those of all others. */
+class RecordPieces {
+  #piece = new Uint8Array(0);
+  #used = 0;
+
+  /** Copies a payload: blocks are views of records, which are valid only during `add`. */
+  keep(payload: Uint8Array): Uint8Array {
+    let start = (this.#used + 7) & ~7;
+    if (start + payload.length > this.#piece.length) {
+      // Pieces grow, so that short journals take little memory and long ones few pieces.
+      const grown = Math.min(pieceBytes, 4 * this.#piece.length);
+      this.#piece = new Uint8Array(Math.max(grown, payload.length, KiB));
+      start = 0;
+    }
+    this.#used = start + payload.length;
+    this.#piece.set(payload, start);
+    return this.#piece.subarray(start, this.#used);
+  }
+}
 
 export class JournalRecovery {
   readonly #kernel: Kernel;
@@ -48,8 +68,7 @@ export class JournalRecovery {
   readonly #known: ReadonlyMap<number, KnownGroup>;
   readonly #replays = new Map<number, JournalReplay>();
   readonly #broken = new Map<number, ThemisError>();
-  #piece: Uint8Array = new Uint8Array(0);
-  #used = 0;
+  readonly #pieces = new Map<number, RecordPieces>();
 
   constructor(options: JournalOptions, kernel: Kernel) {
     this.#kernel = kernel;
@@ -62,7 +81,9 @@ export class JournalRecovery {
     const { stream, index } = record;
     if (this.#broken.has(stream)) return;
     if (this.#options.skipsOthers === true && !this.#known.has(stream)) return;
-    const bytes = this.#keep(record.payload);
+    const pieces = this.#pieces.get(stream) ?? new RecordPieces();
+    this.#pieces.set(stream, pieces);
+    const bytes = pieces.keep(record.payload);
     try {
       this.#replayOf(stream).add(index, readRecord(bytes, this.#kernel));
     } catch (error) {
@@ -90,7 +111,7 @@ export class JournalRecovery {
       const broken = this.#broken.get(group);
       if (broken !== undefined) throw broken;
       const recovered = this.#replayOf(group).finish({ lost, ballotCeiling, snapshot });
-      return { group, recovered, lost: null };
+      return { group, recovered: recovered && withSharedBlocks(recovered), lost: null };
     } catch (error) {
       if (!isThemisError(error)) throw error;
       return { group, recovered: null, lost: error.message };
@@ -107,21 +128,29 @@ export class JournalRecovery {
     }
     return replay;
   }
+}
 
-  /** Copies a payload: blocks are views of records, which are valid only during `add`. */
-  #keep(payload: Uint8Array): Uint8Array {
-    const start = (this.#used + 7) & ~7;
-    if (start + payload.length > this.#piece.length) {
-      // Pieces grow, so that short journals take little memory and long ones few pieces.
-      const size = Math.max(Math.min(pieceBytes, 4 * this.#piece.length), payload.length, 16 * KiB);
-      this.#piece = new Uint8Array(new SharedArrayBuffer(size));
-      this.#used = 0;
-      return this.#keep(payload);
+/**
+ * Moves the blocks that are kept to shared memory, which reaches the main loop without a copy. The
+ * pieces are not shared, because V8 does not count shared memory when it decides to collect.
+ */
+function withSharedBlocks(recovered: RecoveredGroup): RecoveredGroup {
+  let leftBytes = recovered.blocks.reduce((sum, { frames }) => sum + frames.length, 0);
+  let free = new Uint8Array(new SharedArrayBuffer(0));
+  const blocks = recovered.blocks.map((block) => {
+    const { length } = block.frames;
+    if (length > free.length) {
+      free = new Uint8Array(new SharedArrayBuffer(Math.max(length, Math.min(leftBytes, MiB))));
     }
-    this.#used = start + payload.length;
-    this.#piece.set(payload, start);
-    return this.#piece.subarray(start, this.#used);
-  }
+    const frames = free.subarray(0, length);
+    frames.set(block.frames);
+    free = free.subarray(length);
+    leftBytes -= length;
+    const { firstIndex, count, previousBallot, previousChain, lastBallot, lastChain } = block;
+    const names = { previousBallot, previousChain, lastBallot, lastChain };
+    return new EntryBlock({ firstIndex, count, ...names, frames });
+  });
+  return { ...recovered, blocks };
 }
 
 /** Restores the methods of blocks, which are lost between threads. */
