@@ -4,11 +4,10 @@
  */
 
 import { limits } from '../config/index.js';
-import type { Clock, TimerHandle, Timers } from '../io/index.js';
+import type { Clock } from '../io/index.js';
 import { type Introduction, isTakingPart, type MetadataCalls } from '../metadata/index.js';
 
 export interface GossipDeps {
-  readonly timers: Timers;
   readonly clock: Clock;
   readonly callsOf: (address: string) => MetadataCalls;
   readonly introduction: () => Introduction;
@@ -21,11 +20,12 @@ export interface GossipDeps {
 export class Gossip {
   /** Nodes whose disk was full when they last answered. */
   readonly fullNodes = new Set<number>();
+  /** Rises when a node misses a round, or answers with news. */
+  changes = 0;
   readonly #deps: GossipDeps;
   readonly #answers = new Map<string, Introduction>();
   readonly #seenMs = new Map<string, number>();
   readonly #asking = new Map<string, Promise<void>>();
-  #timer: TimerHandle | null = null;
   #isClosed = false;
 
   constructor(deps: GossipDeps) {
@@ -39,6 +39,8 @@ export class Gossip {
 
   /** Records an introduction; an unsolicited one counts as an answer. */
   receive(other: Introduction): void {
+    const before = this.#answers.get(other.address);
+    if (before === undefined || newsOf(before) !== newsOf(other)) this.changes++;
     this.#answers.set(other.address, other);
     this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
     const { membership, vitals } = other;
@@ -56,19 +58,13 @@ export class Gossip {
     await Promise.all(addresses.map((address) => this.#ask(address)));
   }
 
-  /** Starts periodic rounds. */
-  every(periodMs: number): void {
-    this.#timer?.cancel();
-    this.#timer = this.#deps.timers.every(periodMs, () => void this.round());
-  }
-
   close(): void {
     this.#isClosed = true;
-    this.#timer?.cancel();
   }
 
   /** Keeps a silent node's last answer for one period: it may explain why that node exited. */
   #missed(address: string): void {
+    if (this.#answers.has(address)) this.changes++;
     const seenMs = this.#seenMs.get(address) ?? Number.NEGATIVE_INFINITY;
     if (this.#deps.clock.monotonicMs() - seenMs > limits.gossipMs) this.#answers.delete(address);
   }
@@ -93,4 +89,10 @@ export class Gossip {
       this.#asking.delete(address);
     }
   }
+}
+
+/** The parts of an introduction on which the duties of other nodes depend. */
+function newsOf({ membership, heard, led, fragments, vitals }: Introduction): string {
+  const { self, phase, revision } = membership ?? {};
+  return JSON.stringify([self, phase, revision, heard, led.length, fragments, vitals]);
 }

@@ -30,6 +30,7 @@ export class HealthWatch {
   #running: Promise<Health | null> | null = null;
   #next: Promise<Health | null> | null = null;
   #timer: TimerHandle | null = null;
+  #resume: (() => void) | null = null;
   #recorded = '';
   /** This node's, when the sessions were opened. */
   #incarnation: number | undefined;
@@ -40,12 +41,19 @@ export class HealthWatch {
     this.#sessions = new NodeSessions({ ...deps, hold: heldByServer });
   }
 
-  /** Collects now, and again after each pause. */
-  start(pauseMs: () => number): void {
+  /** Collects now, and again after each pause. A pause of null lasts until `resume`. */
+  start(pauseMs: () => number | null): void {
+    this.#resume = null;
     void this.collect().then(() => {
-      if (!this.#isClosed)
-        this.#timer = this.#deps.timers.after(pauseMs(), () => this.start(pauseMs));
+      if (this.#isClosed) return;
+      const [ms, again] = [pauseMs(), () => this.start(pauseMs)];
+      if (ms === null) this.#resume = again;
+      else this.#timer = this.#deps.timers.after(ms, again);
     });
+  }
+
+  resume(): void {
+    this.#resume?.();
   }
 
   /**

@@ -1,8 +1,14 @@
 /** Pure questions about the cluster, answered from a node's copy of the directory. */
 
 import type { MemberName } from '../consensus/index.js';
-import type { FoundingPlan, NodeMembership, NodeRecord } from '../metadata/index.js';
-import type { ReplicaSummary } from '../node/index.js';
+import type {
+  FoundingPlan,
+  Introduction,
+  NodeMembership,
+  NodeRecord,
+  ShardRecord,
+} from '../metadata/index.js';
+import type { NodeEngine, ReplicaSummary } from '../node/index.js';
 import type { NodeIdentity } from '../session/index.js';
 import { membersOf } from './directory-upkeep.js';
 import type { NodeOptions } from './node.js';
@@ -42,12 +48,14 @@ export function sharesShard(
 }
 
 /** Null until the node has read the directory. */
-export function wantedMembers(
-  { revision, shards, nodes }: NodeMembership,
-  group: number,
-): readonly MemberName[] | null {
-  const record = shards.find(({ shard }) => shard === group);
-  return revision === 0 || record === undefined ? null : membersOf(record, nodes);
+export function wantedMembers(known: NodeMembership, group: number): readonly MemberName[] | null {
+  const record = recordOf(known, group);
+  return known.revision === 0 || record === undefined ? null : membersOf(record, known.nodes);
+}
+
+/** Records are at the index of their number, unless that of the metadata shard is missing. */
+function recordOf({ shards }: NodeMembership, group: number): ShardRecord | undefined {
+  return shards[group]?.shard === group ? shards[group] : shards.find((one) => one.shard === group);
 }
 
 /** A removed replica gets no message about its removal; the directory shows it. */
@@ -57,14 +65,32 @@ export function placedGroups(
 ): ReplicaSummary[] {
   if (known === null || known.revision === 0) return groups;
   return groups.map((group) => {
-    const shard = known.shards.find((one) => one.shard === group.group);
-    const isWanted = shard?.members.includes(known.self.node) === true;
+    const isWanted = recordOf(known, group.group)?.members.includes(known.self.node) === true;
     return isWanted || group.isServing ? group : { ...group, role: 'none' };
   });
 }
 
 export function identityOf(membership: NodeMembership | null): NodeIdentity | null {
   return membership && { clusterId: membership.clusterId, node: membership.self.node };
+}
+
+/** Without journals and vitals. */
+export function introductionOf(
+  { options, zone }: { readonly options: NodeOptions; readonly zone: string },
+  address: string,
+  membership: NodeMembership | null,
+  engine: NodeEngine | null,
+): Introduction {
+  const isFounded = membership !== null && membership.phase !== 'founding';
+  const numbers = membership?.nodes.map(({ node }) => node) ?? [];
+  return {
+    ...{ address, zone, membership },
+    plan: isFounded ? null : foundingPlanOf(options, address),
+    heard: numbers.filter((node) => engine?.hears(node)),
+    led: engine?.led() ?? [],
+    fragments: engine?.largeValues.fragments.count ?? 0,
+    splitsShards: true,
+  };
 }
 
 /** Null for a node that joins. */

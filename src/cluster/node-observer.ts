@@ -30,6 +30,8 @@ export interface NodeObserverDeps {
   readonly slots: NodeSlots;
   readonly openSession: HealthWatchDeps['openSession'];
   readonly node: { readonly address: string; readonly phase: NodePhase };
+  /** See NodeRounds. */
+  readonly isCalm: () => boolean;
   readonly state: () => {
     /** Why the node does not serve yet. */
     readonly waitsFor: string;
@@ -53,6 +55,8 @@ export class NodeObserver {
   );
   /** Stays true: under overload, lag must not take every node out of service. */
   #hasCaughtUp: boolean;
+  /** Rounds without a collection. Lag is measured by collections, so their time does not count. */
+  #skippedRounds = 0;
 
   constructor(deps: NodeObserverDeps) {
     const { environment, record } = deps;
@@ -67,20 +71,42 @@ export class NodeObserver {
       directory: () => (record.current?.revision === 0 ? null : record.current),
       report: () => this.report(),
       received: ({ groups }) => {
-        const led = groups.filter(({ role }) => role === 'leader');
-        this.#compare((group) => led.find((one) => one.group === group)?.commit ?? null);
+        for (const { group, role, commit } of groups) {
+          if (role === 'leader') this.#sample(group, commit);
+        }
       },
     });
   }
 
-  /** The verdict of the last collection, about a second old; null before the first. */
+  /** The verdict of the last collection, a second old unless the node is calm; null at first. */
   get latest(): Health | null {
     return this.#watch.latest;
+  }
+
+  /** Healthy, and nothing is being moved, copied or repaired. */
+  get isSettled(): boolean {
+    const { latest } = this;
+    const isWell = latest?.verdict === 'healthy' && latest.findings.length === 0;
+    return isWell && latest.activities.length === 0 && this.#state.phase === 'ready';
+  }
+
+  get syncs(): number {
+    return this.#state.engine?.node.replicaNode?.syncs ?? 0;
+  }
+
+  /** See NodeRounds. */
+  signs(): string {
+    const { gossip, environment } = this.#deps;
+    const { engine } = this.#state;
+    const disk = [engine?.logState, engine?.isDiskFull, engine?.largeValues.fragments.count];
+    const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
+    return [...disk, ...peers, ...environment.links.findings()].join();
   }
 
   start(): void {
     if (this.#deps.environment.isObserved !== true) return;
     this.#watch.start(() => {
+      if (this.#deps.isCalm()) return null;
       const isCatchingUp = this.#state.phase === 'ready' && this.#catchingUp() !== '';
       return isCatchingUp ? limits.healthPollStartMs : limits.healthPollMs;
     });
@@ -156,9 +182,8 @@ export class NodeObserver {
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
     const { groups } = this.status();
-    const isPlaced = ({ group }: ReplicaSummary): boolean => {
-      return groups.some((one) => one.group === group && one.role !== 'none');
-    };
+    const placed = new Set(groups.flatMap(({ group, role }) => (role === 'none' ? [] : group)));
+    const isPlaced = ({ group }: ReplicaSummary): boolean => placed.has(group);
     this.#noteLeaders();
     return {
       kernel: engine?.kernel.name ?? '',
@@ -213,12 +238,18 @@ export class NodeObserver {
   /** Call it once a round of gossip. */
   poll(): void {
     const peers = this.#peers();
+    this.#watch.resume();
     this.groupsChanged();
     const { environment, record } = this.#deps;
     if (environment.isObserved)
       void this.#restore.poll(this.#state.engine, record.current?.slots ?? null);
     this.#events.peers(awayNodes(peers), peers.nodes);
     this.#events.security(environment.links.findings());
+  }
+
+  /** Call it in place of `poll`. */
+  skip(): void {
+    this.#skippedRounds++;
   }
 
   /** `why`: null when the node was asked to stop. */
@@ -241,6 +272,10 @@ export class NodeObserver {
     return this.#deps.record.current?.self.node ?? 0;
   }
 
+  get #watchedMs(): number {
+    return this.#deps.environment.clock.monotonicMs() - this.#skippedRounds * limits.gossipMs;
+  }
+
   #catchingUp(): string {
     const why = this.#hasCaughtUp ? '' : whyCatchingUp(this.#self, this.latest);
     this.#hasCaughtUp ||= why === '' && this.#state.phase === 'ready';
@@ -249,14 +284,18 @@ export class NodeObserver {
 
   /** `leaderIndex`: the commit index that a group's leader has now, or null if unknown. */
   #compare(leaderIndex: (group: number) => number | null): void {
-    const nowMs = this.#deps.environment.clock.monotonicMs();
-    for (const { group, committed } of this.#state.engine?.groups() ?? []) {
+    for (const { group } of this.#state.engine?.node.hosts ?? []) {
       const index = leaderIndex(group);
-      if (index === null) continue;
-      const catchUp = this.#catchUps.get(group) ?? new CatchUp();
-      this.#catchUps.set(group, catchUp);
-      catchUp.sample(index, committed, nowMs);
+      if (index !== null) this.#sample(group, index);
     }
+  }
+
+  #sample(group: number, leaderIndex: number): void {
+    const { engine } = this.#state;
+    if (engine === null) return;
+    const catchUp = this.#catchUps.get(group) ?? new CatchUp();
+    this.#catchUps.set(group, catchUp);
+    catchUp.sample(leaderIndex, engine.committed(group), this.#watchedMs);
   }
 
   #noteLeaders(): void {
@@ -275,7 +314,7 @@ export class NodeObserver {
     const isMeasured = isObserved === true || owner !== undefined;
     return groups.flatMap(({ group, role, leader, committed: commit, applied, voters }) => {
       if (role === 'none') return [];
-      const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, nowMs);
+      const isCaughtUp = this.#catchUps.get(group)?.isCaughtUp(commit, this.#watchedMs);
       const leftMs = this.#leaders.get(group)?.leftMs ?? Number.NEGATIVE_INFINITY;
       return {
         ...{ group, role, leader, commit, applied },

@@ -3,7 +3,7 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { EventFile } from '../events/index.js';
-import { type FramePort, type Network, packageVersion, type TimerHandle } from '../io/index.js';
+import { type FramePort, type Network, packageVersion } from '../io/index.js';
 import type { GroupMembers, Introduction, NodeMembership, NodeRecord } from '../metadata/index.js';
 import {
   NodeEngine,
@@ -28,6 +28,7 @@ import {
   addressOf,
   foundingPlanOf,
   identityOf,
+  introductionOf,
   otherNodes,
   placedGroups,
   sharesShard,
@@ -47,6 +48,7 @@ import { Failover } from './node-failover.js';
 import { nodeFailure } from './node-failure.js';
 import { heldByServer, type NodeEnvironment, type NodeHandlers } from './node-links.js';
 import { NodeObserver } from './node-observer.js';
+import { NodeRounds } from './node-rounds.js';
 import { NodeSlots } from './node-slots.js';
 import { NodeStore } from './node-store.js';
 import { replicaStatuses } from './replica-statuses.js';
@@ -70,6 +72,7 @@ export class NodeProcess implements RunningNode {
   readonly #duties: LeaderDuties;
   readonly #failover: Failover;
   readonly #slots: NodeSlots;
+  readonly #rounds: NodeRounds;
   readonly #watch: TopologyWatch;
   readonly observer: NodeObserver;
   readonly #ready = new Deferred<void>();
@@ -91,7 +94,6 @@ export class NodeProcess implements RunningNode {
   /** Created for the first client that needs it. */
   #store: NodeStore | null = null;
   #network: Network | null = null;
-  #pollTimer: TimerHandle | null = null;
   #ending: Promise<void> | null = null;
 
   constructor(deps: NodeProcessDeps) {
@@ -123,7 +125,6 @@ export class NodeProcess implements RunningNode {
       openPeer: (node) => this.#peers.open(node),
     });
     this.#gossip = new Gossip({
-      timers,
       clock,
       callsOf: (address) => links.callsOf(address),
       introduction: () => this.#introduction(),
@@ -153,9 +154,11 @@ export class NodeProcess implements RunningNode {
     });
     this.observer = new NodeObserver({
       ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },
+      isCalm: () => this.#rounds.isCalm,
       state: () => ({ waitsFor: this.#waitsFor, engine: this.#engine }),
       openSession: (peer) => this.#openSession(peer),
     });
+    this.#rounds = new NodeRounds({ ...environment, gossip, observer: this.observer });
   }
 
   get address(): string {
@@ -262,8 +265,7 @@ export class NodeProcess implements RunningNode {
     this.#hasStarted = true;
     environment.owner?.started();
     this.#settle();
-    this.#gossip.every(limits.gossipMs);
-    this.#pollTimer = timers.every(limits.gossipMs, () => {
+    this.#rounds.start(() => {
       this.#poll();
       // Resumes membership changes that a leadership transfer postponed.
       this.#reconcileMembers();
@@ -358,18 +360,8 @@ export class NodeProcess implements RunningNode {
   }
 
   #introduction(): Introduction {
-    const membership = this.#record.current;
-    const isFounded = membership !== null && membership.phase !== 'founding';
-    const numbers = membership?.nodes.map(({ node }) => node) ?? [];
     return {
-      address: this.#address,
-      zone: this.#deps.zone,
-      membership,
-      plan: isFounded ? null : foundingPlanOf(this.#deps.options, this.#address),
-      heard: numbers.filter((node) => this.#engine?.hears(node)),
-      led: this.#engine?.led() ?? [],
-      fragments: this.#engine?.largeValues.fragments.count ?? 0,
-      splitsShards: true,
+      ...introductionOf(this.#deps, this.#address, this.#record.current, this.#engine),
       journals: this.#journals.all(),
       vitals: this.#failover.vitals(),
     };
@@ -408,6 +400,7 @@ export class NodeProcess implements RunningNode {
   /** Called when the membership record has changed. */
   #learned(): void {
     const { current } = this.#record;
+    this.#rounds.stir();
     this.observer.directoryChanged();
     if (this.#engine !== null && current !== null && isReplaced(current)) {
       this.#fail(replaced(current));
@@ -424,6 +417,7 @@ export class NodeProcess implements RunningNode {
   }
 
   #changed(group: number): void {
+    this.#rounds.stir();
     this.observer.groupsChanged();
     if (group === 0) this.#poll();
     this.#settle();
@@ -477,7 +471,7 @@ export class NodeProcess implements RunningNode {
     const { folder, environment } = this.#deps;
     this.#setPhase('stopped');
     this.observer.close(why);
-    this.#pollTimer?.cancel();
+    this.#rounds.close();
     this.#failover.close();
     if (why === null) await environment.links.finishCalls(limits.rpcFinishMs);
     else void environment.links.finishCalls(0);

@@ -1,6 +1,7 @@
 /**
  * The probe of a node: it writes and reads one reserved key in each shard, through the router that
  * serves clients, so that an idle cluster that is down burns its error budget.
+ * With many shards it probes the first, a few in rotation, and those in doubt.
  *
  * The value tells when the node was away. After a start, the time in which every node was away is
  * added as an outage: nobody was there to see it.
@@ -13,7 +14,8 @@ import type { Kernel } from '../kernel/index.js';
 import { groupOf, type NodeMembership, type SlotMap, slotOf } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
-import type { ShardStates, SloMonitor } from '../slo/index.js';
+import type { Health } from '../shard/index.js';
+import type { ProbeResult, SloMonitor } from '../slo/index.js';
 import { probeKeysStart } from '../state/index.js';
 import type { NodePhase } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
@@ -25,6 +27,8 @@ export interface ShardProbeDeps {
   readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives'>;
   readonly membership: () => NodeMembership;
   readonly phase: () => NodePhase;
+  /** The last verdict; null before the first. */
+  readonly health: () => Pick<Health, 'groups'> | null;
   readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
 }
 
@@ -37,7 +41,7 @@ interface ProbeRecord {
 
 /** Starts the rounds of a node's objectives, which end with its engine. */
 export function startProbe(
-  { kernel, monitor }: NodeEngine,
+  { kernel, monitor, health }: NodeEngine,
   node: { readonly phase: NodePhase },
   record: { readonly membership: NodeMembership },
   { clock, timers, owner }: NodeEnvironment,
@@ -45,7 +49,7 @@ export function startProbe(
 ): void {
   // An embedded cluster measures its nodes together, and writes nothing while it is idle.
   if (owner !== undefined) return;
-  const state = { membership: () => record.membership, phase: () => node.phase };
+  const state = { membership: () => record.membership, phase: () => node.phase, health };
   monitor.start(new ShardProbe({ kernel, clock, timers, monitor, store, ...state }).run);
 }
 
@@ -55,6 +59,9 @@ export class ShardProbe {
   readonly #startedMs: number;
   /** Groups whose probe has not ended; they get no second one. */
   readonly #pending = new Set<number>();
+  /** Groups whose last probe failed. */
+  #failed: ReadonlySet<number> = new Set();
+  #rounds = 0;
   #keys: { readonly slots: SlotMap; readonly byGroup: Map<number, Buffer> } | null = null;
   #absence: Promise<Omit<ProbeRecord, 'lastMs'>> | null = null;
 
@@ -64,7 +71,7 @@ export class ShardProbe {
   }
 
   /** See ProbeShards. */
-  readonly run = async (): Promise<ShardStates | null> => {
+  readonly run = async (): Promise<ProbeResult | null> => {
     const { membership, phase, clock, timers, monitor } = this.#deps;
     const { slots, self, phase: stage } = membership();
     // A cluster that is being founded, and a node that joins, promise nothing yet.
@@ -76,10 +83,13 @@ export class ShardProbe {
     if (this.#keys?.slots !== slots)
       this.#keys = { slots, byGroup: this.#keysOf(self.node, slots) };
     const keys = this.#keys.byGroup;
-    const states = new Map([...keys.keys()].map((group) => [group, false]));
-    const probes = [...keys].map(async ([group, key]) => {
-      if (!this.#pending.has(group)) states.set(group, await this.#probe(group, key, slots));
-    });
+    const chosen = this.#choose([...keys.keys()], self.node);
+    const states = new Map([...keys.keys()].map((group) => [group, !chosen.has(group)]));
+    const probes = [...keys]
+      .filter(([group]) => chosen.has(group))
+      .map(async ([group, key]) => {
+        if (!this.#pending.has(group)) states.set(group, await this.#probe(group, key, slots));
+      });
     const waitMs = Math.min(limits.sloProbeMs, monitor.objectives.probeSeconds * 900);
     await new Promise<void>((resolve) => {
       const deadline = new RunDeadline(timers, waitMs, resolve);
@@ -88,8 +98,25 @@ export class ShardProbe {
         resolve();
       });
     });
-    return new Map(states);
+    this.#failed = new Set([...chosen].filter((group) => states.get(group) !== true));
+    if (chosen.size === keys.size) return new Map(states);
+    return Object.assign(new Map(states), { unprobed: keys.size - chosen.size });
   };
+
+  /** Every shard left out is writable by the verdict, and did not fail its last probe. */
+  #choose(groups: readonly number[], node: number): Set<number> {
+    const judged = this.#deps.health()?.groups ?? [];
+    const writable = new Set(judged.flatMap(({ group, isWritable }) => (isWritable ? group : [])));
+    const isInDoubt = (group: number) => !writable.has(group) || this.#failed.has(group);
+    const chosen = new Set([1, ...groups.filter(isInDoubt)]);
+    const others = groups.filter((group) => group !== 1);
+    const count = Math.min(others.length, limits.sloRotatedShards);
+    const first = (node + this.#rounds++) * count;
+    for (let at = first; at < first + count; at++) {
+      chosen.add(must(others[at % others.length], 'an index is in range'));
+    }
+    return chosen;
+  }
 
   async #probe(group: number, key: Buffer, slots: SlotMap): Promise<boolean> {
     const { store, clock } = this.#deps;
@@ -141,7 +168,7 @@ export class ShardProbe {
     return absence;
   }
 
-  /** A key of this node in each group. Keys hash evenly, so a few hundred tries find them all. */
+  /** A key of this node in each group. Keys hash evenly, so some tries a shard find them all. */
   #keysOf(node: number, slots: SlotMap): Map<number, Buffer> {
     const keys = new Map<number, Buffer>();
     for (let n = 0; keys.size < slots.shards.length; n++) {

@@ -16,6 +16,14 @@ export const nodeFileBytesMax = 1 * MiB;
 export const startGossipMs = 100;
 /** Gossip interval afterwards. */
 export const gossipMs = 1_000;
+/** Rounds of gossip without a change after which a healthy node is calm, and skips rounds. */
+export const calmAfterRounds = 10;
+/** A calm node gossips in one of so many rounds, and whenever its journals have grown. */
+export const calmGossipRounds = 5;
+/** It collects reports and checks the directory in one of so many. */
+export const calmDutyRounds = 15;
+/** Consecutive rounds with writes that end the calm; one probe touches two at most. */
+export const loadRounds = 3;
 /** How long a call about the cluster's nodes may take, in milliseconds. */
 export const metadataCallMs = 2_000;
 /** How long a starting node waits for another process with the same identity to exit. */
@@ -63,6 +71,11 @@ export const groupEntriesBytesMax = 64 * MiB;
 export const heartbeatMs = 50;
 /** How long after its last heartbeat a node counts as reachable. */
 export const heartbeatTimeoutMs = 250;
+/** The same two for a node that rests: its groups are idle, and its peers do not change. */
+export const restingHeartbeatMs = 250;
+export const restingTimeoutMs = 500;
+/** A node does not rest for this long after its view of the others has changed. */
+export const restAfterMs = 1_000;
 
 /** Slots that keys are hashed to; a shard owns a set of them. */
 export const slots = 4_096;
@@ -99,4 +112,5 @@ export const caughtUpEntries = 1_024;
 assert(commandBytesMax + batchBytesMax <= messageBytesMax, 'a message holds a command');
 assert(messageBytesMax <= transportBytesMax, 'a queue holds a message');
 assert(snapshotChunkBytes * 2 <= messageBytesMax, 'a message holds a part of a snapshot');
+assert(restingTimeoutMs + electionMaxMs < 1_000, 'an idle leader is replaced within a second');
 assert(heartbeatMs * 3 <= heartbeatTimeoutMs, 'one lost heartbeat parts nobody');

@@ -96,6 +96,8 @@ export const sloWindowSecondsMin = 60;
 export const sloWindowSecondsMax = 30 * 86_400;
 /** A probe that takes longer has failed, in milliseconds. */
 export const sloProbeMs = 3_000;
+/** Working shards that a round probes in rotation, beside the first. */
+export const sloRotatedShards = 3;
 /** Interval of saving the windows and of measuring the folder: a crash loses so much history. */
 export const sloSaveMs = 60_000;
 /** Growth after which the file of the windows is compacted, and the longest one that is read. */

@@ -6,19 +6,32 @@
  * holds as long. Links may work one way only, so only the reports of others show whether they
  * receive this node. Reordered heartbeats, and those from before the sender's last start, are
  * ignored.
+ *
+ * A node *rests* while its groups are idle and its view stays the same: it sends fewer heartbeats,
+ * and each of them announces that, so that the receiver waits longer for the next.
  */
 import { limits } from '../config/index.js';
 import type { ClusterView } from './cluster-view.js';
 import type { Heartbeat } from './message.js';
 
-export interface ConnectivityTiming {
+interface BeatTiming {
   readonly heartbeatMs: number;
   readonly heartbeatTimeoutMs: number;
+}
+
+export interface ConnectivityTiming extends BeatTiming {
+  /** Absent: the node never rests, like one of an earlier release. */
+  readonly resting?: BeatTiming & { readonly afterMs: number };
 }
 
 export const connectivityTiming: ConnectivityTiming = {
   heartbeatMs: limits.heartbeatMs,
   heartbeatTimeoutMs: limits.heartbeatTimeoutMs,
+  resting: {
+    heartbeatMs: limits.restingHeartbeatMs,
+    heartbeatTimeoutMs: limits.restingTimeoutMs,
+    afterMs: limits.restAfterMs,
+  },
 };
 
 export interface ConnectivityOptions {
@@ -37,6 +50,7 @@ interface PeerState {
   boot: number;
   sequence: number;
   fit: boolean;
+  pace: Heartbeat['pace'];
   heard: ReadonlySet<number>;
 }
 
@@ -59,6 +73,13 @@ export class Connectivity implements ClusterView {
   #version = 0;
   #sequence = 0;
   #nextBeatMs = Number.NEGATIVE_INFINITY;
+  #lastBeatMs = Number.NEGATIVE_INFINITY;
+  /** The view as of the last heartbeat, and when a heartbeat last found it changed. */
+  #beatVersion = -1;
+  #changedAtMs = Number.NEGATIVE_INFINITY;
+  /** A group was stepped since the last heartbeat, and between the two before. */
+  #isWorking = false;
+  #wasWorking = false;
   #lastMs = Number.NEGATIVE_INFINITY;
   leaderless = 0;
 
@@ -116,6 +137,11 @@ export class Connectivity implements ClusterView {
     this.#change(this.#self);
   }
 
+  /** Call it for each step of a group. */
+  worked(): void {
+    this.#isWorking = true;
+  }
+
   /** The nodes that share a group with this one; only they receive heartbeats. */
   setPeers(nodes: ReadonlySet<number>): void {
     for (const [node, peer] of this.#peers) {
@@ -132,6 +158,7 @@ export class Connectivity implements ClusterView {
         boot: 0,
         sequence: 0,
         fit: false,
+        pace: undefined,
         heard: noPeers,
       });
       this.#nextBeatMs = Number.NEGATIVE_INFINITY;
@@ -150,6 +177,7 @@ export class Connectivity implements ClusterView {
     peer.boot = boot;
     peer.sequence = sequence;
     peer.fit = fit;
+    peer.pace = heartbeat.pace;
     peer.heard = heard;
     if (!peer.fresh) {
       peer.fresh = true;
@@ -170,17 +198,21 @@ export class Connectivity implements ClusterView {
   /** The heartbeats that are due, by receiver. */
   beats(nowMs: number): readonly Beat[] {
     if (this.#peers.size === 0 || nowMs < this.#nextBeatMs) return noBeats;
-    this.#nextBeatMs = nowMs + this.#timing.heartbeatMs;
+    const resting = this.#restingAt(nowMs);
+    this.#lastBeatMs = nowMs;
+    this.#nextBeatMs = nowMs + (resting ?? this.#timing).heartbeatMs;
     this.#sequence++;
     const heard = this.#heardList;
     const type = 'heartbeat';
     const boot = this.#boot;
     const fit = this.#fit;
     const sequence = this.#sequence;
-    return [...this.#peers.values()].map((peer) => [
-      peer.node,
-      { type, boot, sequence, echo: peer.sequence, heard, fit },
-    ]);
+    return [...this.#peers.values()].map((peer) => {
+      const heartbeat = { type, boot, sequence, echo: peer.sequence, heard, fit } as const;
+      if (this.#timing.resting === undefined) return [peer.node, heartbeat];
+      // A silent peer may return as an earlier release.
+      return [peer.node, { ...heartbeat, pace: resting && peer.fresh ? 'resting' : 'usual' }];
+    });
   }
 
   /** Nodes whose connectivity, fitness or boot changed since the last call. */
@@ -191,8 +223,25 @@ export class Connectivity implements ClusterView {
     return changed;
   }
 
+  /** Called once a heartbeat. A single burst of work, such as a probe, does not end the rest. */
+  #restingAt(nowMs: number): BeatTiming | undefined {
+    const { resting } = this.#timing;
+    const isBusy = this.#isWorking && this.#wasWorking;
+    this.#wasWorking = this.#isWorking;
+    this.#isWorking = false;
+    if (this.#beatVersion !== this.#version) this.#changedAtMs = nowMs;
+    this.#beatVersion = this.#version;
+    if (resting === undefined || isBusy || nowMs < this.#changedAtMs + resting.afterMs) return;
+    for (const { fresh, pace } of this.#peers.values()) if (fresh && pace === undefined) return;
+    return resting;
+  }
+
+  #timingOf({ pace }: PeerState): BeatTiming {
+    return (pace === 'resting' && this.#timing.resting) || this.#timing;
+  }
+
   #expiryOf(peer: PeerState): number {
-    return peer.heardAtMs + this.#timing.heartbeatTimeoutMs;
+    return peer.heardAtMs + this.#timingOf(peer).heartbeatTimeoutMs;
   }
 
   /** The nodes that the sender reports. This node counts only if the echo is of this start. */
@@ -211,7 +260,8 @@ export class Connectivity implements ClusterView {
     this.#lastMs = Math.max(this.#lastMs, nowMs);
     if (stillMs === Number.POSITIVE_INFINITY || stillMs < this.#timing.heartbeatTimeoutMs) return;
     for (const peer of this.#peers.values()) {
-      if (peer.fresh) peer.heardAtMs += stillMs - this.#timing.heartbeatMs;
+      const { heartbeatMs, heartbeatTimeoutMs } = this.#timingOf(peer);
+      if (peer.fresh && stillMs >= heartbeatTimeoutMs) peer.heardAtMs += stillMs - heartbeatMs;
     }
   }
 
@@ -233,6 +283,8 @@ export class Connectivity implements ClusterView {
   #change(node: number): void {
     this.#changed.add(node);
     this.#version++;
+    // Elections wait for this node's report.
+    this.#nextBeatMs = Math.min(this.#nextBeatMs, this.#lastBeatMs + this.#timing.heartbeatMs);
   }
 }
 

@@ -209,9 +209,16 @@ function takeSmall(
   }
 }
 
+/**
+ * The pace is in the bits of the sequence from 48 on. Earlier releases take `usual` for a part of
+ * the number, and echo it; they are never sent `resting`.
+ */
+const paces = [undefined, 'usual', 'resting'] as const;
+const paceUnit = 2 ** 48;
+
 function putHeartbeat(writer: FieldWriter, message: Heartbeat): void {
   writer.u64(message.boot);
-  writer.u64(message.sequence);
+  writer.u64(message.sequence + paces.indexOf(message.pace) * paceUnit);
   writer.u64(message.echo);
   writer.flag(message.fit);
   writer.u8(message.heard.length);
@@ -220,8 +227,10 @@ function putHeartbeat(writer: FieldWriter, message: Heartbeat): void {
 
 function takeHeartbeat(reader: ByteReader): Heartbeat {
   const boot = reader.u64();
-  const sequence = reader.u64();
-  const echo = reader.u64();
+  const paced = reader.u64();
+  reader.check(paced < paces.length * paceUnit, 'its pace is unknown');
+  const [sequence, pace] = [paced % paceUnit, paces[Math.floor(paced / paceUnit)]];
+  const echo = reader.u64() % paceUnit;
   const fit = reader.flag();
   const heard: number[] = [];
   let before = 0;
@@ -231,7 +240,7 @@ function takeHeartbeat(reader: ByteReader): Heartbeat {
     heard.push(node);
     before = node;
   }
-  return { type: 'heartbeat', boot, sequence, echo, fit, heard };
+  return { type: 'heartbeat', boot, sequence, echo, fit, heard, ...(pace && { pace }) };
 }
 
 function putPromise(writer: FieldWriter, message: Promised): void {

@@ -41,6 +41,8 @@ export interface Heartbeat {
   readonly heard: readonly number[];
   /** The sender's log makes progress: it may lead. */
   readonly fit: boolean;
+  /** `resting`: the next heartbeat comes later. Absent for releases that know one interval only. */
+  readonly pace?: 'usual' | 'resting';
 }
 
 /** Broadcasts the hash of the sender's state once `index` was applied. */

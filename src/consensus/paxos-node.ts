@@ -56,6 +56,8 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #newer = new Map<number, number>();
   /** Nodes that send heartbeats here but are in no known membership. */
   readonly #guests = new Set<number>();
+  /** Incarnations of guests that no current membership has removed; saves a pass over all. */
+  readonly #admitted = new Map<number, number>();
   /** Messages of this step, by receiver. */
   #outgoing = new Map<number, Envelope[]>();
   #dropped = 0;
@@ -185,6 +187,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     const { group, replica } = hosted;
     const own: GroupEffect[] = [];
     replica.step(event, nowMs, own);
+    this.#connectivity.worked();
     this.#observer?.stepped(group, replica, event, own, nowMs);
     for (const effect of own) {
       if (effect.type !== 'send') effects.push({ type: 'group', group, effect });
@@ -264,6 +267,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   #count(membership: Membership, change: 1 | -1): void {
+    this.#admitted.clear();
     for (const { node, incarnation } of membership.members) {
       const counts = this.#members.get(node) ?? new Map<number, number>();
       this.#members.set(node, counts);
@@ -284,12 +288,14 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
    * no guest.
    */
   #isGuest({ node, incarnation }: MemberName): boolean {
+    if (this.#admitted.get(node) === incarnation && this.#guests.has(node)) return true;
     for (const { membership } of this.#hosted.values()) {
       const isRemoved = membership.removed.some((name) => {
         return name.node === node && name.incarnation >= incarnation;
       });
       if (isRemoved) return false;
     }
+    this.#admitted.set(node, incarnation);
     if (this.#guests.has(node)) return true;
     this.#guests.add(node);
     this.#refreshPeers();

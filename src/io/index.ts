@@ -18,7 +18,9 @@
  *
  * May import: base, config.
  */
+
 export { alignedBytes } from './aligned-bytes.js';
+export { alignedTimers } from './aligned-timers.js';
 export type { BackgroundFiles } from './background-files.js';
 export { backgroundFilesOver } from './background-files-memory.js';
 export { nodeBackgroundFiles } from './background-files-node.js';

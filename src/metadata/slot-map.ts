@@ -41,6 +41,9 @@ export class SlotMap {
   /** The shard that owns all slots, or null when there are several. */
   readonly only: number | null;
   readonly #owners: readonly SlotOwner[];
+  #encoded: Uint8Array | null = null;
+  /** Gossip brings the same map in every round. */
+  static #lastDecoded: SlotMap | null = null;
 
   private constructor(version: number, owners: readonly SlotOwner[]) {
     this.version = version;
@@ -93,7 +96,13 @@ export class SlotMap {
     return new SlotMap(version, owners);
   }
 
+  /** The bytes are shared, and must not be changed. */
   encode(): Uint8Array {
+    this.#encoded ??= this.#encode();
+    return this.#encoded;
+  }
+
+  #encode(): Uint8Array {
     const bytes: number[] = [];
     writeVarint(bytes, formatVersion);
     writeVarint(bytes, this.version);
@@ -111,6 +120,8 @@ export class SlotMap {
 
   /** Throws THEMIS_STATE_CORRUPT for malformed bytes. */
   static decode(bytes: Uint8Array): SlotMap {
+    const last = SlotMap.#lastDecoded;
+    if (last !== null && Buffer.compare(last.encode(), bytes) === 0) return last;
     const map = tryRead(bytes, (reader) => {
       reader.check(reader.varint() === formatVersion, 'its format is unknown');
       const version = reader.varint();
@@ -127,6 +138,7 @@ export class SlotMap {
       reader.done();
       return new SlotMap(version, owners);
     });
+    SlotMap.#lastDecoded = map ?? last;
     if (map !== undefined) return map;
     const message = `The slot map (${bytes.length} bytes) is malformed.`;
     throw new ThemisError('THEMIS_STATE_CORRUPT', message);

@@ -225,6 +225,10 @@ export class NodeEngine {
     return this.#running?.hears(node) === true;
   }
 
+  committed(group: number): number {
+    return this.#running?.replica(group)?.commitIndex ?? 0;
+  }
+
   groups(): ReplicaSummary[] {
     return this.node.hosts.map((host) => {
       const { group } = host;

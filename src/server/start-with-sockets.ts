@@ -12,6 +12,7 @@ import { limits } from '../config/index.js';
 import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../discovery/index.js';
 import { EventLog } from '../events/index.js';
 import {
+  alignedTimers,
   holdProcess,
   nodeClock,
   nodeJsonCalls,
@@ -31,7 +32,7 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   // Loaded before the node serves: at the first scrape it would hold up calls.
   await import('prom-client');
   const clock = nodeClock();
-  const timers = nodeTimers();
+  const timers = alignedTimers(nodeTimers(), clock);
   const { certificates, directory, engine } = validateNodeOptions(options);
   const auditPath = join(resolve(directory), 'audit.log');
   const { callFailed = () => undefined } = options;

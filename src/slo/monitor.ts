@@ -44,8 +44,11 @@ export interface SloMonitorDeps {
   readonly host?: HostMeter | undefined;
 }
 
+/** `unprobed`: so many of the shards count as working without a probe. */
+export type ProbeResult = ShardStates & { readonly unprobed?: number };
+
 /** Resolves within an interval, and never rejects; null while the node cannot probe. */
-export type ProbeShards = () => Promise<ShardStates | null>;
+export type ProbeShards = () => Promise<ProbeResult | null>;
 
 export class SloMonitor {
   readonly objectives: Objectives;
@@ -55,7 +58,7 @@ export class SloMonitor {
   readonly #deps: SloMonitorDeps;
   readonly #history: KeptWindows;
   /** The results of the last probe. */
-  #probed: ShardStates | null = null;
+  #probed: ProbeResult | null = null;
   /** The cumulative tally at the end of the last round, and that time. */
   #counted: Tally;
   #countedMs: number;
@@ -159,6 +162,7 @@ export class SloMonitor {
       this.#isProbing = false;
       if (this.#timer === null) return;
       for (const isUp of this.#probed?.values() ?? []) this.probes[isUp ? 'success' : 'failure']++;
+      this.probes.success -= this.#probed?.unprobed ?? 0;
     }
     const isUsed = this.#endRound(lags).calls > 0;
     if (isUsed || this.#deps.saves === 'all') void this.disk?.measure();

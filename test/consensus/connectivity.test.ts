@@ -1,7 +1,8 @@
 /** Who hears whom: time-outs, links that work one way, restarts, pauses, and what is told when. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { Connectivity } from '../../src/consensus/connectivity.js';
+import { limits } from '../../src/config/index.js';
+import { Connectivity, connectivityTiming } from '../../src/consensus/connectivity.js';
 import type { Heartbeat } from '../../src/consensus/index.js';
 
 const timing = { heartbeatMs: 10, heartbeatTimeoutMs: 35 };
@@ -171,6 +172,70 @@ test('a pause of this node is not the silence of others', () => {
   assert.ok(view.hears(2));
   for (const nowMs of [5010, 5020, 5030]) view.tick(nowMs);
   assert.not.ok(view.hears(2), 'but real silence is');
+});
+
+/** Nodes 1 and 2 with the timing of the product; each step delivers the heartbeats that are due. */
+function pair(secondTiming = connectivityTiming) {
+  const first = new Connectivity({ self: 1, boot: 1 });
+  const second = new Connectivity({ self: 2, boot: 1, timing: secondTiming });
+  for (const view of [first, second]) view.setPeers(new Set([1, 2]));
+  const state = { nowMs: 0, isSecondUp: true, isWorking: false };
+  /** Returns the heartbeats of the first. */
+  const run = (forMs: number): Heartbeat[] => {
+    const sent: Heartbeat[] = [];
+    for (const endMs = state.nowMs + forMs; state.nowMs < endMs; state.nowMs++) {
+      const { nowMs } = state;
+      if (state.isWorking) first.worked();
+      for (const view of [first, second]) if (view.wakeAtMs <= nowMs) view.tick(nowMs);
+      for (const [, heartbeat] of first.beats(nowMs)) {
+        sent.push(heartbeat);
+        second.receive(1, heartbeat, nowMs);
+      }
+      if (!state.isSecondUp) continue;
+      for (const [, heartbeat] of second.beats(nowMs)) first.receive(2, heartbeat, nowMs);
+    }
+    return sent;
+  };
+  run(2_000);
+  return { first, second, state, run };
+}
+
+test('idle nodes send a fifth of the heartbeats, and busy ones all', () => {
+  const { first, second, state, run } = pair();
+  const versions = [first.version, second.version];
+  assert.is(run(10_000).length, 40);
+  state.isWorking = true;
+  run(500);
+  assert.is(run(10_000).length, 200);
+  state.isWorking = false;
+  run(500);
+  assert.is(run(10_000).length, 40);
+  assert.equal([first.version, second.version], versions, 'nobody was missed');
+});
+
+test('a resting node that fails is missed within the longer timeout, and reported soon', () => {
+  const { first, state, run } = pair();
+  state.isSecondUp = false;
+  const sent = run(limits.restingTimeoutMs + limits.heartbeatMs);
+  assert.not.ok(first.hears(2));
+  assert.equal(sent.at(-1)?.heard, [1]);
+  assert.ok(
+    run(5_000).every(({ pace }) => pace === 'usual'),
+    'it may return as an older one',
+  );
+});
+
+test('a resting node reports at once that it is unfit', () => {
+  const { first, second, run } = pair();
+  first.setFit(false);
+  run(1);
+  assert.not.ok(second.isFit(1));
+});
+
+test('a node does not rest beside one that knows a single interval', () => {
+  const { heartbeatMs, heartbeatTimeoutMs } = connectivityTiming;
+  const sent = pair({ heartbeatMs, heartbeatTimeoutMs }).run(10_000);
+  assert.is(sent.filter(({ pace }) => pace === 'usual').length, 200);
 });
 
 test.run();

@@ -53,7 +53,8 @@ test('a leader is found where a sync takes longer than an election usually does'
 
 test('a planned transfer loses no proposal', () => {
   for (let seed = 1; seed <= 10; seed++) {
-    const { world, leader } = worldOf({ ...quick, seed, nodes: 3 });
+    // The request to take over is sent once.
+    const { world, leader } = worldOf({ ...quick, loss: 0, seed, nodes: 3 });
     const to = must(
       world.nodes.find((node) => node !== leader),
       'another node',

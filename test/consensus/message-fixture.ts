@@ -93,7 +93,9 @@ function randomMessage(random: RandomStream, type: Message['type']): Message {
   switch (type) {
     case 'heartbeat': {
       const heard = Array.from({ length: 255 }, (_, i) => i + 1).filter(() => random.chance(0.03));
-      return { type, boot: next(), sequence: next(), echo: next(), heard, fit: random.chance(0.5) };
+      const [boot, sequence, echo] = [next(), next() % 2 ** 48, next() % 2 ** 48];
+      const pace = ([undefined, 'usual', 'resting'] as const)[sequence % 3];
+      return { type, boot, sequence, echo, heard, fit: random.chance(0.5), ...(pace && { pace }) };
     }
     case 'prepare':
       return { ...common, type, lastBallot: next(), lastIndex: next(), commitIndex: next() };

@@ -50,6 +50,8 @@ export class ReplicaNode {
   #retry: TimerHandle | null = null;
   #state: 'running' | 'stopped' = 'running';
   #readIds = 0;
+  /** Rises whenever records become durable. */
+  syncs = 0;
 
   constructor(options: ReplicaNodeOptions) {
     this.#options = options;
@@ -102,6 +104,11 @@ export class ReplicaNode {
   /** Whether another node is heard, and says that it may lead. */
   canLead(node: number): boolean {
     return this.hears(node) && this.#node.view.isFit(node);
+  }
+
+  /** Rises when a peer comes, goes, restarts or changes its fitness, as any peer sees it. */
+  get viewVersion(): number {
+    return this.#node.view.version;
   }
 
   /** Packets that were damaged, or of another cluster or version. */
@@ -335,6 +342,7 @@ export class ReplicaNode {
   #durable(group: number, sequence: number, position: number): void {
     const { log, clock } = this.#options;
     log.release(position);
+    this.syncs++;
     if (!this.isRunning) return;
     this.#journal.flush();
     this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);

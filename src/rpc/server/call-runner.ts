@@ -36,7 +36,9 @@ export class CallRunner {
   readonly #deps: ServerCallDeps;
   /** Calls that end by themselves, or by a deadline. One timer scans them: one each costs more. */
   readonly #ending = new Roster<ServerCall>();
-  readonly #timer: TimerHandle;
+  readonly #timers: Timers;
+  /** Runs while there are such calls. */
+  #timer: TimerHandle | null = null;
   readonly #finished = new Waiters();
   /** Why such calls are refused; null while they are taken. */
   #refusal: Error | null = null;
@@ -46,7 +48,7 @@ export class CallRunner {
     this.#methods = new Map(methods.map((method) => [method.path, method]));
     this.#interceptors = interceptors;
     this.#clock = clock;
-    this.#timer = timers.every(limits.rpcDeadlineCheckMs, () => this.#expire());
+    this.#timers = timers;
     this.#deps = {
       clock,
       message: (call, direction) => {
@@ -62,7 +64,7 @@ export class CallRunner {
   }
 
   close(): void {
-    this.#timer.cancel();
+    this.#timer?.cancel();
   }
 
   /** Refuses further calls that end by themselves, and resolves when the open ones have ended. */
@@ -97,11 +99,16 @@ export class CallRunner {
       if (timeoutMs === 0) throw late('before the call began');
       if (this.#refusal !== null && endsByItself(method)) throw this.#refusal;
       for (const interceptor of this.#interceptors) interceptor.begin?.(call);
-      if (endsByItself(method) || timeoutMs !== Number.POSITIVE_INFINITY) this.#ending.add(call);
+      if (endsByItself(method) || timeoutMs !== Number.POSITIVE_INFINITY) this.#watch(call);
       start(method, stream, call);
     } catch (error) {
       call.fail(error);
     }
+  }
+
+  #watch(call: ServerCall): void {
+    this.#ending.add(call);
+    this.#timer ??= this.#timers.every(limits.rpcDeadlineCheckMs, () => this.#expire());
   }
 
   #expire(): void {
@@ -109,6 +116,9 @@ export class CallRunner {
     for (const call of this.#ending.where(({ deadlineMs }) => deadlineMs <= now)) {
       call.fail(late('before the call was done'));
     }
+    if (this.#ending.size > 0) return;
+    this.#timer?.cancel();
+    this.#timer = null;
   }
 
   #finiteCalls(): ServerCall[] {

@@ -10,6 +10,10 @@ export interface Listed {
 export class Roster<T extends Listed> {
   readonly #items: T[] = [];
 
+  get size(): number {
+    return this.#items.length;
+  }
+
   add(item: T): void {
     item.place = this.#items.push(item) - 1;
   }

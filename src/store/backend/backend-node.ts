@@ -4,6 +4,7 @@ import { limits, type MemoryPlan, planMemory } from '../../config/index.js';
 import { type DeviceThreads, SharedDeviceThreads } from '../../device/index.js';
 import { EventLog } from '../../events/index.js';
 import {
+  alignedTimers,
   atEndOfTick,
   type BackgroundFiles,
   type Clock,
@@ -167,7 +168,10 @@ export function createClusterBackends(
 ): ClusterBackends {
   const compute = shareOfCompute(options.computeThreads);
   const { cacheBytes } = options.memory;
-  const member = () => createNodeBackend({ ...options, cacheBytes, shared: { compute } });
+  const member = (): Backend => {
+    const backend = createNodeBackend({ ...options, cacheBytes, shared: { compute } });
+    return Object.assign(backend, { timers: alignedTimers(backend.timers, backend.clock) });
+  };
   const own = member();
   const close = async (): Promise<void> => {
     await own.close();

@@ -12,7 +12,13 @@ import { type NodeOptions, type RunningNode, readinessOf } from '../../../cluste
 import { archiveOptionNames, limits } from '../../../config/index.js';
 import type { ThemisEvent } from '../../../events/index.js';
 import type { CallFailure } from '../../../frames/index.js';
-import { type HttpServer, serveHttpPages, type Timers, within } from '../../../io/index.js';
+import {
+  alignedTimers,
+  type HttpServer,
+  serveHttpPages,
+  type Timers,
+  within,
+} from '../../../io/index.js';
 import { adminApis, nodePages } from '../../../server/index.js';
 import type { CommandContext } from '../common/command.js';
 import { type Pair, renderPairs } from '../text/table.js';
@@ -57,7 +63,8 @@ export async function run(context: CommandContext): Promise<void> {
     const admin = adminApis.get(started);
     if (admin !== undefined) http?.mount(admin(http.host));
     await introduce(options, node, http, observers);
-    const stopWatching = watch(node, environment.timers, observers);
+    const timers = alignedTimers(environment.timers, environment.clock);
+    const stopWatching = watch(node, timers, observers);
     try {
       const served = node.whenReady().then(() => {
         remember(context, options, started.address, report);

@@ -1,0 +1,70 @@
+/** The probe costs the same with any number of working shards, and misses none that fails. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { ShardProbe, type ShardProbeDeps } from '../../src/cluster/shard-probe.js';
+import { defaultObjectives } from '../../src/config/index.js';
+import { portableKernel as kernel } from '../../src/kernel/index.js';
+import { foundingTopology, type NodeMembership, slotOf } from '../../src/metadata/index.js';
+import type { Health } from '../../src/shard/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
+
+function probeOf(count: number) {
+  const clock = new ManualClock();
+  const topology = foundingTopology(['a:1'], count);
+  const self = { node: 1, incarnation: 1, boot: 1 };
+  const membership = { ...topology, self, phase: 'member' } as NodeMembership;
+  const [broken, unwritable, values] = [new Set<number>(), new Set<number>(), new Map()];
+  let written: number[] = [];
+  const store = {
+    put: async (key: Buffer, value: Buffer) => {
+      const shard = Number(topology.slots?.ownerOf(slotOf(key, kernel)));
+      written.push(shard);
+      if (!broken.has(shard)) values.set(`${key}`, value);
+    },
+    get: async (key: Buffer) => values.get(`${key}`),
+  } as unknown as ReturnType<ShardProbeDeps['store']>;
+  const groupOf = (group: number) => ({ group, isWritable: !unwritable.has(group) });
+  const probe = new ShardProbe({
+    ...{ kernel, clock, timers: memoryTimers(clock), store: () => store },
+    monitor: { objectives: defaultObjectives, addOutage: () => undefined },
+    membership: () => membership,
+    phase: () => 'ready',
+    health: () =>
+      ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) }) as unknown as Health,
+  });
+  const round = async () => {
+    written = [];
+    values.clear();
+    const states = await probe.run();
+    assert.equal([states?.size, states?.unprobed ?? 0], [count, count - written.length]);
+    return { written, down: [...(states ?? [])].flatMap(([shard, isUp]) => (isUp ? [] : shard)) };
+  };
+  return { broken, unwritable, round };
+}
+
+test('a round writes four shards, and each shard has its turn', async () => {
+  for (const count of [4, 5, 64]) {
+    const { round } = probeOf(count);
+    const probed = new Set<number>();
+    for (let rounds = 0; rounds < (count - 1) / 3; rounds++) {
+      const { written, down } = await round();
+      assert.equal([written.length, down], [4, []]);
+      for (const shard of written) probed.add(shard);
+    }
+    assert.is(probed.size, count);
+  }
+});
+
+test('a shard that the verdict doubts is probed at once, and until it works', async () => {
+  const { broken, unwritable, round } = probeOf(64);
+  broken.add(50);
+  unwritable.add(50);
+  assert.equal((await round()).down, [50]);
+  unwritable.clear();
+  assert.equal((await round()).down, [50]);
+  broken.clear();
+  assert.equal((await round()).down, []);
+  assert.is((await round()).written.length, 4);
+});
+
+test.run();
