@@ -56,7 +56,8 @@ function nodeAsSeen(
     const isEmpty = shards.every(({ members }) => !members.includes(node));
     const led = introductions.flatMap((one) => one.led);
     // Without a leader a shard's members are unknown, and its election may need this node.
-    const areKnown = shards.every(({ shard }) => led.some(({ group }) => group === shard));
+    const ledGroups = new Set(led.map(({ group }) => group));
+    const areKnown = shards.every(({ shard }) => ledGroups.has(shard));
     const isUsed = !areKnown || led.some((group) => hasMember(group, node));
     // The fragments of a lost node are rebuilt after it has left.
     const isDone = isEmpty && !isUsed && (introduction?.fragments ?? 0) === 0;

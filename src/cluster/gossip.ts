@@ -26,6 +26,7 @@ export class Gossip {
   readonly #answers = new Map<string, Introduction>();
   readonly #seenMs = new Map<string, number>();
   readonly #asking = new Map<string, Promise<void>>();
+  #lastAsked: string | undefined;
   #isClosed = false;
 
   constructor(deps: GossipDeps) {
@@ -49,17 +50,27 @@ export class Gossip {
     else this.fullNodes.delete(membership.self.node);
   }
 
-  /** Queries every node that has no query in flight. */
-  async round(): Promise<void> {
+  /** Queries `count` nodes in rotation, or all; none that has a query in flight. */
+  async round(count = Number.POSITIVE_INFINITY): Promise<void> {
     const addresses = this.#deps.addresses();
     for (const address of this.#answers.keys()) {
       if (!addresses.includes(address)) this.#answers.delete(address);
     }
-    await Promise.all(addresses.map((address) => this.#ask(address)));
+    const asked = addresses.length <= count ? addresses : this.#next(addresses, count);
+    await Promise.all(asked.map((address) => this.#ask(address)));
   }
 
   close(): void {
     this.#isClosed = true;
+  }
+
+  /** Each node begins after its own address, so that not all ask the same ones. */
+  #next(addresses: readonly string[], count: number): string[] {
+    const last = this.#lastAsked ?? this.#deps.introduction().address;
+    const sorted = addresses.toSorted();
+    const next = [...sorted.filter((address) => address > last), ...sorted].slice(0, count);
+    this.#lastAsked = next.at(-1);
+    return next;
   }
 
   /** Keeps a silent node's last answer for one period: it may explain why that node exited. */

@@ -52,6 +52,10 @@ export class HealthWatch {
     });
   }
 
+  get isPaused(): boolean {
+    return this.#resume !== null;
+  }
+
   resume(): void {
     this.#resume?.();
   }

@@ -58,8 +58,9 @@ export class NodeEvents {
       } else if (!isFirst) this.#node(known, record);
     }
     if (isFirst) return;
+    const placed = new Map(before.shards.map(({ shard, members }) => [shard, members]));
     for (const { shard, members } of next.shards) {
-      const known = before.shards.find((one) => one.shard === shard)?.members;
+      const known = placed.get(shard);
       if (known === undefined || known.join() === members.join()) continue;
       const [from, to] = [known.join(', '), members.join(', ')];
       const message = `The replicas of ${groupName(shard)} move from nodes ${from} to ${to}.`;

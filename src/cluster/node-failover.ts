@@ -223,7 +223,7 @@ export class Failover {
       else if (this.#rebuilding.has(peer)) {
         if (movingShards(record.membership, { introductions: introductions() }).size > 0) continue;
         this.#rebuilding.delete(peer);
-        if (engine.groups()[0]?.isServing !== true) continue;
+        if (engine.metadataBallot === null) continue;
         const message = `The replicas of node ${peer} are rebuilt on other nodes.`;
         environment.events.record('info', 'node rebuilt', message, { peer });
       }

@@ -13,7 +13,7 @@ import { MetricsArena } from '../telemetry/index.js';
 import { CatchUp } from './catch-up.js';
 import type { Gossip } from './gossip.js';
 import { HealthWatch, type HealthWatchDeps } from './health-watch.js';
-import { placedGroups } from './known-nodes.js';
+import { addressesOf, placedGroups } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 import type { NodeCheck, NodeFailure, NodePhase, NodeStatus } from './node.js';
 import { awayNodes, nodeChecks, readinessOf, whyCatchingUp, whyNotStoring } from './node-checks.js';
@@ -57,6 +57,8 @@ export class NodeObserver {
   #hasCaughtUp: boolean;
   /** Rounds without a collection. Lag is measured by collections, so their time does not count. */
   #skippedRounds = 0;
+  /** Those since the last collection. */
+  #pausedRounds = 0;
 
   constructor(deps: NodeObserverDeps) {
     const { environment, record } = deps;
@@ -90,6 +92,10 @@ export class NodeObserver {
     return isWell && latest.activities.length === 0 && this.#state.phase === 'ready';
   }
 
+  get leadsDirectory(): boolean {
+    return (this.#state.engine?.metadataBallot ?? null) !== null;
+  }
+
   get syncs(): number {
     return this.#state.engine?.node.replicaNode?.syncs ?? 0;
   }
@@ -108,7 +114,10 @@ export class NodeObserver {
     this.#watch.start(() => {
       if (this.#deps.isCalm()) return null;
       const isCatchingUp = this.#state.phase === 'ready' && this.#catchingUp() !== '';
-      return isCatchingUp ? limits.healthPollStartMs : limits.healthPollMs;
+      const isSpaced = this.#state.phase === 'ready' && this.#roundsOfCollection > 1;
+      if (!isCatchingUp) return isSpaced ? null : limits.healthPollMs;
+      const shardsMs = (this.#deps.record.current?.groups ?? 0) * limits.healthPollShardMs;
+      return Math.min(limits.healthPollMs, Math.max(limits.healthPollStartMs, shardsMs));
     });
   }
 
@@ -162,7 +171,7 @@ export class NodeObserver {
       ...this.#peers(),
       phase,
       waitsFor,
-      groups: this.status().groups,
+      groups: this.#openGroups(),
       findings: [...(engine?.findings() ?? []), ...slots.findings()],
       security: environment.links.findings(),
       isExpired: environment.links.isExpired?.() === true,
@@ -181,10 +190,10 @@ export class NodeObserver {
     // The nodes of an embedded store serve it before they have read the directory.
     const isStarting = phase === 'starting' && owner === undefined;
     const numbers = record.current?.nodes.map(({ node }) => node) ?? [];
-    const { groups } = this.status();
+    const groups = this.#openGroups();
     const placed = new Set(groups.flatMap(({ group, role }) => (role === 'none' ? [] : group)));
     const isPlaced = ({ group }: ReplicaSummary): boolean => placed.has(group);
-    this.#noteLeaders();
+    this.#noteLeaders(groups);
     return {
       kernel: engine?.kernel.name ?? '',
       version: packageVersion(),
@@ -201,7 +210,7 @@ export class NodeObserver {
             ...(archive?.problem ? [`${subject}: ${archive.problem}`] : []),
           ],
       groups: this.#replicaReports(groups),
-      outgoing: this.#replicaReports(engine?.groups().filter((one) => !isPlaced(one)) ?? []),
+      outgoing: this.#replicaReports(engine?.openGroups().filter((one) => !isPlaced(one)) ?? []),
       shards: engine?.valueReports ?? [],
       oldestSnapshot: engine?.leases.oldest ?? null,
       notStoring: engine?.node.replicaNode?.fitness.finding(clock.monotonicMs()) ?? undefined,
@@ -227,18 +236,24 @@ export class NodeObserver {
     this.#events.directory(record.current);
   }
 
-  groupsChanged(): void {
+  /** `only`: the one group that has changed. */
+  groupsChanged(only?: number): void {
     if (this.#state.phase === 'stopped') return;
     const { owner } = this.#deps.environment;
-    this.#noteLeaders();
-    this.#events.leaders(this.status().groups);
+    const groups = this.#openGroups(only);
+    this.#noteLeaders(groups);
+    this.#events.leaders(groups);
     if (owner !== undefined) this.#compare((group) => owner.committed(group));
   }
 
   /** Call it once a round of gossip. */
   poll(): void {
     const peers = this.#peers();
-    this.#watch.resume();
+    if (this.#pausedRounds + 1 < this.#roundsOfCollection) this.skip();
+    else {
+      this.#pausedRounds = 0;
+      this.#watch.resume();
+    }
     this.groupsChanged();
     const { environment, record } = this.#deps;
     if (environment.isObserved)
@@ -249,7 +264,9 @@ export class NodeObserver {
 
   /** Call it in place of `poll`. */
   skip(): void {
+    if (!this.#watch.isPaused) return;
     this.#skippedRounds++;
+    this.#pausedRounds++;
   }
 
   /** `why`: null when the node was asked to stop. */
@@ -270,6 +287,11 @@ export class NodeObserver {
 
   get #self(): number {
     return this.#deps.record.current?.self.node ?? 0;
+  }
+
+  /** A collection asks every node, so a large cluster collects less often. */
+  get #roundsOfCollection(): number {
+    return Math.ceil((addressesOf(this.#deps.record.current).length - 1) / limits.peersOfRoundMax);
   }
 
   get #watchedMs(): number {
@@ -298,9 +320,13 @@ export class NodeObserver {
     catchUp.sample(leaderIndex, engine.committed(group), this.#watchedMs);
   }
 
-  #noteLeaders(): void {
+  #openGroups(only?: number): ReplicaSummary[] {
+    return placedGroups(this.#deps.record.current, this.#state.engine?.openGroups(only) ?? []);
+  }
+
+  #noteLeaders(groups: readonly ReplicaSummary[]): void {
     const nowMs = this.#deps.environment.clock.monotonicMs();
-    for (const { group, leader } of this.#state.engine?.groups() ?? []) {
+    for (const { group, leader } of groups) {
       const before = this.#leaders.get(group) ?? { leader, leftMs: Number.NEGATIVE_INFINITY };
       const hasLeft = before.leader !== null && before.leader !== leader;
       this.#leaders.set(group, { leader, leftMs: hasLeft ? nowMs : before.leftMs });

@@ -13,8 +13,8 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
     throw invalid('directory is missing: give the folder of the node.');
   }
   if (listen !== undefined) checkAddress('listen', listen, certificates);
-  if (!Array.isArray(peers) || peers.length > limits.nodesOfClusterMax) {
-    throw invalid(`peers must be a list of at most ${limits.nodesOfClusterMax} addresses.`);
+  if (!Array.isArray(peers) || peers.length > limits.nodeNumberMax) {
+    throw invalid(`peers must be a list of at most ${limits.nodeNumberMax} addresses.`);
   }
   for (const peer of peers) {
     checkAddress('peers', peer, certificates);

@@ -413,12 +413,12 @@ export class NodeProcess implements RunningNode {
   }
 
   #reconcileMembers(): void {
-    for (const { group } of this.#groups()) this.#engine?.reconcile(group);
+    for (const { group } of this.#engine?.node.hosts ?? []) this.#engine?.reconcile(group);
   }
 
   #changed(group: number): void {
     this.#rounds.stir();
-    this.observer.groupsChanged();
+    this.observer.groupsChanged(group);
     if (group === 0) this.#poll();
     this.#settle();
   }
@@ -426,9 +426,9 @@ export class NodeProcess implements RunningNode {
   #settle(): void {
     if (this.#phase !== 'starting' || this.#engine === null || !this.#hasStarted) return;
     const { revision } = this.#record.membership;
-    const groups = this.#groups().filter(({ role }) => role !== 'none');
-    if (revision === 0) return;
-    if (groups.some(({ leader }) => leader === null)) return;
+    const isWaiting = ({ group, leader }: Pick<ReplicaSummary, 'group' | 'leader'>): boolean =>
+      leader === null && this.#groups(group).some(({ role }) => role !== 'none');
+    if (revision === 0 || this.#engine.node.hosts.some(isWaiting)) return;
     this.#setPhase('ready');
     this.#engine.keepFragments((values) => this.#routed().unnamed(values));
     this.observer.startArchive(() => this.#routed());
@@ -446,8 +446,8 @@ export class NodeProcess implements RunningNode {
     this.#deps.environment.links.setServing(phase === 'ready');
   }
 
-  #groups(): ReplicaSummary[] {
-    return placedGroups(this.#record.current, this.#engine?.groups() ?? []);
+  #groups(only?: number): ReplicaSummary[] {
+    return placedGroups(this.#record.current, this.#engine?.openGroups(only) ?? []);
   }
 
   #fail(error: unknown): void {

@@ -10,10 +10,11 @@ export interface NodeRoundsDeps {
   readonly timers: Timers;
   /** Each event ends the calm. */
   readonly events: Pick<EventLog, 'subscribe'>;
-  readonly gossip: { round(): Promise<void> };
+  readonly gossip: { round(count?: number): Promise<void> };
   readonly observer: {
     /** Whether the last verdict leaves nothing to do or to watch. */
     readonly isSettled: boolean;
+    readonly leadsDirectory: boolean;
     /** Rises when the node's journals grow. */
     readonly syncs: number;
     /** A summary of the node's state that is cheap to make; a different one ends the calm. */
@@ -67,7 +68,7 @@ export class NodeRounds {
     // Others detect a copy of this folder by the length of its journals (known-journals.ts).
     if (!this.isCalm || this.#writing > 0 || ++this.#silent >= limits.calmGossipRounds) {
       this.#silent = 0;
-      void gossip.round();
+      void gossip.round(observer.leadsDirectory ? undefined : limits.peersOfRoundMax);
     }
     if (!this.isCalm || this.#quiet % limits.calmDutyRounds === 0) duties();
     else observer.skip();

@@ -14,8 +14,8 @@ import type { Kernel } from '../kernel/index.js';
 import { groupOf, type NodeMembership, type SlotMap, slotOf } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { RoutedStore } from '../router/index.js';
-import type { Health } from '../shard/index.js';
-import type { ProbeResult, SloMonitor } from '../slo/index.js';
+import type { GroupHealth } from '../shard/index.js';
+import type { ProbedStates, ShardStates, SloMonitor } from '../slo/index.js';
 import { probeKeysStart } from '../state/index.js';
 import type { NodePhase } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
@@ -28,7 +28,9 @@ export interface ShardProbeDeps {
   readonly membership: () => NodeMembership;
   readonly phase: () => NodePhase;
   /** The last verdict; null before the first. */
-  readonly health: () => Pick<Health, 'groups'> | null;
+  readonly health: () => {
+    readonly groups: readonly Pick<GroupHealth, 'group' | 'isWritable'>[];
+  } | null;
   readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
 }
 
@@ -71,7 +73,7 @@ export class ShardProbe {
   }
 
   /** See ProbeShards. */
-  readonly run = async (): Promise<ProbeResult | null> => {
+  readonly run = async (): Promise<ProbedStates | null> => {
     const { membership, phase, clock, timers, monitor } = this.#deps;
     const { slots, self, phase: stage } = membership();
     // A cluster that is being founded, and a node that joins, promise nothing yet.
@@ -83,8 +85,14 @@ export class ShardProbe {
     if (this.#keys?.slots !== slots)
       this.#keys = { slots, byGroup: this.#keysOf(self.node, slots) };
     const keys = this.#keys.byGroup;
-    const chosen = this.#choose([...keys.keys()], self.node);
-    const states = new Map([...keys.keys()].map((group) => [group, !chosen.has(group)]));
+    const judged = this.#deps.health()?.groups ?? [];
+    const states = new Map(
+      judged.flatMap(({ group, isWritable }) =>
+        keys.has(group) ? [[group, isWritable] as const] : [],
+      ),
+    );
+    const chosen = this.#choose([...keys.keys()], states, self.node);
+    for (const group of chosen) states.set(group, false);
     const probes = [...keys]
       .filter(([group]) => chosen.has(group))
       .map(async ([group, key]) => {
@@ -100,15 +108,13 @@ export class ShardProbe {
     });
     this.#failed = new Set([...chosen].filter((group) => states.get(group) !== true));
     if (chosen.size === keys.size) return new Map(states);
-    return Object.assign(new Map(states), { unprobed: keys.size - chosen.size });
+    return Object.assign(new Map(states), { probed: chosen });
   };
 
-  /** Every shard left out is writable by the verdict, and did not fail its last probe. */
-  #choose(groups: readonly number[], node: number): Set<number> {
-    const judged = this.#deps.health()?.groups ?? [];
-    const writable = new Set(judged.flatMap(({ group, isWritable }) => (isWritable ? group : [])));
-    const isInDoubt = (group: number) => !writable.has(group) || this.#failed.has(group);
-    const chosen = new Set([1, ...groups.filter(isInDoubt)]);
+  /** `writable`: by the verdict, which stands for the shards that are left out. */
+  #choose(groups: readonly number[], writable: ShardStates, node: number): Set<number> {
+    const doubted = new Set([...this.#failed, ...groups.filter((one) => !writable.get(one))]);
+    const chosen = new Set([1, ...[...doubted].slice(0, limits.sloDoubtedShardsMax)]);
     const others = groups.filter((group) => group !== 1);
     const count = Math.min(others.length, limits.sloRotatedShards);
     const first = (node + this.#rounds++) * count;

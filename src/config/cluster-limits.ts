@@ -16,6 +16,8 @@ export const nodeFileBytesMax = 1 * MiB;
 export const startGossipMs = 100;
 /** Gossip interval afterwards. */
 export const gossipMs = 1_000;
+/** Nodes that one asks in a round, on average; the leader of the metadata shard gossips with all. */
+export const peersOfRoundMax = 8;
 /** Rounds of gossip without a change after which a healthy node is calm, and skips rounds. */
 export const calmAfterRounds = 10;
 /** A calm node gossips in one of so many rounds, and whenever its journals have grown. */
@@ -30,12 +32,16 @@ export const metadataCallMs = 2_000;
 export const duplicateNodeWaitMs = 2_000;
 /** By default a node that is unreachable for longer is lost: its replicas are rebuilt elsewhere. */
 export const nodeLostMs = 15 * 60_000;
-/** Nodes of a cluster in one process, and founding nodes of a cluster of processes. */
+/** Nodes of a cluster in one process. */
 export const nodesOfClusterMax = 5;
 /** Highest number of a node: ballots have eight bits for it. */
 export const nodeNumberMax = 255;
-/** Shards of a cluster, without the metadata shard: every node reserves resources for each. */
-export const shardsOfClusterMax = 64;
+/** Shards of a cluster of nodes, without the metadata shard. Every node has a journal of each. */
+export const shardsOfClusterMax = 1_024;
+/** The same in one process, which holds every replica. */
+export const embeddedShardsMax = 64;
+/** The highest shard that a split makes: each takes a range of versions (version-floor.ts). */
+export const splitShardsMax = 64;
 /** How long an operation waits for a shard to have a leader, in milliseconds. */
 export const leaderWaitMs = 10_000;
 /** Packets that may be queued for one node; further ones are dropped. */

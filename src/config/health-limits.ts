@@ -19,6 +19,8 @@ export const eventKeyBytesMax = 64;
 /** Interval at which a node collects the reports of the others; shorter until it is ready. */
 export const healthPollMs = 1_000;
 export const healthPollStartMs = 200;
+/** The shorter interval is at least this for each shard, since reports list their replicas. */
+export const healthPollShardMs = 4;
 /** A node that does not report within this time counts as silent. */
 export const reportWaitMs = 2_000;
 /** A shard whose voters hear each other may be between two leaders for so long. */

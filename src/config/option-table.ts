@@ -57,7 +57,7 @@ const rows = {
     help: 'nodes in this process that each hold everything; absent: one log, no cluster',
   },
   shards: {
-    range: { kind: 'integer', min: 1, max: limits.shardsOfClusterMax },
+    range: { kind: 'integer', min: 1, max: limits.embeddedShardsMax },
     default: null,
     help: 'groups that keys are spread over, only with replicas (1 when absent)',
   },

@@ -98,11 +98,13 @@ export const sloWindowSecondsMax = 30 * 86_400;
 export const sloProbeMs = 3_000;
 /** Working shards that a round probes in rotation, beside the first. */
 export const sloRotatedShards = 3;
+/** Shards in doubt that it probes: more would add load to a cluster in trouble. */
+export const sloDoubtedShardsMax = 64;
 /** Interval of saving the windows and of measuring the folder: a crash loses so much history. */
 export const sloSaveMs = 60_000;
 /** Growth after which the file of the windows is compacted, and the longest one that is read. */
 export const sloFileBytes = 4 * MiB;
-export const sloFileBytesMax = 32 * MiB;
+export const sloFileBytesMax = 128 * MiB;
 /** A sudden difference between the wall clock and the monotonic one that is reported. */
 export const sloClockStepMs = 2_000;
 /** How long the first measurement of the disk is awaited, and how long a later one. */

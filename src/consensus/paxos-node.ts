@@ -35,8 +35,10 @@ interface NodeGroup<Replica> {
   readonly replica: Replica;
   /** Under which leader the group is listed; 0 for none. */
   leader: number;
-  /** The membership whose nodes are counted. */
+  /** The membership as of the last step. */
   membership: Membership;
+  /** Whether its nodes are peers; not while the group has never had a replica here. */
+  isCounted: boolean;
   hashes: StateHashes | null;
 }
 
@@ -91,10 +93,12 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     assert(!this.#hosted.has(group), 'a group has one replica on a node');
     const replica = make(this.#connectivity);
     const { membership } = replica;
-    const hosted = { group, replica, leader: replica.leader ?? 0, membership, hashes: null };
+    const isCounted = replica.nextIndex > 1 || memberOf(membership, this.#self.node) !== undefined;
+    const leader = replica.leader ?? 0;
+    const hosted = { group, replica, leader, membership, isCounted, hashes: null };
     this.#hosted.set(group, hosted);
     this.#list(hosted);
-    this.#count(membership, 1);
+    this.#count(hosted, 1);
     this.#refreshPeers();
     this.#wakes.plan(hosted, replica.wakeAtMs);
     this.#observer?.added(group, replica);
@@ -108,7 +112,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     this.#unlist(hosted);
     this.#wakes.forget(hosted);
     this.#observer?.removed(group);
-    this.#count(hosted.membership, -1);
+    this.#count(hosted, -1);
     this.#refreshPeers();
   }
 
@@ -247,7 +251,9 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     return { type: 'group', group, effect: { type: 'stateDiverged', index } };
   }
 
+  /** A group without a replica here is not listed: it would count as one that needs an election. */
   #list(hosted: NodeGroup<Replica>): void {
+    if (!hosted.isCounted && hosted.leader === 0) return;
     const groups = this.#led.get(hosted.leader);
     if (groups === undefined) this.#led.set(hosted.leader, new Set([hosted]));
     else groups.add(hosted);
@@ -260,14 +266,17 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   }
 
   #recount(hosted: NodeGroup<Replica>): void {
-    this.#count(hosted.membership, -1);
+    this.#count(hosted, -1);
     hosted.membership = hosted.replica.membership;
-    this.#count(hosted.membership, 1);
+    hosted.isCounted = true;
+    this.#list(hosted);
+    this.#count(hosted, 1);
     this.#refreshPeers();
   }
 
-  #count(membership: Membership, change: 1 | -1): void {
+  #count({ membership, isCounted }: NodeGroup<Replica>, change: 1 | -1): void {
     this.#admitted.clear();
+    if (!isCounted) return;
     for (const { node, incarnation } of membership.members) {
       const counts = this.#members.get(node) ?? new Map<number, number>();
       this.#members.set(node, counts);

@@ -64,8 +64,10 @@ export function nextPlacement(topology: Topology, moving: ReadonlySet<number>): 
 /** A further shard, on the nodes that have the fewest replicas. Throws THEMIS_CONFIG_INVALID. */
 export function newShard(topology: Topology): ShardRecord {
   const shard = Math.max(...topology.shards.map((record) => record.shard)) + 1;
-  if (shard > limits.shardsOfClusterMax) {
-    const message = `A cluster has ${limits.shardsOfClusterMax} shards at most.`;
+  if (shard > limits.splitShardsMax) {
+    const message =
+      `Splits make ${limits.splitShardsMax} shards at most. For more, found a cluster with ` +
+      `--shards up to ${limits.shardsOfClusterMax}, and restore a backup into it.`;
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
   const members = new Placement(topology).membersOfNew(shard);
@@ -159,7 +161,7 @@ class Placement {
   #candidate({ members }: ShardRecord, kept: readonly number[]): number | null {
     const free = this.#active.filter(({ node }) => !members.includes(node));
     const score = ({ node }: NodeRecord): number => {
-      return this.#inZoneOf(node, kept) * 1_000_000 + this.#loadOf(node) * 1_000 + node;
+      return this.#inZoneOf(node, kept) * 1e9 + this.#loadOf(node) * 1_000 + node;
     };
     const [best] = free.sort((a, b) => score(a) - score(b));
     return best?.node ?? null;

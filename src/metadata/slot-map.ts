@@ -34,6 +34,8 @@ interface SlotOwner {
   readonly epoch: number;
 }
 
+type SlotRange = { first: number; last: number };
+
 export class SlotMap {
   readonly version: number;
   /** Shards that own a slot, ascending. */
@@ -41,6 +43,7 @@ export class SlotMap {
   /** The shard that owns all slots, or null when there are several. */
   readonly only: number | null;
   readonly #owners: readonly SlotOwner[];
+  #ranges: Map<number, SlotRange[]> | null = null;
   #encoded: Uint8Array | null = null;
   /** Gossip brings the same map in every round. */
   static #lastDecoded: SlotMap | null = null;
@@ -70,14 +73,21 @@ export class SlotMap {
 
   /** Slots of a group as runs, the last one included. */
   rangesOf(group: number): { readonly first: number; readonly last: number }[] {
-    const ranges: { first: number; last: number }[] = [];
+    this.#ranges ??= this.#allRanges();
+    return [...(this.#ranges.get(group) ?? [])];
+  }
+
+  #allRanges(): Map<number, SlotRange[]> {
+    const all = new Map<number, SlotRange[]>();
     for (let slot = 0; slot < limits.slots; slot++) {
-      if (groupOf(this.ownerOf(slot)) !== group) continue;
+      const group = groupOf(this.ownerOf(slot));
+      const ranges = all.get(group) ?? [];
+      all.set(group, ranges);
       const before = ranges.at(-1);
       if (before?.last === slot - 1) before.last = slot;
       else ranges.push({ first: slot, last: slot });
     }
-    return ranges;
+    return all;
   }
 
   /** The slots that a split of the shard moves: the upper half. */

@@ -88,7 +88,7 @@ export interface OpenedNode {
   readonly largeValues: LargeValues;
   readonly hosts: readonly ReplicaHost[];
   /** Opens the host of an additional group. */
-  readonly openHost: (group: number, logStart: number) => Promise<ReplicaHost>;
+  readonly openHost: (group: number) => Promise<ReplicaHost>;
   readonly recovered: ReadonlyMap<number, RecoveredGroup>;
   /** How long the open took. */
   readonly openMs: number;
@@ -161,9 +161,11 @@ export class ClusterNode {
     const group = this.#hosts.length;
     // An earlier process may have exited after creating the journal, before recording the group.
     const recovered = this.#recovered.get(group) ?? firstGroup(membership);
-    const host = await this.#openHost(group, recovered.baseIndex);
+    const host = await this.#openHost(group);
     try {
-      await host.start(must(this.#replicaNode, 'a node that runs has replicas'), recovered);
+      const node = must(this.#replicaNode, 'a node that runs has replicas');
+      const join = await host.open(node, recovered);
+      join();
     } catch (error) {
       await host.close();
       throw error;
@@ -297,15 +299,18 @@ export class ClusterNode {
         this.#options.failed(this, error);
       },
     });
+    const joins: (() => void)[] = [];
     for (const host of this.hosts) {
       const { group } = host;
       const force = forced.get(group);
       const known = force?.recovered ?? this.#recovered.get(group);
       const recovered = known ?? firstGroup(membershipOf(group));
-      await host.start(this.#replicaNode, recovered, force?.records);
+      joins.push(await host.open(this.#replicaNode, recovered, force?.records));
       const own = this.#recovered.get(group);
       if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
     }
+    // Opening states keeps the disk busy: a node that led meanwhile would lose its groups again.
+    for (const join of joins) join();
     this.#isStarted = true;
   }
 

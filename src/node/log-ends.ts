@@ -6,7 +6,7 @@
  *        0    16  magic "THEMISEN", format version 1, checksum algorithm
  *       16    16  clusterId
  *       32     4  incarnation of the node
- *       36     2  groups
+ *       36     2  groups, 252 at most
  *       38     1  the node's number
  *       40     8  boot: the start of the node that wrote the file
  *       48  16*g  for group 0, 1, ...: ballot and index of the last entry
@@ -39,6 +39,8 @@ const format: BlockFormat = { magic: 'THEMISEN', version: 1 };
 const name = 'ends';
 const endsOffset = 48;
 const endBytes = 16;
+/** The ends of later groups are left out, and so unknown. */
+const groupsMax = Math.floor((limits.blockBytes - 4 - endsOffset) / endBytes);
 
 /** Whether a log that ends at `a` ends after one that ends at `b`. */
 export function endsAfter(a: LogEnd, b: LogEnd): boolean {
@@ -49,8 +51,9 @@ export function writeLogEnds(
   ports: ClusterPorts,
   nodeDirectory: string,
   { clusterId, node, incarnation, boot }: LogOwner,
-  ends: readonly LogEnd[],
+  all: readonly LogEnd[],
 ): void {
+  const ends = all.slice(0, groupsMax);
   const block = new Uint8Array(limits.blockBytes);
   const view = viewOf(block);
   block.set(clusterId, 16);

@@ -37,8 +37,9 @@ export class MembershipReconciler {
     const { leaderOf, wanted } = this.#deps;
     const leader = leaderOf(group);
     const membership = leader?.replica(group)?.membership;
+    if (leader === null || membership === undefined) return;
     const members = wanted(group);
-    if (leader === null || membership === undefined || members === null) return;
+    if (members === null) return;
     const changes = changesTo(members, membership);
     if (changes.length === 0) return;
     const change = changes[(this.#refused.get(group) ?? 0) % changes.length];

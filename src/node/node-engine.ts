@@ -37,6 +37,7 @@ import { observeNodes } from './observe-nodes.js';
 import { openClusterNode } from './open-cluster-node.js';
 import type { PeerDisks } from './replica/disk-room.js';
 import type { LogState } from './replica/fitness.js';
+import type { ReplicaHost } from './replica/replica-host.js';
 import type { ReplicaNode } from './replica/replica-node.js';
 import type { ForcedGroup } from './unsafe-recover.js';
 import type { LargeValues } from './values/cluster-values.js';
@@ -230,23 +231,31 @@ export class NodeEngine {
   }
 
   groups(): ReplicaSummary[] {
-    return this.node.hosts.map((host) => {
-      const { group } = host;
-      const replica = this.#running?.replica(group);
-      const members = replica?.membership.members ?? [];
-      const isMember = members.some(({ node }) => node === this.node.self.node);
-      return {
-        group,
-        epoch: replica?.membership.epoch ?? 0,
-        role: isMember ? (replica?.role.kind ?? 'none') : 'none',
-        leader: replica?.leader ?? null,
-        voters: members.filter(({ role }) => role === 'voter').map(nameOf),
-        learners: members.filter(({ role }) => role === 'learner').map(nameOf),
-        committed: replica?.commitIndex ?? 0,
-        applied: host.appliedIndex,
-        isServing: host.isServing,
-      };
-    });
+    return this.node.hosts.map((host) => this.#summaryOf(host));
+  }
+
+  /** Without the groups that have no replica here; `only` selects one. */
+  openGroups(only?: number): ReplicaSummary[] {
+    const hosts = only === undefined ? this.node.hosts : this.node.hosts.slice(only, only + 1);
+    return hosts.filter(({ isDormant }) => !isDormant).map((host) => this.#summaryOf(host));
+  }
+
+  #summaryOf(host: ReplicaHost): ReplicaSummary {
+    const { group } = host;
+    const replica = this.#running?.replica(group);
+    const members = replica?.membership.members ?? [];
+    const isMember = members.some(({ node }) => node === this.node.self.node);
+    return {
+      group,
+      epoch: replica?.membership.epoch ?? 0,
+      role: isMember ? (replica?.role.kind ?? 'none') : 'none',
+      leader: replica?.leader ?? null,
+      voters: members.filter(({ role }) => role === 'voter').map(nameOf),
+      learners: members.filter(({ role }) => role === 'learner').map(nameOf),
+      committed: replica?.commitIndex ?? 0,
+      applied: host.appliedIndex,
+      isServing: host.isServing,
+    };
   }
 
   /** A group as routers call it; undefined without a replica. */
@@ -266,15 +275,17 @@ export class NodeEngine {
 
   /** Members of the groups that this node leads and that have no change in progress. */
   led(): GroupMembers[] {
-    return this.groups()
+    return this.node.hosts
       .filter(({ group, isServing }) => isServing && !this.#reconciler.isChanging(group))
+      .map((host) => this.#summaryOf(host))
       .map(({ group, epoch, voters, learners }) => ({ group, epoch, voters, learners }));
   }
 
   /** Deletes the data of replicas that their groups' leaders have removed. */
   async retire(led: readonly GroupMembers[]): Promise<void> {
     const { self } = this.node;
-    const gone = led.filter(({ voters, learners }) => {
+    const gone = led.filter(({ group, voters, learners }) => {
+      if (this.node.hosts[group]?.isDormant === true) return false;
       return [...voters, ...learners].every(({ node }) => node !== self.node);
     });
     await Promise.all(gone.map(({ group, epoch }) => this.node.hosts[group]?.retire(epoch)));

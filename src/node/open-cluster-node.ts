@@ -3,7 +3,6 @@ import { ThemisError, Undo } from '../base/index.js';
 import type { RecoveredGroup } from '../consensus/index.js';
 import { type FragmentNode, unpackPage } from '../shard/index.js';
 import {
-  type Backend,
   type ComputeTarget,
   damageText,
   defineMetrics,
@@ -24,8 +23,8 @@ import {
 } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
 import { NodeMemory } from './replica/node-memory.js';
-import { ReplicaHost } from './replica/replica-host.js';
-import { type PreparedReplica, prepareReplicaState } from './replica/replica-state.js';
+import { hasEntries, ReplicaHost } from './replica/replica-host.js';
+import { makeFolder, type PreparedReplica, prepareReplicaState } from './replica/replica-state.js';
 import { portsOf } from './sealed-file.js';
 import { ClusterValues, type LargeValues } from './values/cluster-values.js';
 import { LocalFragments, type LocalFragmentsDeps } from './values/local-fragments.js';
@@ -70,20 +69,19 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   const largeValues = await openValues(options, { identity, hasSnapshot }, undo);
   const shared = { values: largeValues.values, memory: new NodeMemory(backend.memory) };
   log.limitMemory(backend.memory.logRingBytes, backend.discard);
-  for (const [group, replica] of prepared.entries()) {
-    const logStart = recovered.get(group)?.baseIndex ?? 0;
-    const { appliedIndex } = replica.prepared.meta;
+  const openHost = async (group: number): Promise<ReplicaHost> => {
+    const setting = settingOf(options, identity, group);
+    const journal = recovered.get(group);
+    const found = prepared[group] ?? null;
     // If the log begins after the state's applied index, a snapshot covers the gap.
+    const isWhole = found && found.prepared.meta.appliedIndex >= (journal?.baseIndex ?? 0);
     const whole =
-      appliedIndex >= logStart
-        ? replica
-        : await prepareReplicaState(backend, replica.setting, logStart);
-    hosts.push(createHost(options, shared, whole, group, { log, report }));
-  }
-  const openHost = async (group: number, logStart: number): Promise<ReplicaHost> => {
-    const opened = await prepareShard(options, identity, group, logStart);
-    return createHost(options, shared, opened, group, { log, report });
+      isWhole || journal === undefined || !hasEntries(journal)
+        ? found
+        : await prepareReplicaState(backend, setting, journal.baseIndex);
+    return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
   };
+  for (const group of prepared.keys()) hosts.push(await openHost(group));
   const lastStart = { clusterId, ...options.self, ...options.lastBoot };
   const ends = readLogEnds(portsOf(backend), directory, lastStart);
   return new ClusterNode({
@@ -138,34 +136,28 @@ async function openValues(
   return { fragments, values };
 }
 
+/** By group; null for one that has no folder here. */
 async function prepareShards(
   options: ClusterNodeOptions,
   identity: Identity,
-): Promise<PreparedReplica[]> {
-  const prepared: PreparedReplica[] = [];
-  makeFolder(options.backend, `${options.directory}/shards`, options.directory);
+): Promise<(PreparedReplica | null)[]> {
+  const { backend, directory } = options;
+  const prepared: (PreparedReplica | null)[] = [];
+  makeFolder(backend, `${directory}/shards`);
   for (let group = 0; group < options.groups; group++) {
-    prepared.push(await prepareShard(options, identity, group));
+    const setting = settingOf(options, identity, group);
+    const hasFolder = backend.fileSystem.stat(setting.directory) !== null;
+    prepared.push(hasFolder ? await prepareReplicaState(backend, setting, 0) : null);
   }
   return prepared;
 }
 
-function prepareShard(
-  { backend, options, directory }: ClusterNodeOptions,
+function settingOf(
+  { options, directory }: ClusterNodeOptions,
   identity: Identity,
   group: number,
-  logStart = 0,
-): Promise<PreparedReplica> {
-  const shard = shardFolder(directory, group);
-  makeFolder(backend, shard, `${directory}/shards`);
-  const setting: ComputeTarget = { directory: shard, kernel: options.kernel, identity };
-  return prepareReplicaState(backend, setting, logStart);
-}
-
-function makeFolder({ fileSystem }: Backend, path: string, parent: string): void {
-  if (fileSystem.stat(path) !== null) return;
-  fileSystem.makeDirectory(path);
-  fileSystem.syncDirectory(parent);
+): ComputeTarget {
+  return { directory: shardFolder(directory, group), kernel: options.kernel, identity };
 }
 
 /** Reads a group's journal from the log of a running node, from the newest snapshot on. */
@@ -188,15 +180,15 @@ async function readJournal(
 function startLog(
   { backend, options, directory, arena }: ClusterNodeOptions,
   identity: Identity,
-  prepared: readonly PreparedReplica[],
+  prepared: readonly (PreparedReplica | null)[],
 ) {
   const ring = new Uint8Array(new SharedArrayBuffer(options.ringBytes));
   // A lane has one writer, and the logs of several nodes may each have their own thread.
   const metrics = new MetricsArena();
   defineMetrics(metrics);
   arena.include(metrics);
-  const groups = prepared.map(({ prepared: { meta } }, group) => {
-    return { group, appliedIndex: meta.appliedIndex, snapshot: null };
+  const groups = prepared.map((replica, group) => {
+    return { group, appliedIndex: replica?.prepared.meta.appliedIndex ?? 0, snapshot: null };
   });
   return backend.startLog(
     {
@@ -207,7 +199,10 @@ function startLog(
       historyBytes: options.snapshotLogBytes,
       acceptLoss: false,
       appliedIndex: 0,
-      journals: { groups, keptBytesMax: recoveredBytesMaxOf(backend.memory, groups.length) },
+      journals: {
+        groups,
+        keptBytesMax: recoveredBytesMaxOf(backend.memory, prepared.filter(Boolean).length),
+      },
     },
     { ring, metrics },
   );
@@ -216,7 +211,7 @@ function startLog(
 function createHost(
   node: ClusterNodeOptions,
   shared: { readonly values: ClusterValues; readonly memory: NodeMemory },
-  prepared: PreparedReplica,
+  { setting, prepared }: { setting: ComputeTarget; prepared: PreparedReplica | null },
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
 ): ReplicaHost {
@@ -225,12 +220,12 @@ function createHost(
     {
       backend,
       group,
-      setting: prepared.setting,
-      readJournal: () => readJournal(node, prepared.setting, group),
+      setting,
+      readJournal: () => readJournal(node, setting, group),
       readJournalChanges: async (query) => {
         const { position: limit } = await log.status<LogWriterStatus>();
         const place = { directory: node.directory, segmentBytes: report.segmentBytes, limit };
-        const argument = { ...prepared.setting, ...query, stream: group, log: place };
+        const argument = { ...setting, ...query, stream: group, log: place };
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
       metrics,

@@ -12,7 +12,7 @@ export { CallMeter, type CallTimer, unmeasured } from './call-meter.js';
 export type { CapacityReport, StatedLoad } from './capacity.js';
 export { monitorFamilies } from './families.js';
 export { historyName } from './history-file.js';
-export { type MonitoredStore, type ProbeResult, SloMonitor } from './monitor.js';
+export { type MonitoredStore, type ProbedStates, type ShardStates, SloMonitor } from './monitor.js';
 export type { Durability, Measurements, Observable, SloQuestion } from './observation.js';
 export {
   capacityOf,

@@ -44,11 +44,11 @@ export interface SloMonitorDeps {
   readonly host?: HostMeter | undefined;
 }
 
-/** `unprobed`: so many of the shards count as working without a probe. */
-export type ProbeResult = ShardStates & { readonly unprobed?: number };
+/** `probed`: the shards whose state is that of a probe; absent: all. */
+export type ProbedStates = ShardStates & { readonly probed?: ReadonlySet<number> };
 
 /** Resolves within an interval, and never rejects; null while the node cannot probe. */
-export type ProbeShards = () => Promise<ProbeResult | null>;
+export type ProbeShards = () => Promise<ProbedStates | null>;
 
 export class SloMonitor {
   readonly objectives: Objectives;
@@ -58,7 +58,7 @@ export class SloMonitor {
   readonly #deps: SloMonitorDeps;
   readonly #history: KeptWindows;
   /** The results of the last probe. */
-  #probed: ProbeResult | null = null;
+  #probed: ProbedStates | null = null;
   /** The cumulative tally at the end of the last round, and that time. */
   #counted: Tally;
   #countedMs: number;
@@ -161,8 +161,9 @@ export class SloMonitor {
       this.#probed = await probe();
       this.#isProbing = false;
       if (this.#timer === null) return;
-      for (const isUp of this.#probed?.values() ?? []) this.probes[isUp ? 'success' : 'failure']++;
-      this.probes.success -= this.#probed?.unprobed ?? 0;
+      for (const [shard, isUp] of this.#probed ?? []) {
+        if (this.#probed?.probed?.has(shard) !== false) this.probes[isUp ? 'success' : 'failure']++;
+      }
     }
     const isUsed = this.#endRound(lags).calls > 0;
     if (isUsed || this.#deps.saves === 'all') void this.disk?.measure();

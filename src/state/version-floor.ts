@@ -19,7 +19,7 @@ import { limits } from '../config/index.js';
 /** More entries than the log of a shard ever has. */
 export const logIndexesMax = 2 ** 40;
 /** A split raises the versions of a shard by a multiple of `logIndexesMax`: see shownVersion. */
-const splitReach = (limits.shardsOfClusterMax + 1) * logIndexesMax;
+const splitReach = (limits.splitShardsMax + 1) * logIndexesMax;
 /** No log grows faster over time. Safe integers last for 280 years at this rate. */
 const versionsPerMs = 1_000;
 const recordBytes = 24;

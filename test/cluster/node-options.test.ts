@@ -24,7 +24,7 @@ const refused: readonly (readonly [Readonly<Record<string, unknown>>, RegExp])[]
   [{ listen: '127.0.0.1.example.org:7101' }, /without encryption/],
   [{ peers: ['127.0.0.1:7101', 'db.example.org:7102'] }, /db\.example\.org.*without encryption/],
   [{ peers: '127.0.0.1:7101' }, /peers must be a list/],
-  [{ peers: Array.from({ length: 6 }, (_, i) => `127.0.0.1:${7101 + i}`) }, /at most 5/],
+  [{ peers: Array.from({ length: 256 }, (_, i) => `127.0.0.1:${7101 + i}`) }, /at most 255/],
   [{ peers: ['127.0.0.1:7101', '127.0.0.1:7101'] }, /twice/],
   [{ peers: ['127.0.0.1:0'] }, /needs a port/],
   [{ advertise: 'db.example.org:7101' }, /advertise: .*without encryption/],
@@ -41,7 +41,7 @@ const refused: readonly (readonly [Readonly<Record<string, unknown>>, RegExp])[]
   [{ callFailed: 'log' }, /callFailed must be a function/],
   [{ shards: 0 }, /shards must be/],
   [{ shards: 1.5 }, /shards must be/],
-  [{ shards: 1000 }, /shards must be/],
+  [{ shards: 1025 }, /shards must be/],
 ];
 
 test('sound options pass, and a later start needs the folder alone', () => {

@@ -10,7 +10,13 @@ function calmNode() {
   const clock = new ManualClock();
   const events = new EventLog(clock);
   let [gossip, duties, skipped] = [0, 0, 0];
-  const observer = { isSettled: true, syncs: 0, signs: () => '', skip: () => void skipped++ };
+  const observer = {
+    isSettled: true,
+    leadsDirectory: false,
+    syncs: 0,
+    signs: () => '',
+    skip: () => void skipped++,
+  };
   const round = async () => void gossip++;
   const rounds = new NodeRounds({
     timers: memoryTimers(clock),

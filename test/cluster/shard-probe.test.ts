@@ -1,11 +1,10 @@
 /** The probe costs the same with any number of working shards, and misses none that fails. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ShardProbe, type ShardProbeDeps } from '../../src/cluster/shard-probe.js';
+import { ShardProbe } from '../../src/cluster/shard-probe.js';
 import { defaultObjectives } from '../../src/config/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
 import { foundingTopology, type NodeMembership, slotOf } from '../../src/metadata/index.js';
-import type { Health } from '../../src/shard/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 
 function probeOf(count: number) {
@@ -16,27 +15,26 @@ function probeOf(count: number) {
   const [broken, unwritable, values] = [new Set<number>(), new Set<number>(), new Map()];
   let written: number[] = [];
   const store = {
-    put: async (key: Buffer, value: Buffer) => {
+    put: async (key: Uint8Array, value: Uint8Array) => {
       const shard = Number(topology.slots?.ownerOf(slotOf(key, kernel)));
       written.push(shard);
       if (!broken.has(shard)) values.set(`${key}`, value);
     },
-    get: async (key: Buffer) => values.get(`${key}`),
-  } as unknown as ReturnType<ShardProbeDeps['store']>;
+    get: async (key: Uint8Array) => values.get(`${key}`),
+  };
   const groupOf = (group: number) => ({ group, isWritable: !unwritable.has(group) });
   const probe = new ShardProbe({
     ...{ kernel, clock, timers: memoryTimers(clock), store: () => store },
     monitor: { objectives: defaultObjectives, addOutage: () => undefined },
     membership: () => membership,
     phase: () => 'ready',
-    health: () =>
-      ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) }) as unknown as Health,
+    health: () => ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) }),
   });
   const round = async () => {
     written = [];
     values.clear();
     const states = await probe.run();
-    assert.equal([states?.size, states?.unprobed ?? 0], [count, count - written.length]);
+    assert.equal([states?.size, states?.probed?.size ?? count], [count, written.length]);
     return { written, down: [...(states ?? [])].flatMap(([shard, isUp]) => (isUp ? [] : shard)) };
   };
   return { broken, unwritable, round };
@@ -65,6 +63,15 @@ test('a shard that the verdict doubts is probed at once, and until it works', as
   broken.clear();
   assert.equal((await round()).down, []);
   assert.is((await round()).written.length, 4);
+});
+
+test('a wide outage gets a bounded number of probes, and counts in full', async () => {
+  const { broken, unwritable, round } = probeOf(256);
+  for (let shard = 1; shard <= 200; shard++) for (const set of [broken, unwritable]) set.add(shard);
+  for (let rounds = 0; rounds < 3; rounds++) {
+    const { written, down } = await round();
+    assert.ok(written.length <= 68 && down.length === 200, `${written.length}, ${down.length}`);
+  }
 });
 
 test.run();

@@ -7,6 +7,7 @@ import type { ClientStore } from '../../src/client/client-store.js';
 import { Deferred } from '../../src/cluster/deferred.js';
 import { NodeEngine } from '../../src/node/index.js';
 import type { ChangeStream } from '../../src/shard/index.js';
+import { isProbeKey } from '../../src/state/index.js';
 import { type Attempt, defaultBudget } from '../../src/transaction/index.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
@@ -110,7 +111,7 @@ async function countUp(watch: ChangeStream, counts: Map<string, number>, isEnd: 
   const places: { position: string; counts: Map<string, number> }[] = [];
   while (!isEnd()) {
     const { changes, position } = must(await watch.next(), 'the watch goes on');
-    for (const change of changes) {
+    for (const change of changes.filter(({ key }) => !isProbeKey(key))) {
       const [key, value] = [String(change.key), change.type === 'put' && String(change.value)];
       assert.is(value, `${(counts.get(key) ?? -1) + 1}`, `${key} at ${position}`);
       counts.set(key, Number(value));
@@ -187,6 +188,7 @@ test('a node takes part in a new shard only after it has started the others', as
   try {
     await world.startAll([1, 2, 3]);
     await world.stop(3);
+    let isHeld = false;
     world.owner = {
       rejoins: () => undefined,
       committed: () => null,
@@ -194,15 +196,16 @@ test('a node takes part in a new shard only after it has started the others', as
       openEngine: async (deps) => {
         const engine = await NodeEngine.open(deps);
         const last = must(engine.node.hosts.at(-1), 'it has groups');
-        const start = last.start.bind(last);
-        last.start = (...given) => resumed.promise.then(() => start(...given));
+        const open = last.open.bind(last);
+        last.open = (...given) => {
+          isHeld = true;
+          return resumed.promise.then(() => open(...given));
+        };
         return engine;
       },
     };
     const late = await world.start(3);
-    await world.until(
-      () => late.status().groups.filter(({ leader }) => leader !== null).length === 2,
-    );
+    await world.until(() => isHeld);
     await world.change({ kind: 'split', shard: 1 });
     await world.until(() => late.status().shards.length === 4);
     assert.is(late.phase, 'starting');

@@ -286,6 +286,16 @@ test('who asks under a newer name is answered, also later, and heard as that nod
   assert.ok(node.view.hears(2));
 });
 
+test('the members of a group that never had a replica here get no heartbeats until it has', () => {
+  const { node, first, step } = nodeWith(1, membershipOf(2, 3, 4));
+  first.leader = null;
+  const tick = { type: 'group', group: 0, event: { type: 'tick' } } as const;
+  assert.equal([step(tick, 0), node.view.leaderless], [[], 0]);
+  first.membership = membershipOf(1, 2, 3);
+  const sentTo = step(tick, 1).flatMap((effect) => (effect.type === 'send' ? [effect.to] : []));
+  assert.equal([sentTo, node.view.leaderless], [[2, 3], 1]);
+});
+
 test('a stranger that may lead is answered as long as it is heard', () => {
   const { node, step } = nodeWith(1);
   const sentTo = (event: NodeEvent, nowMs: number) =>

@@ -11,11 +11,11 @@ import {
   type Topology,
 } from '../../src/metadata/index.js';
 
-test('a cluster has so many shards and no more', () => {
+test('splits make so many shards and no more', () => {
   const peers = ['a:1', 'b:1', 'c:1'];
-  const most = limits.shardsOfClusterMax;
+  const most = limits.splitShardsMax;
   assert.is(newShard(foundingTopology(peers, most - 1)).shard, most);
-  assert.throws(() => newShard(foundingTopology(peers, most)), /has 64 shards at most/);
+  assert.throws(() => newShard(foundingTopology(peers, most)), /make 64 shards at most/);
 });
 
 const nobodyMoves: ReadonlySet<number> = new Set();

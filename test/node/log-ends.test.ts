@@ -23,6 +23,13 @@ test('they are read for the start that they are about, and for none that is not'
   }
 });
 
+test('of more groups than the file has room for, the first ones are kept', () => {
+  const ports = { fileSystem: new MemoryFileSystem(), kernel };
+  const many = Array.from({ length: 1_025 }, (_, index) => ({ ballot: 1, index }));
+  writeLogEnds(ports, '/', start, many);
+  assert.equal(readLogEnds(ports, '/', start), many.slice(0, 252));
+});
+
 test('the ballot decides before the index', () => {
   assert.ok(endsAfter({ ballot: 2, index: 1 }, { ballot: 1, index: 9 }));
   assert.ok(endsAfter({ ballot: 2, index: 2 }, { ballot: 2, index: 1 }));

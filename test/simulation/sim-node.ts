@@ -261,6 +261,8 @@ function scaled<Times extends ConnectivityTiming | ConsensusTiming | FitnessBoun
   times: Times,
   pace: number,
 ): Times {
-  const entries = Object.entries(times).map(([name, ms]) => [name, Number(ms) * pace]);
+  const entries = Object.entries(times).map(([name, ms]) => {
+    return [name, typeof ms === 'number' ? ms * pace : scaled(ms, pace)];
+  });
   return Object.fromEntries(entries) as Times;
 }

@@ -120,6 +120,7 @@ export function checkDeadFiles(tree: Tree): string[] {
     'test/recovery/archive/on-nodes.ts',
     'test/release/main.ts',
     'test/simulation/main.ts',
+    'test/simulation/nodes/scale.ts',
     'test/deploy/kubernetes.ts',
     'test/deploy/operations.ts',
   ];

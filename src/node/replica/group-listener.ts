@@ -22,6 +22,8 @@ export interface GroupListener {
    * True while the listener has no room; the driver drops incoming entries of the group meanwhile.
    */
   readonly isBusy: boolean;
+  /** The driver has dropped entries because `isBusy`; the leader sends them again. */
+  entriesDropped?(): void;
   /** A member needs the newest snapshot. */
   sendSnapshot(to: number): void;
   /** A part of a snapshot from the leader, and a member's progress in receiving one. */

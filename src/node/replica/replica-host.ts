@@ -1,6 +1,9 @@
 /**
  * Hosts one group on one node: owns its folder and its current replica, and replaces the replica
  * when a snapshot is installed or the state fails. It is the group's listener at the node's driver.
+ *
+ * Where the group has no replica, the host is *dormant*: it has the journal and its promises, and
+ * no open state. The first entries or snapshot from a leader open one.
  */
 import { isThemisError, must, SerialQueue, ThemisError } from '../../base/index.js';
 import {
@@ -32,7 +35,9 @@ import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failu
 export class ReplicaHost implements GroupListener {
   readonly #options: ReplicaHostOptions<ReplicaHost>;
   readonly #transfers: SnapshotTransfers;
-  #prepared: PreparedReplica;
+  /** Null until the group has a folder here. */
+  #prepared: PreparedReplica | null;
+  #dormancy: 'dormant' | 'waking' | null = null;
   #node: ReplicaNode | null = null;
   #replica: ShardReplica | null = null;
   /** Of the replica that was opened last. */
@@ -46,10 +51,10 @@ export class ReplicaHost implements GroupListener {
   #sessions = new SessionTable();
   #isClosed = false;
 
-  constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica) {
+  constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica | null) {
     this.#options = options;
     this.#prepared = prepared;
-    if (prepared.prepared.rebuilt !== null) options.metrics.stateRebuilds.inc();
+    if (prepared?.prepared.rebuilt) options.metrics.stateRebuilds.inc();
     this.#failure = new StateFailure(options.backend.timers);
     this.#transfers = new SnapshotTransfers(options, {
       node: () => this.node,
@@ -76,9 +81,13 @@ export class ReplicaHost implements GroupListener {
     return must(this.#node, 'the slot is hosted');
   }
 
-  /** Null while a snapshot is installed, and before the node runs. */
+  /** Null while it is dormant or a snapshot is installed, and before the node runs. */
   get replica(): ShardReplica | null {
     return this.#replica;
+  }
+
+  get isDormant(): boolean {
+    return this.#dormancy !== null;
   }
 
   /** The last known leader. */
@@ -87,7 +96,7 @@ export class ReplicaHost implements GroupListener {
   }
 
   get appliedIndex(): number {
-    return this.#replica?.appliedIndex ?? this.#prepared.prepared.meta.appliedIndex;
+    return this.#replica?.appliedIndex ?? this.openedEnd.index;
   }
 
   /**
@@ -101,8 +110,8 @@ export class ReplicaHost implements GroupListener {
 
   /** The last entry that the state had when it was opened. */
   get openedEnd(): { readonly index: number; readonly ballot: number } {
-    const { appliedIndex: index, appliedBallot: ballot } = this.#prepared.prepared.meta;
-    return { index, ballot };
+    const meta = this.#prepared?.prepared.meta;
+    return { index: meta?.appliedIndex ?? 0, ballot: meta?.appliedBallot ?? 0 };
   }
 
   get isServing(): boolean {
@@ -122,20 +131,33 @@ export class ReplicaHost implements GroupListener {
     return findings;
   }
 
-  /** Opens the state and joins the group. Throws THEMIS_CLOSED if the node is stopped meanwhile. */
-  async start(
+  /**
+   * Opens the state; the returned function joins the group. Both throw THEMIS_CLOSED if the node is
+   * stopped meanwhile.
+   */
+  async open(
     node: ReplicaNode,
     recovered: RecoveredGroup,
     records: readonly JournalRecord[] = [],
-  ): Promise<void> {
+  ): Promise<() => void> {
     this.#node = node;
     this.#committedIndex = recovered.baseIndex;
     this.#sessions = SessionTable.decode(recovered.sessions, this.#kernel);
+    const isEmpty = !hasEntries(recovered) && records.length === 0 && this.appliedIndex === 0;
+    if (isEmpty && !isIn(recovered.membership, node.self)) this.#dormancy = 'dormant';
     await this.#changes.take(async () => {
-      if (!this.#isClosed) this.#replica = await this.#open();
+      if (this.#isClosed || this.isDormant) return;
+      const prepared = this.#prepared ?? (await this.#prepare(recovered.baseIndex));
+      this.#replica = await this.#open(prepared);
     });
-    if (this.#isClosed || !node.isRunning) throw stoppedError();
-    node.addGroup({ group: this.group, recovered, listener: this, records });
+    const requireRunning = (): void => {
+      if (this.#isClosed || !node.isRunning) throw stoppedError();
+    };
+    requireRunning();
+    return () => {
+      requireRunning();
+      node.addGroup({ group: this.group, recovered, listener: this, records });
+    };
   }
 
   committed(blocks: readonly EntryBlock[], index: number): void {
@@ -164,12 +186,18 @@ export class ReplicaHost implements GroupListener {
     this.#options.changed(this);
   }
 
+  entriesDropped(): void {
+    this.#wake();
+  }
+
   sendSnapshot(to: number): void {
     this.#transfers.sender.send(to);
   }
 
   snapshotPart(from: MemberName, message: SnapshotPart & { readonly ballot: number }): void {
-    this.#transfers.receiver.part(from, message);
+    // The leader repeats a part that gets no answer.
+    if (this.isDormant) this.#wake();
+    else this.#transfers.receiver.part(from, message);
   }
 
   snapshotProgress(from: MemberName, message: SnapshotProgress): void {
@@ -222,12 +250,30 @@ export class ReplicaHost implements GroupListener {
     await this.#closeReplica();
     const why = 'The replica moved to another node.';
     await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong: true });
-    await this.#serve(await this.#reopen(0));
+    const prepared = await this.#prepare(0);
+    // The group may have added it again meanwhile.
+    if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
+    this.#dormancy = 'dormant';
+    this.#failure.end();
+    this.#options.changed(this);
   }
 
-  async #open(): Promise<ShardReplica> {
+  #wake(): void {
+    if (this.#dormancy !== 'dormant') return;
+    this.#dormancy = 'waking';
+    const open = async (): Promise<void> => {
+      try {
+        if (!this.#isClosed && this.isDormant) await this.#serve(await this.#reopen(0));
+      } finally {
+        this.#dormancy = null;
+      }
+    };
+    this.#changes.take(open).catch((error: unknown) => this.#restoreLater(error));
+  }
+
+  async #open(prepared: PreparedReplica): Promise<ShardReplica> {
     const { backend, group, ringBytes } = this.#options;
-    const state = await openReplicaState(backend, this.#prepared, group, ringBytes);
+    const state = await openReplicaState(backend, prepared, group, ringBytes);
     return new ShardReplica({
       ...this.#options,
       node: this.node,
@@ -238,7 +284,7 @@ export class ReplicaHost implements GroupListener {
           node: this.node,
           log: replica.log,
           state: state.client,
-          found: this.#prepared.survey.snapshots,
+          found: prepared.survey.snapshots,
           sessions: () => this.#encodedSessions(),
           stateFailed: (error) => replica.stateFailed(error),
         });
@@ -354,11 +400,15 @@ export class ReplicaHost implements GroupListener {
   }
 
   async #reopen(logStart: number): Promise<ShardReplica> {
-    const { backend, setting, metrics } = this.#options;
     await this.#closeReplica();
+    return this.#open(await this.#prepare(logStart));
+  }
+
+  async #prepare(logStart: number): Promise<PreparedReplica> {
+    const { backend, setting, metrics } = this.#options;
     this.#prepared = await prepareReplicaState(backend, setting, logStart);
     if (this.#prepared.prepared.rebuilt !== null) metrics.stateRebuilds.inc();
-    return this.#open();
+    return this.#prepared;
   }
 
   async #closeReplica(): Promise<void> {
@@ -384,12 +434,17 @@ export class ReplicaHost implements GroupListener {
       throw entryTruncated(next);
     }
     this.#replica = replica;
+    this.#dormancy = null;
     if (group === undefined || this.#isClosed) return;
     if (blocks.length > 0) replica.committed(blocks, committed);
     this.#failure.end();
     this.node.stateUsable(this.group, true);
     this.#options.changed(this);
   }
+}
+
+export function hasEntries({ baseIndex, blocks }: RecoveredGroup): boolean {
+  return baseIndex > 0 || blocks.length > 0;
 }
 
 function isIn({ members }: Membership, { node }: MemberName): boolean {

@@ -365,7 +365,9 @@ export class ReplicaNode {
   /** Drops entries for which there is no room; the leader sends them again. */
   #hasRoomFor({ message }: Envelope): boolean {
     if (message.type !== 'accept' || message.block === null) return true;
-    const isBusy = this.#hosted.get(message.group)?.listener.isBusy === true;
+    const listener = this.#hosted.get(message.group)?.listener;
+    const isBusy = listener?.isBusy === true;
+    if (isBusy) listener.entriesDropped?.();
     return !isBusy && !this.#journal.isFull && this.room?.declines(message.group) !== true;
   }
 

@@ -19,12 +19,19 @@ export interface PreparedReplica {
   readonly prepared: PreparedState;
 }
 
-/** Audits and opens or rebuilds the state in a shard's folder, and closes it again. */
+export function makeFolder({ fileSystem }: Backend, path: string): void {
+  if (fileSystem.stat(path) !== null) return;
+  fileSystem.makeDirectory(path);
+  fileSystem.syncDirectory(path.slice(0, path.lastIndexOf('/')));
+}
+
+/** Audits and opens, rebuilds or creates the state in a shard's folder, and closes it again. */
 export async function prepareReplicaState(
   backend: Backend,
   setting: ComputeTarget,
   logStart: number,
 ): Promise<PreparedReplica> {
+  makeFolder(backend, setting.directory);
   const survey = await backend.compute('survey-snapshots', setting);
   const prepared = await new StateOpener(backend, setting, survey).prepare(logStart, 'later');
   return { setting, survey, prepared };

@@ -1,4 +1,5 @@
 /** Judges each group of replicas: its leader, and the replicas that count for its quorum. */
+import { groupBy } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { ClusterReport, GroupHealth, ReplicaHealth } from '../health-report.js';
 import type { NodeReport, ReplicaReport } from '../node-report.js';
@@ -19,11 +20,14 @@ export function judgeGroups(cluster: ClusterReport): GroupHealth[] {
     ...cluster.shards.map(({ shard }) => shard),
     ...answered.map((one) => one.group),
   ];
+  const groupOf = ({ group }: AnsweredReplica): number => group;
+  const [answeredOf, outgoingOf] = [groupBy(answered, groupOf), groupBy(outgoing, groupOf)];
+  const placedOf = new Map(cluster.shards.map((placed) => [placed.shard, placed]));
   return [...new Set(numbers)]
     .sort((a, b) => a - b)
     .map((group) => {
-      const isOwn = (replica: AnsweredReplica): boolean => replica.group === group;
-      return judgeGroup(cluster, group, answered.filter(isOwn), outgoing.filter(isOwn));
+      const own = { group, placed: placedOf.get(group) };
+      return judgeGroup(cluster, own, answeredOf.get(group) ?? [], outgoingOf.get(group) ?? []);
     });
 }
 
@@ -33,11 +37,10 @@ export function majorityOf({ replicas }: Pick<GroupHealth, 'replicas'>): number 
 
 function judgeGroup(
   cluster: ClusterReport,
-  group: number,
+  { group, placed }: { group: number; placed: ClusterReport['shards'][number] | undefined },
   answered: readonly AnsweredReplica[],
   outgoing: readonly AnsweredReplica[],
 ): GroupHealth {
-  const placed = cluster.shards.find(({ shard }) => shard === group);
   const leader = leaderOf(answered);
   const committed = Math.max(0, ...answered.map(({ commit }) => commit));
   const leading = answered.find(({ node }) => node === leader);

@@ -21,6 +21,8 @@ export interface MachineDeps extends Omit<BackendsAround, 'clock' | 'swarm' | 'r
   readonly swarm: NodesSwarm;
   readonly land: SimLand;
   readonly random: Random;
+  /** Its nodes collect each other's reports, as those of a server do. */
+  readonly isObserved?: boolean;
   readonly note: (what: string) => void;
   /** The process of a node ended: null when it was asked to. */
   readonly ended: (machine: SimMachine, error: unknown) => void;
@@ -169,6 +171,7 @@ export class SimMachine {
         random,
         events: new EventLog(clock),
         nodeLostMs: swarm.nodeLostMs,
+        isObserved: this.#deps.isObserved === true,
       },
     );
     running.node = node;

@@ -1,0 +1,127 @@
+/** Healthy clusters of any size: the cost of a put, and that of an idle second. */
+import { KiB, must } from '../../../src/base/index.js';
+import type { LoadedKernel } from '../../../src/kernel/index.js';
+import { location } from '../engine/engine-disk.js';
+import { SimulationRun } from '../simulation-run.js';
+import { publicStoreOf } from './isolation-user.js';
+import { nodesSwarmOf } from './nodes-swarm.js';
+import { SimClientProcess } from './sim-client-process.js';
+import { SimLand } from './sim-land.js';
+import { SimMachine } from './sim-machine.js';
+import { whyNotVoters } from './whole-nodes.js';
+
+/** Of all nodes together. */
+export interface Cost {
+  /** Writes to sockets that arrived. */
+  readonly messages: number;
+  /** Tasks of the scheduler: timers, arrivals, syncs and the tasks of threads. */
+  readonly tasks: number;
+}
+
+export interface ScaleResult {
+  /** With the heartbeats and the gossip that go on meanwhile. */
+  readonly put: Cost;
+  /** Of one node, in a second. */
+  readonly idle: Cost;
+  /** Folders of states, on all nodes. */
+  readonly states: number;
+}
+
+const healthy = {
+  ...{ delayMaxMs: 1, syncMaxMs: 1, computeMaxMs: 0.5, computeDeath: 0, drift: 0 },
+  ...{ bufferBytes: 1024 * KiB, snapshotLogBytes: 1024 * KiB, nodeLostMs: 600_000 },
+};
+const livenessMs = 120_000;
+/** Until the nodes have spread the leaders among them, and are calm. */
+const settleMs = 16_000;
+const idleMs = 5_000;
+const loadMs = 1_000;
+
+class CountingLand extends SimLand {
+  messages = 0;
+
+  override arrived(): void {
+    this.messages++;
+  }
+}
+
+export class ScaleSimulation {
+  readonly #run = new SimulationRun({ seed: 1, profile: 'nodes' });
+  readonly #land: CountingLand;
+  readonly #machines: readonly SimMachine[];
+  readonly #client: SimClientProcess;
+  readonly #shards: number;
+
+  constructor(nodes: number, shards: number, kernel: LoadedKernel) {
+    const { random, scheduler, trace, note, fail, seed } = this.#run;
+    const swarm = { ...nodesSwarmOf(random.stream('swarm')), ...healthy, nodes, shards };
+    const land = new CountingLand({ ...swarm, scheduler, trace, random: random.stream('net') });
+    this.#land = land;
+    this.#shards = shards;
+    const shared = { scheduler, land, note, fail };
+    const ended = (_: SimMachine, error: unknown) => fail(error);
+    const times = random.stream('times');
+    const deps = { ...shared, swarm, kernel, seed, random, ended, times, isObserved: true };
+    this.#machines = Array.from({ length: nodes }, (_, at) => new SimMachine(at + 1, deps));
+    // Not all at one time, or their timers would be in phase.
+    for (const one of this.#machines) scheduler.after(one.number * 1.37, () => one.start());
+    const places = this.#machines.slice(0, 3).map(({ address }) => address);
+    const own = { name: 'client', places, kernel: kernel.kernel, random: random.stream('client') };
+    this.#client = new SimClientProcess({ ...shared, ...own, lost: () => undefined });
+  }
+
+  /** Each node gets `putsOfNode` puts in a second, on average. Throws the first failure. */
+  run(putsOfNode: number): ScaleResult {
+    const nodes = this.#machines.length;
+    this.#until('a cluster is founded', () => {
+      return this.#machines.every(({ isUsed }) => isUsed) ? whyNotVoters(this.#machines) : 'starts';
+    });
+    this.#pass(settleMs);
+    const idle = this.#cost((nodes * idleMs) / 1000, () => this.#pass(idleMs));
+    // Opens the sessions.
+    this.#put(8 * this.#shards);
+    const put = this.#cost(nodes * putsOfNode, () => this.#put(nodes * putsOfNode));
+    const folders = this.#machines.flatMap(({ disk }) => disk.files.list(`${location}/shards`));
+    for (const machine of this.#machines) machine.end('killed');
+    return { put, idle, states: folders.length };
+  }
+
+  #cost(count: number, work: () => void): Cost {
+    const { scheduler } = this.#run;
+    const [messages, tasks] = [this.#land.messages, scheduler.count];
+    work();
+    return {
+      messages: (this.#land.messages - messages) / count,
+      tasks: (scheduler.count - tasks) / count,
+    };
+  }
+
+  /** At even intervals, whatever the answers take. */
+  #put(count: number): void {
+    const { scheduler, fail } = this.#run;
+    const db = publicStoreOf(must(this.#client.store, 'the client is connected'), scheduler);
+    let waiting = count;
+    for (let at = 0; at < count; at++) {
+      scheduler.after((at * loadMs) / count, () => {
+        db.then((open) => open.put(`key/${at}`, 'value')).then(() => waiting--, fail);
+      });
+    }
+    this.#pass(loadMs);
+    this.#until('puts are answered', () => (waiting > 0 ? `${waiting} wait` : null));
+  }
+
+  /** Asks seldom: the answer takes long in a large cluster. */
+  #until(what: string, whyNot: () => string | null): void {
+    const endMs = this.#run.scheduler.nowMs + livenessMs;
+    for (let why = whyNot(); why !== null; why = whyNot()) {
+      if (this.#run.scheduler.nowMs > endMs) throw new Error(`liveness: ${what}: ${why}`);
+      this.#pass(50);
+    }
+  }
+
+  #pass(ms: number): void {
+    const run = this.#run;
+    run.scheduler.run(run.scheduler.nowMs + ms, () => run.hasFailed);
+    if (run.failure !== null) throw new Error(run.failure);
+  }
+}
