@@ -204,7 +204,7 @@ class Copy {
         ...this.#pace.in('copy'),
         readsWhole: this.#target.options.replicas !== undefined,
         copy: { copied, digest: this.#digest },
-        beforeWrite: async () => undefined,
+        writeBatch: (operations) => target.write(operations),
       }).run();
       return counts;
     });

@@ -1,7 +1,8 @@
 /** Writes operations in batches of one shard each, many batches at a time and in no order. */
 import { KiB, MiB, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { PublicStore, WriteOperation } from '../shard/index.js';
+import type { PublicStore } from '../shard/index.js';
+import type { TransactionOperation } from '../transaction/index.js';
 
 /** Size at which a batch is written. */
 const batchBytes = 256 * KiB;
@@ -10,23 +11,24 @@ const batchesAtOnce = 16;
 const bytesAtOnce = 32 * MiB;
 
 interface OpenBatch {
-  readonly operations: WriteOperation[];
+  readonly operations: TransactionOperation[];
   bytes: number;
 }
 
+export type WriteBatch = (operations: readonly TransactionOperation[]) => Promise<void>;
+
 export class BatchWriter {
-  readonly #target: PublicStore;
-  readonly #beforeWrite: () => Promise<void>;
+  readonly #target: Pick<PublicStore, 'shardOf'>;
+  readonly #writeBatch: WriteBatch;
   readonly #open = new Map<number, OpenBatch>();
   readonly #answered = new Waiters();
   #batches = 0;
   #bytes = 0;
   #failure: { readonly error: unknown } | null = null;
 
-  /** `beforeWrite` holds a batch back until it resolves. */
-  constructor(target: PublicStore, beforeWrite: () => Promise<void>) {
+  constructor(target: Pick<PublicStore, 'shardOf'>, writeBatch: WriteBatch) {
     this.#target = target;
-    this.#beforeWrite = beforeWrite;
+    this.#writeBatch = writeBatch;
   }
 
   get hasFailed(): boolean {
@@ -34,7 +36,7 @@ export class BatchWriter {
   }
 
   /** Returns a promise when the caller must wait for room. It rejects after a batch has failed. */
-  add(operation: WriteOperation): Promise<void> | null {
+  add(operation: TransactionOperation): Promise<void> | null {
     const shard = this.#target.shardOf?.(operation.key) ?? 0;
     let batch = this.#open.get(shard);
     if (batch === undefined) {
@@ -71,8 +73,7 @@ export class BatchWriter {
     this.#batches++;
     this.#bytes += bytes;
     try {
-      await this.#beforeWrite();
-      await this.#target.write(operations);
+      await this.#writeBatch(operations);
     } catch (error) {
       this.#failure ??= { error };
     }

@@ -108,7 +108,9 @@ class Fill {
     const { source, store, clock } = this.#deps;
     const record = await store.get(versionFloorKey);
     const target = { record, splits: store.shardOf !== undefined };
-    await writeVersionFloor(store, floorAbove(await source.floorRecord(), target, clock.wallMs()));
+    const original = await source.floorRecord();
+    await this.#claim.confirm();
+    await writeVersionFloor(store, floorAbove(original, target, clock.wallMs()));
   }
 
   #copy(keys: KeyRange): Promise<void> {
@@ -125,7 +127,8 @@ class Fill {
       mirror = new Mirror({
         ...{ source, target, range, readsWhole: true, copy: null, counts: this.#counts },
         ...pace.in('copy'),
-        beforeWrite: () => this.#claim.confirm(),
+        writeBatch: (operations) => this.#claim.write(operations),
+        beforeCommit: () => this.#claim.confirm(),
       });
       return mirror.run();
     });

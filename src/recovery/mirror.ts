@@ -7,7 +7,7 @@ import { compareBytes } from '../base/index.js';
 import { lengthOf } from '../blob/index.js';
 import { type PublicStore, StreamSource } from '../shard/index.js';
 import { BlobReference, isReserved, type KeyRange } from '../state/index.js';
-import { BatchWriter } from './batch-writer.js';
+import { BatchWriter, type WriteBatch } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
 import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';
@@ -29,8 +29,9 @@ export interface MirrorOptions {
   /** Resolves when this many more bytes may be read; rejects to abort. */
   readonly pace: (bytes: number) => Promise<void>;
   readonly onProgress: (progress: MirrorProgress) => void;
-  /** Resolves when a write may be sent; rejects to abort. */
-  readonly beforeWrite: () => Promise<void>;
+  readonly writeBatch: WriteBatch;
+  /** Resolves when a streamed value may be committed; rejects to abort. */
+  readonly beforeCommit?: () => Promise<void>;
 }
 
 export class Mirror {
@@ -40,7 +41,7 @@ export class Mirror {
 
   constructor(options: MirrorOptions) {
     this.#options = options;
-    this.#writer = new BatchWriter(options.target, options.beforeWrite);
+    this.#writer = new BatchWriter(options.target, options.writeBatch);
   }
 
   /** After `run` has failed: the target equals the source up to this key. Null if that is unknown. */
@@ -117,13 +118,14 @@ export class Mirror {
   }
 
   async #putLarge(key: Uint8Array, value: BlobReference, expiresMs?: number): Promise<void> {
-    const { source, target, copy, beforeWrite } = this.#options;
+    const { source, target, copy, beforeCommit } = this.#options;
     const counted = this.#counted(source.readLarge(value));
     const chunks = async function* (): AsyncGenerator<Buffer> {
       yield* counted;
-      await beforeWrite();
+      // A store of another process commits as soon as the stream ends.
+      await beforeCommit?.();
     };
-    await target.putStream(key, new StreamSource(chunks()), expiresMs);
+    await target.putStream(key, new StreamSource(chunks(), {}, beforeCommit), expiresMs);
     if (copy === null) return;
     const blob = (await target.stat(key))?.large?.blob;
     if (blob !== undefined) copy.copied.add(blob, identityOf(value));

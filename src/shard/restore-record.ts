@@ -21,6 +21,8 @@ export interface RestoreRecord extends UnfinishedRestore {
   readonly owner: string | null;
   /** Rises while the owner runs. */
   readonly beat: number;
+  /** Numbers of the keys that fence the owner's writes; absent in records of earlier versions. */
+  readonly fences?: readonly number[];
 }
 
 export function decodeRestore(value: Buffer | undefined): RestoreRecord | null {

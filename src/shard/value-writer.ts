@@ -123,6 +123,10 @@ export class ValueWriter {
     const streamed = this.#streamed.begin(ownKey);
     try {
       const { operations, drafts } = await this.#readStream(ownKey, source);
+      await source.beforeCommit?.().catch((error: unknown) => {
+        this.#abandon(drafts);
+        throw error;
+      });
       const ready = { operations: operations.map((one) => ({ ...one, expiresMs })), drafts };
       await this.#writeStreamed(ownKey, ready, streamed, leave);
     } finally {

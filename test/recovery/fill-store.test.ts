@@ -3,14 +3,21 @@
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, MiB, must } from '../../src/base/index.js';
+import { codeOf, MiB, must, Waiters } from '../../src/base/index.js';
 import { storeOf } from '../../src/engine/index.js';
 import { connect, open, restore, type Themis } from '../../src/index.js';
-import { nodeTimers } from '../../src/io/index.js';
+import { nodeClock, nodeTimers } from '../../src/io/index.js';
+import { fillStore, Pace, sourceOfStore } from '../../src/recovery/index.js';
 import { RestoreClaim } from '../../src/recovery/restore-claim.js';
 import { MetadataClient, RpcClient } from '../../src/rpc/index.js';
-import { decodeRestore, restoreKey } from '../../src/shard/index.js';
-import { floorAbove, floorOf, logIndexesMax } from '../../src/state/index.js';
+import {
+  decodeRestore,
+  type PublicStore,
+  restoreKey,
+  type WriteOperation,
+} from '../../src/shard/index.js';
+import { floorAbove, floorOf, isReserved, logIndexesMax } from '../../src/state/index.js';
+import type { Attempt, TransactionOperation, Transactions } from '../../src/transaction/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { onSockets } from '../server/socket-nodes.js';
 
@@ -116,6 +123,65 @@ test('a claim holds while its owner renews it, and a paused owner loses it', asy
   clearInterval(keep);
   await db.close();
 });
+
+test('the store refuses the writes of a restore that was paused and replaced', async () => {
+  const [original, db] = await Promise.all([
+    open(join(temporaryFolder(), 'original')),
+    open(join(temporaryFolder(), 'db'), { replicas: 3, shards: 4 }),
+  ]);
+  await original.batch(keys.slice(0, 40).map((key) => ({ type: 'put', key, value: key })));
+  const [store, timers] = [storeOf(db), nodeTimers()];
+  const fill = (target: PublicStore, monotonicMs: () => number) => {
+    const noRenewals = { every: () => ({ cancel: () => undefined }) };
+    const clock = { wallMs: () => 0, monotonicMs };
+    const ports = { clock, timers: Object.assign(Object.create(timers), noRenewals) };
+    const source = sourceOfStore(storeOf(original), 'original');
+    const pace = new Pace({ clock: nodeClock(), timers }, {});
+    const filled = fillStore({ ...ports, source, store: target, location: 'db', range: {}, pace });
+    return outcome(filled.finally(() => pace.end()));
+  };
+  // The first restore stands still after its last check, with its batches on their way.
+  const [paused, resumed] = [new Waiters(), new Waiters()];
+  let isPaused = true;
+  const late = async (operations: readonly WriteOperation[], send: () => Promise<void>) => {
+    if (isPaused && operations.some(({ key }) => !isReserved(key))) {
+      paused.wake();
+      await resumed.wait();
+    }
+    await send();
+  };
+  const run: Transactions['run'] = (work, budget) => {
+    const commit = (attempt: Attempt) => {
+      const held = (all: TransactionOperation[]) => late(all, () => attempt.commit(all));
+      return work.commit(overriding(attempt, { commit: held }));
+    };
+    return store.transactions.run({ ...work, commit }, budget);
+  };
+  const write = (all: WriteOperation[]) => late(all, () => store.write(all));
+  const isReached = paused.wait();
+  const first = fill(overriding(store, { write, transactions: { run } }), () => 0);
+  await isReached;
+  let nowMs = 0;
+  assert.is(await fill(store, () => (nowMs += 1_000)), 'done');
+  assert.is((await db.keys().all()).length, 40);
+  await db.clear();
+  isPaused = false;
+  resumed.wake();
+  assert.is(await first, 'THEMIS_RESTORE_RUNNING');
+  assert.equal(await db.keys().all(), []);
+  const records = store.iterate({ gte: restoreKey, lt: Buffer.from([...restoreKey, 0xff]) });
+  assert.equal(await records.nextv(1).finally(() => records.close()), []);
+  await Promise.all([original.close(), db.close()]);
+});
+
+function overriding<T extends object>(target: T, members: Record<string, unknown>): T {
+  return new Proxy(target, {
+    get: (_, name: string) => {
+      const member = members[name] ?? Reflect.get(target, name);
+      return typeof member === 'function' ? member.bind(target) : member;
+    },
+  });
+}
 
 test('each copy is above its source though the clock stands, until no versions are left', () => {
   const nowMs = Date.UTC(2030, 0);
