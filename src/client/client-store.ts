@@ -38,6 +38,8 @@ import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
 import { SessionMetrics } from './session-metrics.js';
 
 export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
+  /** Ends the waits of `open`. */
+  readonly signal?: AbortSignal;
   readonly kernel: Kernel;
   readonly policy: CallPolicy;
   /** Metrics of this client; each node serves its own. */
@@ -76,7 +78,13 @@ export class ClientStore extends RoutedStore {
       leaderMissing: () => view.refresh(),
     });
     const beganMs = deps.clock.monotonicMs();
+    const close = (): void => {
+      metadata.close();
+      nodes.close();
+    };
+    deps.signal?.addEventListener('abort', close);
     try {
+      deps.signal?.throwIfAborted();
       const source = new DirectorySlots(metadata, await firstSlots(metadata));
       const store = new ClientStore(deps, nodes, metadata, source);
       // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
@@ -87,9 +95,10 @@ export class ClientStore extends RoutedStore {
       if (deps.restoring !== true) refuseHalfRestored(await store.#restoreAtOpen());
       return store;
     } catch (error) {
-      metadata.close();
-      nodes.close();
+      close();
       throw error;
+    } finally {
+      deps.signal?.removeEventListener('abort', close);
     }
   }
 

@@ -14,6 +14,7 @@ import {
   systemNames,
   systemRandom,
   type Timers,
+  within,
 } from '../io/index.js';
 import { type Kernel, loadKernel } from '../kernel/index.js';
 import { CallPolicy, PeerCalls } from '../resilience/index.js';
@@ -52,7 +53,7 @@ export function thisMachine(): ClientMachine {
 
 /**
  * While no node is reached it tries again, for `waitMs`: they may start when their client does.
- * Nodes that are founding their cluster get more time.
+ * Nodes that are founding their cluster get more time. One deadline bounds all of it.
  */
 export async function openClientStore(
   places: readonly string[],
@@ -60,26 +61,49 @@ export async function openClientStore(
   waitMs: number,
   machine: ClientMachine = thisMachine(),
 ): Promise<ClientStore> {
-  const { clock, timers, hold } = machine;
-  const startMs = clock.monotonicMs();
+  const { timers, hold } = machine;
+  const deadlineMs = Math.max(waitMs, limits.clientOpenMs) + limits.clientLeadersMs;
+  const stop = new AbortController();
   const release = hold();
-  try {
-    for (;;) {
-      try {
-        return await openOnce(places, options, machine);
-      } catch (error) {
-        // A node that has no cluster yet accepts the request, and does not answer.
-        const isSilent = isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED');
-        if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-        const passedMs = clock.monotonicMs() - startMs;
-        if (passedMs >= (isSilent ? Math.max(waitMs, limits.clientOpenMs) : waitMs)) {
-          throw isSilent ? unanswered(places, error) : error;
-        }
+  const opening = openRetrying(places, options, waitMs, { ...machine, signal: stop.signal });
+  return within(timers, deadlineMs, opening, () => {
+    const message =
+      `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. Check that ` +
+      'a majority of its nodes runs and can be reached, and connect again.';
+    stop.abort(new ThemisError('THEMIS_UNAVAILABLE', message));
+    // The caller has its error, and cannot close a store that opens late.
+    opening.then((store) => store.close()).catch(() => undefined);
+    throw stop.signal.reason;
+  }).finally(release);
+}
+
+interface OpeningMachine extends ClientMachine {
+  /** Aborts at the deadline of `openClientStore`. */
+  readonly signal: AbortSignal;
+}
+
+async function openRetrying(
+  places: readonly string[],
+  options: ConnectOptions,
+  waitMs: number,
+  machine: OpeningMachine,
+): Promise<ClientStore> {
+  const { clock, timers, signal } = machine;
+  const startMs = clock.monotonicMs();
+  for (;;) {
+    signal.throwIfAborted();
+    try {
+      return await openOnce(places, options, machine);
+    } catch (error) {
+      // A node that has no cluster yet accepts the request, and does not answer.
+      const isSilent = isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED');
+      if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      const passedMs = clock.monotonicMs() - startMs;
+      if (passedMs >= (isSilent ? Math.max(waitMs, limits.clientOpenMs) : waitMs)) {
+        throw isSilent ? unanswered(places, error) : error;
       }
-      await pause(timers, limits.clientRefreshMs);
     }
-  } finally {
-    release();
+    await pause(timers, limits.clientRefreshMs);
   }
 }
 
@@ -92,9 +116,9 @@ function unanswered(places: readonly string[], cause: unknown): ThemisError {
 async function openOnce(
   places: readonly string[],
   options: ConnectOptions,
-  machine: ClientMachine,
+  machine: OpeningMachine,
 ): Promise<ClientStore> {
-  const { clock, timers, files, random, hold, kernel, dial } = machine;
+  const { clock, timers, files, random, hold, kernel, dial, signal } = machine;
   const { certificates: path, zone = null, balancer = 'power-of-two', timeoutMs } = options;
   const certificates =
     path === undefined
@@ -108,12 +132,14 @@ async function openOnce(
   const close = async (): Promise<void> => {
     for (const one of closing) one.close();
   };
+  signal.addEventListener('abort', close);
   try {
+    signal.throwIfAborted();
     const finder = new NodeFinder({
       ...machine,
       ...{ places, balancer, zone, peers },
       isEncrypted: certificates !== null,
-      ask: (address, signal) => clusterOf(client.shared(address), signal),
+      ask: (address, call) => clusterOf(client.shared(address), call),
     });
     closing.push(finder);
     await finder.start();
@@ -126,7 +152,7 @@ async function openOnce(
     const { readPreference, maxStalenessMs = limits.staleReadMs } = options;
     const near = { maxStalenessMs, balancer, zone, clock, random, calls: peers };
     return await ClientStore.open({
-      ...{ view, kernel, clock, timers, hold, policy, arena, timeoutMs, close },
+      ...{ view, kernel, clock, timers, hold, policy, arena, timeoutMs, close, signal },
       restoring: options.restoring === true,
       given: () => finder.given,
       openSession: (address) => {
@@ -146,5 +172,7 @@ async function openOnce(
   } catch (error) {
     await close();
     throw error;
+  } finally {
+    signal.removeEventListener('abort', close);
   }
 }

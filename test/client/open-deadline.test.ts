@@ -1,0 +1,39 @@
+/** All waits of `connect` are under one deadline. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf } from '../../src/base/index.js';
+import { openClientStore, thisMachine } from '../../src/client/open-client-store.js';
+import { limits } from '../../src/config/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
+
+test('connect fails at its deadline though a step of it never ends', async () => {
+  const clock = new ManualClock();
+  const real = thisMachine();
+  const files = new Proxy(real.files, { get: () => () => new Promise(() => undefined) });
+  let [holds, outcome]: [number, unknown] = [0, 'waits'];
+  const hold = () => {
+    holds++;
+    return () => void holds--;
+  };
+  const machine = { ...real, clock, timers: memoryTimers(clock), files, hold };
+  openClientStore(
+    ['127.0.0.1:25001'],
+    { certificates: '/certs' },
+    limits.clientOpenMs,
+    machine,
+  ).catch((error) => {
+    outcome = codeOf(error);
+  });
+  const pass = async (ms: number): Promise<void> => {
+    for (let passedMs = 0; passedMs < ms; passedMs += 250) {
+      clock.advance(250);
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  await pass(limits.clientOpenMs - 250);
+  assert.is(outcome, 'waits');
+  await pass(limits.clientLeadersMs + 250);
+  assert.equal([outcome, holds], ['THEMIS_UNAVAILABLE', 0]);
+});
+
+test.run();
