@@ -62,7 +62,7 @@ export function statusOf(record: SagaRecord): SagaStatus {
 export function errorOf(record: SagaRecord, caught: unknown): ThemisError {
   const { id, name, state } = record;
   const { error, thrown } = state.kind === 'parked' ? state : record;
-  const cause = caught ?? (thrown && new RestoredError(error ?? '', thrown));
+  const cause = caught ?? new RestoredError(error ?? '', thrown ?? { name: 'Error' });
   if (state.kind !== 'parked') {
     const message = `Saga ${id} (${name}) was compensated, because a step failed: ${error}`;
     return new ThemisError('THEMIS_SAGA_COMPENSATED', message, cause);

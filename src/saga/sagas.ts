@@ -8,7 +8,7 @@
 
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { within } from '../io/index.js';
+import { type TimerHandle, within } from '../io/index.js';
 import { Closing } from './closing.js';
 import { Coordinator, type CoordinatorDeps, planOf } from './coordinator.js';
 import {
@@ -63,6 +63,8 @@ export class Sagas<Tx> {
   /** The saga that the scan is claiming. */
   #claiming: { readonly id: string; readonly done: Promise<void> } | null = null;
   #seen: ReadonlyMap<string, SeenSaga> = new Map();
+  /** Scans when a saga becomes abandoned between two polls. */
+  #due: TimerHandle | null = null;
   #lastScan = Promise.resolve();
   /** A scan that is queued and has not begun. */
   #nextScan: Promise<void> | null = null;
@@ -83,7 +85,10 @@ export class Sagas<Tx> {
         if (!this.#deps.isAlone) this.#beat();
         this.#scan();
       });
-      this.#closing.listen(() => timer.cancel());
+      this.#closing.listen(() => {
+        timer.cancel();
+        this.#due?.cancel();
+      });
     }
     this.#scan();
   }
@@ -262,6 +267,20 @@ export class Sagas<Tx> {
       this.#claiming = null;
     }
     this.#seen = seen;
+    this.#scanWhenDue();
+  }
+
+  #scanWhenDue(): void {
+    const { clock, timers } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    let delayMs: number = limits.sagaPollMs;
+    for (const { sinceMs } of this.#seen.values()) {
+      const leftMs = Math.ceil(sinceMs + limits.sagaAbandonedMs - nowMs);
+      if (leftMs > 0) delayMs = Math.min(delayMs, leftMs);
+    }
+    this.#due?.cancel();
+    const isBeforePoll = delayMs < limits.sagaPollMs && !this.#closing.isClosed;
+    this.#due = isBeforePoll ? timers.after(delayMs, () => void this.#scan()) : null;
   }
 
   #isAbandoned({ id, runner, turn, beats }: SagaRecord, seen: Map<string, SeenSaga>): boolean {

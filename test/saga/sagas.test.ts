@@ -4,6 +4,8 @@ import * as assert from 'uvu/assert';
 import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import type { SagaDatabase, SagaDefinition, SagaStep } from '../../src/saga/index.js';
+import { newRecord } from '../../src/saga/saga-record.js';
+import { errorOf } from '../../src/saga/saga-status.js';
 import { SagaWorld, type Tx } from './saga-world.js';
 
 type Step = SagaStep<unknown, Record<string, unknown>, Tx>;
@@ -194,6 +196,47 @@ test('of several users one runs a saga, and another one goes on when it stops', 
   assert.equal(await until(begun), {});
   assert.equal(calls, ['first', 'second']);
   assert.is(await db.get('by'), 'second');
+});
+
+test('a saga is taken over when its time is up, however the reads of the polls vary', async () => {
+  const world = new SagaWorld();
+  const { database, sagas, until } = await world.begin();
+  sagas.register('order', one({ run: () => new Promise(() => undefined), timeoutMs: 1_000_000 }));
+  void sagas.run('order', 1, 's');
+  while ((await until(sagas.list())).length === 0);
+  const records: Uint8Array[] = [];
+  const read = async () => {
+    for await (const bytes of database.list('open/')) records.push(bytes);
+  };
+  await until(read());
+  let [lists, claims] = [0, 0];
+  const slowAtFirst: SagaDatabase<Tx> = {
+    async *list() {
+      if (++lists === 1) world.clock.advance(1_000);
+      yield* records;
+    },
+    transaction: (work) => database.transaction(work),
+    update: () => new Promise(() => claims++),
+  };
+  world.runner(slowAtFirst, false).register('order', one({ run: () => undefined }));
+  await new Promise((resolve) => setImmediate(resolve));
+  await world.pass(limits.sagaAbandonedMs - 1_000);
+  assert.is(claims, 0);
+  await world.pass(2_000);
+  assert.is(claims, 1);
+});
+
+test('a saga that failed without a thrown error has a cause, too', () => {
+  const own = { id: 's', name: 'order', input: 1, steps: ['pay'], runner: '', begunMs: 0 };
+  const error = 'pay: the process ended 5 times during its call';
+  const states = [
+    { kind: 'compensated' },
+    { kind: 'parked', direction: 'running', step: 0, error },
+  ] as const;
+  for (const state of states) {
+    const { cause } = errorOf({ ...newRecord(own), state, error }, undefined);
+    assert.is(cause instanceof Error && cause.message, error);
+  }
 });
 
 test('a saga that cannot go on keeps no other one from it', async () => {
