@@ -39,7 +39,9 @@ export class TransactionAttempt implements RunningAttempt {
   #readBytes = 0;
   /** When values that were read expire, by the names of their keys; null for none. */
   #expiries: Map<string, number> | null = null;
-  /** The time when the attempt began, by which values expire. */
+  /** The earliest of those times. */
+  #expiresMs = Number.POSITIVE_INFINITY;
+  /** When the callback last began at a shard: the time by which values expire. */
   #wallMs = 0;
   readonly #writes = new WriteSet();
   #cursors: Set<StoreCursor> | null = null;
@@ -299,12 +301,13 @@ export class TransactionAttempt implements RunningAttempt {
     for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [] });
   }
 
-  /** A value that expires while the attempt runs stays visible to all its reads. */
+  /** A value that expires while the attempt runs stays visible, or ends it in `#beginAt`. */
   readonly #hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
     if (expiresMs <= this.#wallMs) return true;
     this.#expiries ??= new Map();
     this.#expiries.set(nameOf(key), expiresMs);
+    this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
     return false;
   };
 
@@ -383,7 +386,11 @@ export class TransactionAttempt implements RunningAttempt {
     this.#checkOpen();
     // Keeps the reads of all shards consistent with this moment.
     if (this.#begun.length > 0) this.#checkTogether(this.#begun);
-    else this.#wallMs = shard.wallMs;
+    if (this.isOpen) {
+      // This shard may have deleted values that expired together with one that was read.
+      this.#wallMs = Math.max(this.#wallMs, shard.wallMs);
+      if (this.#expiresMs <= this.#wallMs) throw this.#conflicted();
+    }
     assert(this.#begunAt(number) === undefined, 'an attempt reads one version of a shard');
     const reads = new ShardReads(number, shard);
     this.#begun.push(reads);

@@ -4,6 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import * as assert from 'uvu/assert';
+import type { Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Kind, kinds, openBy } from './forms.js';
 import { codeOf, fill, KiB, MiB, outcome, type Topic, type Trial, take, until } from './trial.js';
@@ -91,6 +92,18 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     });
     assert.equal(seen.at(-1), new Set(['new']));
     return seen.some(({ size }) => size > 1) ? 'may happen' : 'never';
+  },
+  'percolator: a key that it only writes was changed after its first read': async (trial) => {
+    const { db, keys } = trial;
+    let runs = 0;
+    const write = async (tx: Transaction): Promise<void> => {
+      await tx.get(keys[0]);
+      if (++runs === 1) await db.put(keys[1], 'other');
+      await tx.put(keys[1], 'own');
+    };
+    await db.transaction(write, { protocol: 'percolator' });
+    assert.is(await db.get(keys[1]), 'own');
+    return runs === 1 ? 'may commit' : 'runs again';
   },
   'metrics()': async ({ db }) => {
     return /^themis_log_/m.test(await db.metrics()) ? 'of the store' : 'of this client';

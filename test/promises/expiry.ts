@@ -204,6 +204,26 @@ export const expiry: Topic = {
     assert.is(await db.get(a), undefined);
   },
 
+  'a callback that commits has seen all values of one time, or none': async ({ db, keys }) => {
+    for (const protocol of ['two-phase', 'percolator'] as const) {
+      const [first, ...others] = keys;
+      const expiresMs = Date.now() + 200;
+      await db.batch(
+        keys.map((key) => put(key, 'v')),
+        { expiresMs },
+      );
+      const read = async (tx: Transaction): Promise<(string | undefined)[]> => {
+        const value = await tx.get(first);
+        await until('their time is over', () => Date.now() > expiresMs);
+        // As the expiry does, which deletes in each shard at a time of its own.
+        if (value !== undefined) for (const key of others) await db.del(key);
+        return [value, ...(await tx.getMany(others))];
+      };
+      const seen = await db.transaction(read, { protocol });
+      assert.equal(new Set(seen), new Set([undefined]));
+    }
+  },
+
   'times survive a restart': async ({ db, site, keys: [a, b] }) => {
     const expiresMs = Date.now() + hourMs;
     await db.put(a, 'v', { expiresMs });
