@@ -49,6 +49,7 @@ export {
   generationsMax,
   groupOf,
   shardNumber,
+  shardTitle,
   shownVersion,
 } from './shard-number.js';
 export { SlotMap, slotOf } from './slot-map.js';

@@ -21,6 +21,11 @@ export function groupOf(shard: number): number {
   return shard % generationStep;
 }
 
+/** A shard at the beginning of a message: users see the numbers of groups only. */
+export function shardTitle(shard: number): string {
+  return shard === 0 ? 'The metadata shard' : `Shard ${groupOf(shard)}`;
+}
+
 export function generationOf(shard: number): number {
   return Math.floor(shard / generationStep);
 }

@@ -3,14 +3,14 @@ import { messageOf, ThemisError } from '../base/index.js';
 
 export function cutUnavailable(cause?: unknown): ThemisError {
   const why = cause === undefined ? '' : ` ${messageOf(cause)}`;
-  const message = `Not every shard has given its version for this scan or snapshot; take a new one.${why}`;
+  const message = `Not every shard has given its version for this scan, snapshot or getMany; repeat it.${why}`;
   return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
 }
 
 export function cutOvertaken(): ThemisError {
   const message =
-    'A shard answered so late that this scan or snapshot would show writes that were called ' +
-    'after it. Take a new one.';
+    'A shard answered so late that this scan, snapshot or getMany would show writes that were ' +
+    'called after it. Repeat it.';
   return new ThemisError('THEMIS_UNAVAILABLE', message);
 }
 

@@ -1,5 +1,7 @@
 /** The part of a shard in transactions over several, at whichever node leads it. */
+
 import { isThemisError, ThemisError } from '../base/index.js';
+import { groupOf } from '../metadata/index.js';
 import {
   type ShardCommits,
   type UnfinishedTransactions,
@@ -9,8 +11,21 @@ import type { ShardLeader } from './shard-leader.js';
 
 export function unfinishedAt(leaders: () => readonly ShardLeader[]): UnfinishedTransactions {
   return unfinishedOver(() => {
-    return new Map(leaders().map((leader) => [leader.group, routedCommits(leader)]));
+    return new Map(leaders().map((leader) => [groupOf(leader.group), shownParts(leader)]));
   });
+}
+
+/** Users see the numbers of groups only. */
+function shownParts(leader: ShardLeader): Pick<ShardCommits, 'parts' | 'resolve'> {
+  const { parts, resolve } = routedCommits(leader);
+  return {
+    resolve,
+    parts: async (wanted) => {
+      return (await parts(wanted)).map(({ home, others, ...part }) => {
+        return { ...part, home: home === null ? null : groupOf(home), others: others.map(groupOf) };
+      });
+    },
+  };
 }
 
 export function routedCommits(leader: Pick<ShardLeader, 'call' | 'read' | 'isLost'>): ShardCommits {

@@ -10,9 +10,11 @@
  *   breaker   a node that keeps failing is probed four times a second, and hints to it are ignored
  *   overload  reads and writes are refused while they arrive faster than the leader answers
  */
+
 import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
+import { groupOf, shardTitle } from '../metadata/index.js';
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
 import { foreignCause, type ShardService } from '../shard/index.js';
 import { type OpenRead, OpenReads } from './open-reads.js';
@@ -111,7 +113,7 @@ export class ShardLeader {
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_NOT_LEADER')) throw error;
     }
-    const message = `Group ${this.group} has no leader now; retry, or use a call that waits for one.`;
+    const message = `${shardTitle(this.group)} has no leader now; retry, or use a call that waits for one.`;
     throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
 
@@ -353,8 +355,8 @@ export class ShardLeader {
 
   #loadUnder(policy: CallPolicy): LeaderLoad {
     const busy = (): void => silence.start();
-    const reads = policy.newLimit(`Reads of shard ${this.group}`, busy);
-    const writes = policy.newLimit(`Writes to shard ${this.group}`, busy);
+    const reads = policy.newLimit(`Reads of shard ${groupOf(this.group)}`, busy);
+    const writes = policy.newLimit(`Writes to shard ${groupOf(this.group)}`, busy);
     const silence = new SilenceWatch(policy.timers, [reads, writes], (silentMs) => {
       void this.#hedge(policy, silentMs);
     });
@@ -383,7 +385,7 @@ export class ShardLeader {
     const why = failure === undefined ? '' : ` ${failure.message}`;
     return new ThemisError(
       'THEMIS_UNAVAILABLE',
-      `Group ${this.group} has no leader that answers (asked: nodes ${nodes.join(', ')}); a ` +
+      `${shardTitle(this.group)} has no leader that answers (asked: nodes ${nodes.join(', ')}); a ` +
         `majority that agrees is needed.${why} Nothing was done; retry, or bring nodes back.`,
       cause ?? failure,
     );

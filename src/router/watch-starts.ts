@@ -112,7 +112,7 @@ export class WatchStarts {
 function unanswered(questions: readonly StartQuestion[]): ThemisError {
   const groups = [...new Set(questions.map(({ shard }) => groupOf(shard)))].join(', ');
   const message =
-    `Group ${groups} has no leader that answers, and a watch that was opened before this write ` +
+    `Shard ${groups} has no leader that answers, and a watch that was opened before this write ` +
     'waits for it. Nothing was done; retry, or bring nodes back.';
   return new ThemisError('THEMIS_UNAVAILABLE', message);
 }

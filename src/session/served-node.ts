@@ -12,6 +12,7 @@ import {
   packageVersion,
   type Timers,
 } from '../io/index.js';
+import { groupOf } from '../metadata/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import type {
   NodeCoordinator,
@@ -214,7 +215,7 @@ export class ServedNode {
   #served(group: number): Served {
     const service = this.#deps.serviceOf(group);
     if (service === undefined) {
-      const message = `This node has no replica of group ${group}.`;
+      const message = `This node has no replica of shard ${groupOf(group)}.`;
       throw new ThemisError('THEMIS_NOT_LEADER', message);
     }
     const known = this.#shards.get(group);

@@ -2,7 +2,7 @@
 import { ThemisError, Undo } from '../../base/index.js';
 import { checkReplicasObjective, type ValidatedOptions } from '../../config/index.js';
 import { backgroundFilesOver, systemFailure } from '../../io/index.js';
-import { SlotMap } from '../../metadata/index.js';
+import { SlotMap, shardTitle } from '../../metadata/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes } from '../../node/index.js';
 import {
   ArchiveSlot,
@@ -83,7 +83,7 @@ async function openAll(
   undo.add(() => metrics.close());
   await metrics.listen(options, () => {
     const group = store?.health().groups.find(({ isReadable }) => !isReadable);
-    return group === undefined ? null : `Group ${group.group} has no leader.`;
+    return group === undefined ? null : `${shardTitle(group.group)} has no leader.`;
   });
   const { sagas: sagaMeter, transactions } = telemetry.metrics;
   store = new ClusterStore({

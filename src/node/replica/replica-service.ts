@@ -333,7 +333,7 @@ export class ReplicaService implements ShardService {
   #check(generation: number): void {
     if (generation === this.#generation) return;
     if (generation < this.#generation) throw notLeader(null);
-    const message = `Shard ${this.group} has given slots away; read the slot map again.`;
+    const message = `Shard ${this.#host.group} has given slots away; read the slot map again.`;
     throw new ThemisError('THEMIS_SLOT_MOVED', message);
   }
 
