@@ -39,7 +39,9 @@ export class ReadBarriers {
     if ((locks.isEmpty && !this.isBehindCut) || proposedIndex === committedIndex) {
       return { version: committedIndex, committed: null };
     }
-    return { version: proposedIndex, committed: this.#committer.whenCommitted(proposedIndex) };
+    const committed = this.#committer.whenCommitted(proposedIndex);
+    committed.catch(() => undefined); // A clear needs the order only, and a read may fail earlier.
+    return { version: proposedIndex, committed };
   }
 
   /**

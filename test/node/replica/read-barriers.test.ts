@@ -1,0 +1,23 @@
+/** The version of a read while its leader is deposed. */
+import { setImmediate } from 'node:timers/promises';
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf } from '../../../src/base/index.js';
+import { ReadBarriers } from '../../../src/node/replica/read-barriers.js';
+import { notLeader } from '../../../src/shard/index.js';
+
+test('a commit that no caller awaits is no unhandled rejection', async () => {
+  const deps = [
+    { proposedIndex: 2, committedIndex: 1 },
+    { whenCommitted: () => Promise.reject(notLeader(null)) },
+    { transactionShard: { participant: { settle: () => true }, locks: { isEmpty: false } } },
+  ] as unknown as ConstructorParameters<typeof ReadBarriers>;
+  const unhandled: unknown[] = [];
+  process.on('unhandledRejection', (error) => unhandled.push(error));
+  const { committed } = new ReadBarriers(...deps).readVersion();
+  await setImmediate();
+  assert.is(unhandled.length, 0);
+  assert.is(await committed?.catch(codeOf), 'THEMIS_NOT_LEADER');
+});
+
+test.run();
