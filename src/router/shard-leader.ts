@@ -385,8 +385,8 @@ export class ShardLeader {
     const why = failure === undefined ? '' : ` ${failure.message}`;
     return new ThemisError(
       'THEMIS_UNAVAILABLE',
-      `${shardTitle(this.group)} has no leader that answers (asked: nodes ${nodes.join(', ')}); a ` +
-        `majority that agrees is needed.${why} Nothing was done; retry, or bring nodes back.`,
+      `${shardTitle(this.group)} has no leader that answers (asked: nodes ${nodes.join(', ')}); ` +
+        `a majority that agrees is needed.${why} Nothing was done; retry, or bring nodes back.`,
       cause ?? failure,
     );
   }

@@ -21,7 +21,8 @@ test('an error names the shard without its generation', () => {
 test('so does the list of unfinished transactions', async () => {
   const [home, others] = [shardNumber(2, 1), [shardNumber(3, 1)]];
   const part = { id: 't', number: 1, state: 'prepared', home, others, ageMs: 0, waiting: 0 };
-  const leader = { group: shardNumber(5, 3), call: async () => [part] } as unknown as ShardLeader;
+  const stub = { group: shardNumber(5, 3), call: async () => [part] };
+  const leader: ShardLeader = Object.create(stub);
   const found = await unfinishedAt(() => [leader]).get('t');
   assert.equal([found?.home, found?.shards], [2, [3, 5]]);
 });

@@ -7,14 +7,15 @@ import { ReadBarriers } from '../../../src/node/replica/read-barriers.js';
 import { notLeader } from '../../../src/shard/index.js';
 
 test('a commit that no caller awaits is no unhandled rejection', async () => {
-  const deps = [
+  const deps: unknown[] = [
     { proposedIndex: 2, committedIndex: 1 },
     { whenCommitted: () => Promise.reject(notLeader(null)) },
     { transactionShard: { participant: { settle: () => true }, locks: { isEmpty: false } } },
-  ] as unknown as ConstructorParameters<typeof ReadBarriers>;
+  ];
+  const barriers: ReadBarriers = Reflect.construct(ReadBarriers, deps);
   const unhandled: unknown[] = [];
   process.on('unhandledRejection', (error) => unhandled.push(error));
-  const { committed } = new ReadBarriers(...deps).readVersion();
+  const { committed } = barriers.readVersion();
   await setImmediate();
   assert.is(unhandled.length, 0);
   assert.is(await committed?.catch(codeOf), 'THEMIS_NOT_LEADER');
