@@ -106,4 +106,23 @@ test('damage that may have hidden a group makes it promise the ceiling', () => {
   assert.is(one?.recovered?.tailKnown, false);
 });
 
+test('a quiet group retains the memory of its own entries only', () => {
+  const groups = [0, 1].map((group) => ({ group, appliedIndex: 1_000, snapshot: null }));
+  const recovery = new JournalRecovery({ groups, keptBytesMax: 32 * 1024 }, kernel);
+  const add = feed(recovery);
+  const lasts = [logStart, logStart];
+  for (const group of [0, 1]) add(group, 1, base);
+  for (let index = 1; index <= 200; index++) {
+    for (const [group, text] of ['quiet', 'busy'.repeat(900)].entries()) {
+      const block = blockOf(lasts[group] ?? logStart, 65_537, [command(text)], kernel);
+      lasts[group] = block.last;
+      add(group, index + 1, { type: 'accept', block, commitIndex: index, endKnown: true });
+    }
+  }
+  const blocks = recovery.finish([], 0).flatMap(({ recovered }) => recovered?.blocks ?? []);
+  const buffers = [...new Set(blocks.map(({ frames }) => frames.buffer))];
+  assert.ok(blocks.length > 200);
+  assert.ok(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0) <= 64 * 1024);
+});
+
 test.run();
