@@ -119,7 +119,7 @@ export class ReplicaHost implements GroupListener {
   }
 
   get isBusy(): boolean {
-    return this.#replica === null || this.#replica.log.isBusy;
+    return this.#replica === null || this.#replica.log.isFlooded;
   }
 
   /** Problems of this replica, in sentences. */

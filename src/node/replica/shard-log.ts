@@ -56,6 +56,9 @@ export interface CommitPause {
   readonly index: number;
 }
 
+/** Committed entries that may wait for room, as a part of the ring's whole size. */
+const unfedPartMax = 1 / 16;
+
 const noNumber: WriteNumber = { client: 0, sequence: 0 };
 
 export class ShardLog implements ReplicatedLog {
@@ -74,6 +77,7 @@ export class ShardLog implements ReplicatedLog {
   /** The group's commit index; ahead of `#committed` while the ring has no room. */
   #groupCommitted: number;
   #unfed: EntryBlock[] = [];
+  #unfedBytes = 0;
   #drafts: EntryDraft[] = [];
   #draftBytes = 0;
   #reserved = 0;
@@ -124,6 +128,14 @@ export class ShardLog implements ReplicatedLog {
   /** True while committed entries wait for room. */
   get isBusy(): boolean {
     return this.#unfed.length > 0;
+  }
+
+  /**
+   * True while so many wait that no more are accepted. The leader sends those again after a delay,
+   * so a small window of the ring alone must not cause it.
+   */
+  get isFlooded(): boolean {
+    return this.#unfedBytes > this.memory.length * unfedPartMax;
   }
 
   /** Allows proposals under this ballot. The ring has all committed entries. */
@@ -182,7 +194,11 @@ export class ShardLog implements ReplicatedLog {
   groupCommitted(blocks: readonly EntryBlock[], index: number): void {
     this.#groupCommitted = Math.max(index, this.#groupCommitted);
     if (index > this.#ringIndex) {
-      for (const block of blocks) if (block.lastIndex > this.#ringIndex) this.#unfed.push(block);
+      for (const block of blocks) {
+        if (block.lastIndex <= this.#ringIndex) continue;
+        this.#unfed.push(block);
+        this.#unfedBytes += block.bytes;
+      }
     }
     this.#feed();
     this.#reportCommits();
@@ -241,6 +257,7 @@ export class ShardLog implements ReplicatedLog {
     let fed = 0;
     for (const block of this.#unfed) {
       if (!this.#feedBlock(block)) break;
+      this.#unfedBytes -= block.bytes;
       fed++;
     }
     if (fed === 0) return;

@@ -206,6 +206,19 @@ test('a follower copies what is committed as the ring has room, and says that it
   );
 });
 
+test('a follower with a small window accepts entries until many wait', () => {
+  const { replica, log } = world(64 * KiB);
+  log.ring.resize(1 * KiB);
+  const commit = (count: number): void => {
+    for (let i = 0; i < count; i++) replica.append(9, [commandDraft('x'.repeat(80))]);
+    log.groupCommitted(replica.blocks.slice(-count), replica.last.index);
+  };
+  commit(10);
+  assert.equal([log.isBusy, log.isFlooded], [true, false]);
+  commit(30);
+  assert.is(log.isFlooded, true);
+});
+
 test('a pause holds back what is committed behind it, and only that', () => {
   const { replica, log, told, endTurn, put } = leading();
   const commit = (key: string): void => {
