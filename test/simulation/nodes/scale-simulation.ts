@@ -1,5 +1,6 @@
 /** Healthy clusters of any size: the cost of a put, and that of an idle second. */
 import { KiB, must } from '../../../src/base/index.js';
+import { limits } from '../../../src/config/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import { location } from '../engine/engine-disk.js';
 import { SimulationRun } from '../simulation-run.js';
@@ -34,7 +35,8 @@ const healthy = {
 const livenessMs = 120_000;
 /** Until the nodes have spread the leaders among them, and are calm. */
 const settleMs = 16_000;
-const idleMs = 5_000;
+/** A whole cycle of a calm node. */
+const idleMs = limits.calmDutyRounds * limits.gossipMs;
 const loadMs = 1_000;
 
 class CountingLand extends SimLand {
