@@ -44,4 +44,12 @@ export const momentBugs: readonly PlantedBug[] = [
     test,
     expects: 'what is committed is in a scan although a shard has not written it',
   },
+  {
+    name: 'a get does not wait for the writes that a cut has',
+    file: 'src/node/replica/read-barriers.js',
+    find: `this.#pausedVersion = pause.index;`,
+    replace: ``,
+    test,
+    expects: 'a get does not lack a write that an earlier cut has',
+  },
 ];
