@@ -24,7 +24,7 @@ export const momentBugs: readonly PlantedBug[] = [
     name: 'a snapshot lacks what a transaction has not written in each shard',
     file: 'src/router/paused-shards.js',
     find: `all.some(({ hasTransactions }) => hasTransactions)`,
-    replace: `all.length === 0`,
+    replace: `false`,
     test,
     expects: 'what is committed is in a scan although a shard has not written it',
   },
