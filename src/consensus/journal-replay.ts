@@ -73,6 +73,8 @@ export class JournalReplay {
   #startOpen = false;
   #firstSequence = 0;
   #sequence = 0;
+  /** The last entry that this replay has folded into the base. */
+  #discardedIndex = 0;
 
   constructor(deps: JournalReplayDeps) {
     this.#deps = deps;
@@ -177,19 +179,27 @@ export class JournalReplay {
 
   #accept({ block: whole, commitIndex, endKnown }: AcceptRecord): void {
     const block = this.#afterBase(whole);
-    if (block === null) throw contradiction(`entries up to ${whole.lastIndex} are below its base`);
-    this.#settle(block.previous);
-    const isKnown = this.#base !== null && !this.#startOpen && !this.#inDoubt;
-    if (isKnown && block.previous.index > this.#lastIndex) {
-      throw contradiction(`nothing is before entry ${block.firstIndex}`);
+    if (block === null && !this.#repeatsDiscarded(whole)) {
+      throw contradiction(`entries up to ${whole.lastIndex} are below its base`);
     }
-    this.#blocks.removeFrom(block.firstIndex);
-    this.#blocks.push(block);
+    const previous = block?.previous ?? whole.last;
+    this.#settle(previous);
+    const isKnown = this.#base !== null && !this.#startOpen && !this.#inDoubt;
+    if (isKnown && previous.index > this.#lastIndex) {
+      throw contradiction(`nothing is before entry ${previous.index + 1}`);
+    }
+    this.#blocks.removeFrom(previous.index + 1);
+    if (block !== null) this.#blocks.push(block);
     if (endKnown) this.#endIsKnown();
     else this.#endIsOpen();
     // An entry is accepted under a ballot that is not lower than its own.
-    this.#promised = Math.max(this.#promised, block.lastBallot);
+    this.#promised = Math.max(this.#promised, whole.lastBallot);
     this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
+  }
+
+  /** A journal that frees old segments repeats its entries; this replay may have discarded all. */
+  #repeatsDiscarded({ lastIndex }: EntryBlock): boolean {
+    return lastIndex === this.#discardedIndex && lastIndex === this.#base?.index;
   }
 
   #repair(whole: EntryBlock): void {
@@ -239,6 +249,7 @@ export class JournalReplay {
       const follows = first?.firstIndex === this.#base.index + 1 && first.lastIndex <= last;
       if (first === undefined || !follows) return;
       this.#base.over(first);
+      this.#discardedIndex = first.lastIndex;
       this.#blocks.dropFirst();
     }
   }

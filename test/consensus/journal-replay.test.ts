@@ -5,6 +5,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ceilingFor } from '../../src/consensus/ballot-ceiling.js';
+import { joined } from '../../src/consensus/entry-block.js';
 import {
   blockOf,
   type EntryBlock,
@@ -191,6 +192,25 @@ test(`under one leader nothing is given up that is intact (seeds from ${seed})`,
         assert.ok(present.has(index), `seed ${seed + i}: entry ${index}`);
       }
     }
+  }
+});
+
+test('entries that a journal repeats may all have been discarded by the replay', () => {
+  for (let i = 0; i < 20; i++) {
+    const { records } = new JournalMaker(streamOf(i)).make({ steps: 30, elections: 0.05 });
+    const { blocks, promised, sequence } = replay({ records });
+    const block = joined(blocks);
+    const newest = records.findLast(({ record }) => record.type === 'base')?.record;
+    if (block === null || newest?.type !== 'base') continue;
+    const commitIndex = block.lastIndex;
+    const again: JournalRecord[] = [
+      { ...newest, promised, commitIndex, replaces: false },
+      { type: 'accept', block, commitIndex, endKnown: true },
+    ];
+    const added = again.map((record, at) => ({ sequence: sequence + 1 + at, record }));
+    const options = { appliedIndex: commitIndex, keptBytesMax: 0 };
+    const group = replay({ records: [...records, ...added], options });
+    assert.equal([base(group), group.blocks, group.tailKnown], [block.last, [], true]);
   }
 });
 
