@@ -43,9 +43,9 @@ export function planMemory(options: MemoryOptions, nodes = 1): MemoryPlan {
     cacheBytes: Math.floor(cacheBytes / nodes),
     blockCacheBytes: Math.floor(rest / 4),
     memtablesBytes: part(6),
-    memtableBytes: Math.max(MiB, Math.min(limits.stateWriteBufferBytes, part(48))),
-    ringsBytes: isRingRaised ? ringBytes : Math.min(ringBytes, part(24)),
-    logRingBytes: Math.min(ringBytes, part(48)),
+    memtableBytes: Math.max(MiB, Math.min(limits.stateWriteBufferBytes, part(64))),
+    ringsBytes: isRingRaised ? ringBytes : Math.min(ringBytes, part(32)),
+    logRingBytes: Math.min(ringBytes, part(96)),
     entriesBytes: part(3),
     settledBytes: limits.acceptBytesMax,
   };
