@@ -14,6 +14,7 @@ import type { LoadLimit } from '../resilience/index.js';
 import {
   checkedBytes,
   copyOf,
+  notLeader,
   type SessionPlace,
   type ShardService,
   type WriteOperation,
@@ -101,6 +102,8 @@ export class SessionWriter {
   #client: number | null = null;
   #attached: SessionAttachment | null = null;
   #isAttaching = false;
+  /** The node that was last asked to attach the session. */
+  #asked: { readonly service: ShardService; readonly giveUp: (why: Error) => void } | null = null;
   /** Attachments that were lost since a write was answered, and the reason for the last. */
   #losses = 0;
   #loss: unknown = null;
@@ -135,6 +138,7 @@ export class SessionWriter {
     // The former leader may stay silent until its connection fails.
     leader.onFound((service) => {
       if (this.#attached !== null && this.#attached.service !== service) this.#detach();
+      if (this.#asked?.service !== service) this.#asked?.giveUp(notLeader(service.node));
     });
   }
 
@@ -393,7 +397,10 @@ export class SessionWriter {
     try {
       if (this.#losses >= limits.fruitlessAttachmentsMax) throw keepsFailing(this.#loss);
       await this.#leader.call(async (service) => {
-        const place = await service.attachSession(client);
+        const place = await new Promise<SessionPlace>((resolve, giveUp) => {
+          this.#asked = { service, giveUp };
+          service.attachSession(client).then(resolve, giveUp);
+        });
         await this.#keepValues(service, place);
         this.#resume(service, place);
       });

@@ -272,12 +272,15 @@ scene(
     const db = await client();
     await db.put('silent', '1');
     const place = await leaderPlace();
-    await db.get('silent');
+    const sessionless = await client();
+    for (const one of [db, sessionless]) await one.get('silent');
     links[place]?.stall();
-    const calls = Promise.all([db.get('silent'), db.put('next', '2')]);
+    const calls = Promise.all([db.get('silent'), db.put('next', '2'), sessionless.put('too', '3')]);
     await network.outside(() => nodes[place]?.drain());
-    assert.equal(await calls, ['1', undefined]);
-    assert.is(await metric(db, 'themis_rpc_connections_hung_total'), 0, 'the session still waits');
+    assert.equal(await calls, ['1', undefined, undefined]);
+    for (const one of [db, sessionless]) {
+      assert.is(await metric(one, 'themis_rpc_connections_hung_total'), 0, 'the session waits');
+    }
     assert.ok((await metric(db, 'themis_rpc_hedges_total{result="won"}')) > 0);
     await network.outside(() => nodes[place]?.stop());
     links[place]?.resume();
