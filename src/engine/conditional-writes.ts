@@ -57,6 +57,9 @@ export function refuseConditions(method: string, options: WriteConditions): void
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
+/** More would keep a leader's event loop from its heartbeats. */
+const conditionsAtOnce = 2_048;
+
 /**
  * Throws THEMIS_VERSION_CONFLICT when a condition does not hold, and THEMIS_FENCED; nothing is
  * written then. The caller must not reuse the buffers.
@@ -70,7 +73,10 @@ export function writeUnder(
 ): Promise<void> {
   const run = async (attempt: Attempt): Promise<void> => {
     if (fencing !== undefined) await readFences(attempt, fencing);
-    await Promise.all(conditions.map((condition) => checkHolds(attempt, condition)));
+    for (let at = 0; at < conditions.length; at += conditionsAtOnce) {
+      const some = conditions.slice(at, at + conditionsAtOnce);
+      await Promise.all(some.map((condition) => checkHolds(attempt, condition)));
+    }
   };
   const commit = (attempt: Attempt) => sendCommit(sending, () => attempt.commit(operations));
   return runOwnTransaction(transactions, { run, commit });

@@ -52,6 +52,8 @@ interface Wanted {
   readonly withVersions?: boolean;
 }
 
+/** Keys of one call for versions. Its answer has their values, too. */
+const versionsAtOnce = 128;
 const nothingRead = { keys: [], ranges: [], tracked: null } as const;
 const noKeys: Reads = { keys: [], spans: [] };
 
@@ -65,6 +67,8 @@ export class VersionedAttempt implements RunningAttempt {
   readonly #ledgers = new Map<number, ShardLedger>();
   /** Under snapshot isolation no read may be in flight while the shards confirm the others. */
   readonly #fetches = new SerialQueue();
+  /** By shard: the keys of a call that is not sent yet. */
+  readonly #versionsWanted = new Map<number, { keys: Uint8Array[]; fetched: Promise<void> }>();
   readonly #held: HeldShard[] = [];
   readonly #cursors = new Set<StoreCursor>();
   #committed: readonly TransactionOperation[] = [];
@@ -121,7 +125,7 @@ export class VersionedAttempt implements RunningAttempt {
     const name = nameOf(key);
     const known = this.#known.get(name);
     if (known === undefined || (known.value !== undefined && known.version === 0)) {
-      await this.#fetch({ keys: this.#byShard([keyOf(name)]), withVersions: true });
+      await this.#fetchVersion(keyOf(name));
     }
     const { version } = must(this.#known.get(name), 'it was read');
     return shownVersion(this.#shards.shardOf(key), version);
@@ -230,6 +234,23 @@ export class VersionedAttempt implements RunningAttempt {
     this.#checkOpen();
     const cursors = held.map((shard) => shard.iterate(range));
     return new MergedCursor(cursors, range.reverse === true);
+  }
+
+  /** The keys that are asked for together share calls: a batch may have 65,536 conditions. */
+  #fetchVersion(key: Uint8Array): Promise<void> {
+    const shard = this.#shards.shardOf(key);
+    const open = this.#versionsWanted.get(shard);
+    if (open !== undefined && open.keys.length < versionsAtOnce) {
+      open.keys.push(key);
+      return open.fetched;
+    }
+    const keys = [key];
+    const fetched = Promise.resolve().then(() => {
+      this.#versionsWanted.delete(shard);
+      return this.#fetch({ keys: new Map([[shard, keys]]), withVersions: true });
+    });
+    this.#versionsWanted.set(shard, { keys, fetched });
+    return fetched;
   }
 
   #fetch(wanted: Wanted): Promise<void> {

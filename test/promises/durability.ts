@@ -125,6 +125,14 @@ export const durability: Topic = {
     assert.equal(await db.keys(range).all(), [c]);
   },
 
+  'one condition among thousands decides a batch': async ({ db, prefix, range }) => {
+    const claims = Array.from({ length: 2_500 }, (_, at) => put(`${prefix}${at}`, 'claimed'));
+    await db.put(`${prefix}2499`, 'taken');
+    await refused('THEMIS_VERSION_CONFLICT', db.batch(claims, { ifAbsent: true }));
+    await db.batch(claims.slice(0, -1), { ifAbsent: true });
+    assert.is((await db.keys(range).all()).length, claims.length);
+  },
+
   'the last operation of a batch on a key decides': async ({ db, keys: [a, b] }) => {
     await db.batch([put(a, large), put(b, '1'), put(a, '2'), del(b)]);
     assert.equal(await db.getMany([a, b]), ['2', undefined]);
