@@ -162,7 +162,11 @@ test('the store refuses the writes of a restore that was paused and replaced', a
   const first = fill(overriding(store, { write, transactions: { run } }), () => 0);
   await isReached;
   let nowMs = 0;
-  assert.is(await fill(store, () => (nowMs += 1_000)), 'done');
+  let second: unknown;
+  // Until the first one has stored the fences of all shards, it shows that it runs.
+  do second = await fill(store, () => (nowMs += 1_000));
+  while (second === 'THEMIS_RESTORE_RUNNING' && nowMs < 100_000);
+  assert.is(second, 'done');
   assert.is((await db.keys().all()).length, 40);
   await db.clear();
   isPaused = false;
