@@ -23,8 +23,9 @@ export function keepsFailing(cause: unknown): ThemisError {
 export function outcomeUnknown(cause: unknown): ThemisError {
   return new ThemisError(
     'THEMIS_OUTCOME_UNKNOWN',
-    'The leader of the shard was lost before it answered, and no other one could say what became ' +
-      'of the write; it may or may not survive. Read it before you write it again.',
+    'The leader of the shard, or the connection to it, was lost before it answered, and no ' +
+      'leader could say what became of the write; it may or may not survive. Read it before you ' +
+      'write it again.',
     cause,
   );
 }

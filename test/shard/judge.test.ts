@@ -166,6 +166,14 @@ test('work in progress says how far it is, and what it waits for', () => {
       'Node 3 leaves: 0 of 2 shards; waits for a further node to take its replicas.',
     ],
     [
+      healthOf(4, { 3: { state: 'DRAINING' } }, [1, 2, 3, 4], [1, 2, 3, 4]),
+      'Node 3 leaves: 0 of 2 shards.',
+    ],
+    [
+      healthOf(4, { 3: { state: 'LOST', groups: [] } }, [1, 2, 3], [1, 2]),
+      'The replicas of lost node 3 move: 0 of 2 shards.',
+    ],
+    [
       healthOf(3, { 1: draining, 2: full, 3: null }),
       'Node 1 hands over its leadership: 0 of 2 shards; waits for a replica of shard 1 that has caught up.',
     ],

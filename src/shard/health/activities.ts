@@ -97,13 +97,17 @@ function leave(
   if (state === 'LOST' && held.length === 0) return [];
   const hasPlace = ({ nodes: members }: GroupHealth): boolean => {
     const isFree = (one: NodeHealth) => one.state === 'ACTIVE' && !members.includes(one.node);
-    return !members.includes(node) || nodes.some(isFree);
+    // The metadata shard of a larger cluster can do without a node that leaves.
+    const hasEnough = state === 'DRAINING' && members.length > 3;
+    return !members.includes(node) || hasEnough || nodes.some(isFree);
   };
   const leaderless = groups.filter(({ isWritable }) => !isWritable).map(({ group }) => group);
-  const receivers = held.flatMap(({ replicas }) => replicas.filter(({ isVoter }) => !isVoter));
+  const receivers = held
+    .flatMap(({ replicas }) => replicas)
+    .filter((replica) => !replica.isVoter && replica.node !== node);
   const obstacles = [
     leaderless.length > 0 ? `a majority of ${groupsName(leaderless)}` : null,
-    held.every(hasPlace) ? null : 'a further node to take its replicas',
+    held.length === 0 || held.some(hasPlace) ? null : 'a further node to take its replicas',
     ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
     held.length === 0 && fragments > 0 ? `${counted(fragments, 'fragment')} to move` : null,
   ];
