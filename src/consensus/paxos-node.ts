@@ -58,7 +58,7 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #newer = new Map<number, number>();
   /** Nodes that send heartbeats here but are in no known membership. */
   readonly #guests = new Set<number>();
-  /** Incarnations of guests that no current membership has removed; saves a pass over all. */
+  /** Incarnations of guests that are not known to have ended; saves a pass over all. */
   readonly #admitted = new Map<number, number>();
   /** Messages of this step, by receiver. */
   #outgoing = new Map<number, Envelope[]>();
@@ -293,16 +293,16 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
 
   /**
    * An unknown node may have become a member through an entry that no local log has yet, and may
-   * lead. It needs heartbeats from this node, or it would never send that entry. A removed node is
-   * no guest.
+   * lead. It needs heartbeats from this node, or it would never send that entry. That includes one
+   * that another group has removed, but no incarnation that has ended.
    */
   #isGuest({ node, incarnation }: MemberName): boolean {
     if (this.#admitted.get(node) === incarnation && this.#guests.has(node)) return true;
     for (const { membership } of this.#hosted.values()) {
-      const isRemoved = membership.removed.some((name) => {
-        return name.node === node && name.incarnation >= incarnation;
+      const hasEnded = membership.removed.some((name) => {
+        return name.node === node && name.incarnation > incarnation;
       });
-      if (isRemoved) return false;
+      if (hasEnded) return false;
     }
     this.#admitted.set(node, incarnation);
     if (this.#guests.has(node)) return true;

@@ -307,6 +307,16 @@ test('a stranger that may lead is answered as long as it is heard', () => {
   assert.equal(sentTo({ type: 'tick' }, 320).sort(), [2, 3]);
 });
 
+test('a node that one group has removed may lead another, and is answered', () => {
+  const removed = [{ node: 5, incarnation: 2 }];
+  const { node, step } = nodeWith(1, { ...membershipOf(1, 2, 3), removed });
+  step(heartbeat(5, 1), 0);
+  assert.not.ok(node.view.hears(5));
+  const beat = { type: 'heartbeat', boot: 1, sequence: 1, echo: 0, heard: [], fit: true } as const;
+  step(receive(beat, { from: { node: 5, incarnation: 2 } }), 1);
+  assert.ok(node.view.hears(5));
+});
+
 test('heartbeats go to the nodes that share a group, as memberships change', () => {
   const { node, first, step } = nodeWith(1, membershipOf(1, 2));
   const receivers = (nowMs: number) =>
