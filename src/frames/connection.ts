@@ -3,7 +3,7 @@
  * on it.
  *
  * A frame is checked as a whole before any of its messages is handled. A malformed one ends the
- * connection.
+ * connection. After a number of messages the event loop turns, and later frames wait in order.
  */
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -35,6 +35,9 @@ export interface ConnectionListener {
  */
 const idleChecks = 4;
 
+/** A burst of calls must not keep a node from its heartbeats. */
+const messagesAtOnce = 1_024;
+
 interface Parts {
   readonly chunks: Buffer[];
   bytes: number;
@@ -49,6 +52,10 @@ export class Connection {
   readonly #body = bodyReader();
   readonly #parts = new Map<number, Parts>();
   readonly #idleTimer: TimerHandle;
+  readonly #timers: Timers;
+  /** Frames, or their rest, that wait for the next turn of the event loop. */
+  readonly #waiting: Buffer[] = [];
+  #messagesLeft = messagesAtOnce;
   #partBytes = 0;
   #isPaused = false;
   #isGreeted = false;
@@ -58,15 +65,20 @@ export class Connection {
   constructor(port: FramePort, listener: ConnectionListener, deps: ConnectionDeps) {
     const { timers, idleMs = limits.callerIdleMs } = deps;
     this.#port = port;
+    this.#timers = timers;
     this.#listener = listener;
     this.out = new FrameOutbox(port, (task) => timers.defer(task));
     port.listener = {
       received: (frame) => this.#arrived(frame),
       drained: () => {
         this.out.drained();
-        if (this.#isPaused && !listener.isBusy) this.#pause(false);
+        if (this.#isPaused) this.#adjustPause();
       },
-      ended: (error) => this.#end(this.#error ?? lost(error)),
+      ended: (error) => {
+        this.#messagesLeft = Number.POSITIVE_INFINITY;
+        this.#takeWaiting();
+        this.#end(this.#error ?? lost(error));
+      },
     };
     this.#idleTimer = timers.every(Math.max(1, Math.floor(idleMs / idleChecks)), () =>
       this.#look(idleMs),
@@ -98,11 +110,15 @@ export class Connection {
   #arrived(bytes: Uint8Array): void {
     this.#silentChecks = 0;
     if (this.#error !== null) return;
-    this.#take(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
-    if (!this.#isPaused && this.#listener.isBusy) this.#pause(true);
+    const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+    if (this.#waiting.length > 0) this.#waiting.push(frame);
+    else this.#take(frame);
+    this.#adjustPause();
   }
 
-  #pause(isPaused: boolean): void {
+  #adjustPause(): void {
+    const isPaused = this.#waiting.length > 1 || this.#listener.isBusy;
+    if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
     if (isPaused) this.#port.pause();
     else this.#port.resume();
@@ -112,6 +128,11 @@ export class Connection {
     try {
       checkForm(frame);
       for (let at = 0; at < frame.length && this.#error === null; ) {
+        if (this.#messagesLeft-- === 0) {
+          this.#waiting.push(frame.subarray(at));
+          this.#timers.defer(this.#nextTurn);
+          return;
+        }
         const start = at + headBytes;
         const end = start + frame.readUInt32LE(at);
         this.#dispatch(frame[at + 4] as number, frame.readUInt32LE(at + 5), frame, start, end);
@@ -120,6 +141,19 @@ export class Connection {
     } catch (error) {
       if (!isThemisError(error)) throw error;
       this.fail(error);
+    }
+  }
+
+  readonly #nextTurn = (): void => {
+    this.#messagesLeft = messagesAtOnce;
+    this.#takeWaiting();
+    if (this.#error === null) this.#adjustPause();
+  };
+
+  #takeWaiting(): void {
+    for (const frame of this.#waiting.splice(0)) {
+      if (this.#waiting.length > 0) this.#waiting.push(frame);
+      else if (this.#error === null) this.#take(frame);
     }
   }
 

@@ -275,4 +275,24 @@ test('what is open is closed once, by its caller or with the connection', () => 
   assert.is(resources.size, 0);
 });
 
+test('a burst of calls lets the event loop turn, and keeps its order', async () => {
+  const { caller, begun } = connected();
+  const methods = Array.from({ length: 10_000 }, (_, at) => 1 + (at % 2));
+  let [before, most] = [0, 0];
+  const turn = (): void => {
+    most = Math.max(most, begun.length - before);
+    before = begun.length;
+    if (before < methods.length) setImmediate(turn);
+  };
+  turn();
+  const calls = methods.map((method) => {
+    caller.begin(method);
+    return caller.read(() => undefined);
+  });
+  await Promise.all(calls);
+  turn();
+  assert.equal(begun, methods);
+  assert.ok(most <= 2_048, `${most} calls in one turn`);
+});
+
 test.run();
