@@ -288,7 +288,9 @@ export function merged(own: NodeMembership, other: NodeMembership): NodeMembersh
   // No witness could tell: the copy needs none to start.
   const isCopy = own.nodes.length === 1 && nodes.length > 1;
   const fences = isCopy ? [{ ...own.self, boot: fenceBoot }] : [];
-  return { ...own, starts: newestStarts(starts, fences), revision, nodes, shards, slots };
+  // Gossip does not carry the move of slots, so this node's is out of date.
+  const { move: _, ...kept } = own;
+  return { ...kept, starts: newestStarts(starts, fences), revision, nodes, shards, slots };
 }
 
 /** Stores the directory's fences as starts, which every release keeps and passes on. */

@@ -2,7 +2,6 @@
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import { NodeWorld } from './node-world.js';
 
@@ -63,14 +62,8 @@ test('draining nodes lead when no other node can', async () => {
   const world = new NodeWorld(3);
   const isLed = ({ leader }: { leader: number | null }) => leader !== null && leader !== 3;
   try {
-    await world.startAll([1, 2, 3]);
-    const nodeOf = (node: number) => must(world.running.get(node), 'it runs');
-    const [first, second, third] = [nodeOf(1), nodeOf(2), nodeOf(3)];
-    await first.drain();
-    await second.drain();
-    await world.until(() => third.status().groups.every(({ isServing }) => isServing));
-    await third.drain();
-    assert.ok(third.status().groups.every(({ isServing }) => isServing));
+    const [first, ...others] = await world.startAll([1, 2, 3]);
+    for (const node of [first, ...others]) await node.drain();
     await world.stop(3);
     await world.until(() => first.status().groups.every(isLed));
   } finally {

@@ -25,4 +25,13 @@ test('a founder joins in its own zone, which the directory lists later', () => {
   );
 });
 
+test('a new leader of the directory does not announce a finished split again', () => {
+  const log = new EventLog({ wallMs: () => 0 });
+  const shards = [0, 1, 2].map((shard) => ({ shard, members: [1], epoch: 1 }));
+  const events = new NodeEvents(log, { ...directory(1, ['a']), shards }, 'a');
+  const move = { from: 1, to: 2, attempt: 1, phase: 'done' } as const;
+  events.directory({ ...directory(2, ['a']), shards, move });
+  assert.equal(log.all, []);
+});
+
 test.run();
