@@ -152,5 +152,6 @@ function parseSize(raw: unknown, min: number, max: number): ReturnType<typeof pa
   const [, digits, unit = ''] = sizePattern.exec(String(raw).trim()) ?? [];
   const bytes = Number(digits ?? Number.NaN) * must(unitBytes[unit], 'the pattern knows the units');
   if (typeof raw !== 'boolean' && bytes >= min && bytes <= max) return { value: bytes };
-  return { expected: `a size from ${bytesText(min)} to ${bytesText(max)}, such as 64MiB` };
+  const example = min > 64 * MiB ? '1GiB' : '64MiB';
+  return { expected: `a size from ${bytesText(min)} to ${bytesText(max)}, such as ${example}` };
 }
