@@ -152,11 +152,8 @@ const journal: readonly SimulatedBug[] = [
     `index = Math.max(index, firstIndex - 1);`,
   ]),
   bug('replay keeps entries that were replaced', 'consensus/journal-replay.js', [
-    `this.#blocks.removeFrom(block.firstIndex);
-        this.#blocks.push(block);`,
-    `if (block.firstIndex <= this.#blocks.lastIndex)
-            return;
-        this.#blocks.push(block);`,
+    `this.#blocks.removeFrom(previous.index + 1);`,
+    `if (previous.index < this.#blocks.lastIndex) return;`,
   ]),
   bug('entries are let go that are not committed', 'consensus/group-state.js', [
     `this.log.evict(Math.min(this.#takenCommit, this.#commitIndex), this.#keptBytesMax);`,

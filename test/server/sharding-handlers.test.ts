@@ -152,14 +152,10 @@ test('idempotency keys and watches outlast a leader, and stale reads a quorum', 
 
     // The replica may lag at first, and the leader then answers.
     assert.is(await get(third, 'b', 60_000), 'later');
-    const applied = async (channel: RpcChannel) => {
-      const { replicas } = await channel.call(service, methods.status, {}, inTime);
-      return replicas
-        .map(({ shard, appliedIndex }) => `${shard}:${appliedIndex}`)
-        .sort()
-        .join();
-    };
-    while ((await applied(second)) !== (await applied(third)));
+    const groupsAt = (offset: number) => nodes[at(offset)]?.status().groups ?? [];
+    const lags = ({ committed }: { committed: number }, group: number): boolean =>
+      (groupsAt(2)[group]?.applied ?? 0) < committed;
+    while (groupsAt(1).some(lags) || groupsAt(2).some(lags)) await entriesAt(third);
     await nodes[at(1)]?.stop();
     assert.is(await get(third, 'b', 60_000), 'later');
     client.close();

@@ -95,15 +95,18 @@ testAddon('peeks equal the reads of a thread, in memtables, tables and snapshots
 });
 
 testAddon('a block that is only on the disk is left to a thread', async () => {
-  let isDisk = true;
-  const store = await withTable((table) => {
-    isDisk = statfsSync(table).type !== 0x0102_1994; // tmpfs
+  let table = '';
+  const store = await withTable((path) => {
+    table = path;
+  });
+  // A read that may not wait still starts the disk, which can answer before the call returns.
+  const isMissed = (at: number): boolean => {
     const drop = ['iflag=nocache', 'count=0', 'status=none'];
     if (process.platform === 'linux') execFileSync('dd', [`if=${table}`, ...drop]);
-  });
-  // The first attempt makes the system read ahead, and may be too late for that to count.
-  const misses = [300, 900, 1_500].filter((at) => store.peek?.(keyOf(at)) === null);
-  assert.ok(!isDisk || misses.length > 0);
+    return store.peek?.(keyOf(at)) === null;
+  };
+  const isInMemory = statfsSync(table).type === 0x0102_1994; // tmpfs
+  assert.ok(isInMemory || Array.from({ length: 39 }, (_, at) => 50 + 50 * at).some(isMissed));
   assert.is((await drain(store.iterate({}), 100, Infinity)).all.length, 2_000);
   await store.close();
 });
