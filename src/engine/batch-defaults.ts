@@ -8,7 +8,10 @@ const pairs = [
 
 type PairedOptions = { readonly [Name in (typeof pairs)[number][number]]?: unknown };
 
-/** Where an operation sets one option of a pair, hides the batch's default for the other. */
+/**
+ * Where an operation sets one option of a pair, hides the batch's default for the other. Where it
+ * gives `undefined`, the default holds.
+ */
 export function overDefaults<T extends object>(
   operations: readonly T[],
   options: object | undefined,
@@ -19,7 +22,12 @@ export function overDefaults<T extends object>(
     const isSet = (one: PairedOptions) => one[first] !== undefined || one[second] !== undefined;
     if (!isSet(defaults) || !Array.isArray(operations)) continue;
     const none = { [first]: undefined, [second]: undefined };
-    result = result.map((one) => (isSet(optionsOf(one)) ? { ...none, ...one } : one));
+    const both = { [first]: defaults[first], [second]: defaults[second] };
+    result = result.map((one) => {
+      const own = optionsOf(one);
+      if (isSet(own)) return { ...none, ...one };
+      return first in own || second in own ? { ...one, ...both } : one;
+    });
   }
   return result;
 }

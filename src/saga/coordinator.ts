@@ -119,8 +119,11 @@ export class Coordinator<Tx> {
     });
     this.#lastThrown = undefined;
     try {
-      const called = callOf(kind, step, this.#contextOf(record, step, stop.signal));
+      const running = new Set<Promise<unknown>>();
+      const called = callOf(kind, step, this.#contextOf(record, step, stop.signal, running));
       const result = await Promise.race([called, stopped]);
+      // A transaction that the function has not awaited still belongs to its step.
+      if (running.size > 0) await Promise.race([...running, stopped]);
       return answerOf(step.name, kind === 'running' ? result : undefined);
     } catch (error) {
       closing.check();
@@ -133,7 +136,12 @@ export class Coordinator<Tx> {
     }
   }
 
-  #contextOf(record: SagaRecord, step: AnyStep<Tx>, signal: AbortSignal): CallContext<Tx> {
+  #contextOf(
+    record: SagaRecord,
+    step: AnyStep<Tx>,
+    signal: AbortSignal,
+    running: Set<Promise<unknown>>,
+  ): CallContext<Tx> {
     const { id, input, results, state } = record;
     const runKey = `${id}/${step.name}`;
     const isRun = state.kind === 'running';
@@ -150,7 +158,9 @@ export class Coordinator<Tx> {
           throw invalid(`Step ${step.name} makes two transactions; make a step for each.`);
         }
         hasTransaction = true;
-        return this.#effect(record, step.name, isRun ? 'done' : 'undone', work);
+        const effect = this.#effect(record, step.name, isRun ? 'done' : 'undone', work);
+        running.add(effect);
+        return effect.finally(() => running.delete(effect));
       },
     };
   }

@@ -337,6 +337,22 @@ export const options: Topic = {
     }
   },
 
+  'an option of an operation that is undefined leaves that of its batch': async ({ db, keys }) => {
+    const unset = (key: string) => [
+      wrong<never>({ ...put(key), ttlMs: undefined, ifAbsent: undefined }),
+    ];
+    const defaults = { ttlMs: hourMs, ifAbsent: true };
+    const writes = [
+      () => db.batch(unset(keys[0]), defaults),
+      () => db.transaction((tx) => tx.batch(unset(keys[1]), defaults)),
+    ];
+    for (const [at, write] of writes.entries()) {
+      await write();
+      assert.ok((await db.getEntry(keys[at] ?? ''))?.expiresMs);
+      assert.is(await outcome(write), 'THEMIS_VERSION_CONFLICT');
+    }
+  },
+
   'the lifetime and condition of an operation replace those of its batch': async ({
     db,
     prefix,

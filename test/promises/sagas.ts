@@ -100,6 +100,17 @@ export const sagas: Topic = {
     assert.is(await db.sagas.get(`${prefix}other`), undefined);
   },
 
+  'a step waits for a transaction that it has not awaited': async ({ db, prefix, keys: [a] }) => {
+    const run: Step['run'] = ({ transaction }) => {
+      void transaction(async (tx) => {
+        await db.put(`${a}-slow`, 'v');
+        await tx.put(a, 'v');
+      });
+    };
+    await saga(db, prefix, { run })(1);
+    assert.is(await db.get(a), 'v');
+  },
+
   'the same id gives the first outcome, at once or later': async ({ db, prefix }) => {
     const calls: string[] = [];
     const run = saga(db, prefix, {
