@@ -56,8 +56,10 @@ async function hold(lane: WorkloadLane<LeaseEntry>, lease: Lease): Promise<void>
     );
     if (call.kind === 'done') record({ kind: 'wrote', token, found: call.value });
   }
+  // The release of a lease that is lost already does not wait for the storage.
+  const isLost = lease.signal.aborted;
   const release = await timed(lane, () => lease.release());
-  if (release.kind !== 'done') return;
+  if (isLost || release.kind !== 'done') return;
   // Without the object, so that the storage decides and not this client.
   const late = { lease: { name: lease.name, token } };
   const put = await timed(lane, () => keys.put('lease/late', `${token}`, late));
