@@ -62,8 +62,6 @@ interface Taken {
 
 export class SlotMover {
   readonly #deps: SlotMoverDeps;
-  /** A value on other nodes was lost before its copy was written. */
-  #needsCompare = false;
 
   constructor(deps: SlotMoverDeps) {
     this.#deps = deps;
@@ -107,7 +105,6 @@ export class SlotMover {
   }
 
   async #copyTo(to: Target, from: ShardLeader, { move, map, source, slots }: Taken): Promise<void> {
-    this.#needsCompare = false;
     let { upTo } = await movesOf(from, (moves) => moves.changes(null));
     await this.#compare(from, to, slots);
     for (let round = 0; round < roundsMax; round++) {
@@ -155,10 +152,8 @@ export class SlotMover {
       for (let at = upTo; at < last; ) at = (await this.#follow(from, to, slots, at)).version;
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
-      this.#needsCompare = true;
+      await this.#compare(from, to, slots);
     }
-    if (this.#needsCompare) await this.#compare(from, to, slots);
-    this.#needsCompare = false;
   }
 
   /** Makes the new owner's entries equal to the former owner's, page by page. */
@@ -227,16 +222,7 @@ export class SlotMover {
 
   /** Writes in order and separately, so that no command exceeds its original size. */
   async #write({ writer }: Target, operations: readonly WriteOperation[]): Promise<void> {
-    const written = operations.map(async (operation) => {
-      try {
-        await writer.write([operation]);
-      } catch (error) {
-        if (operation.type !== 'blob') throw error;
-        // A later command replaced the value; otherwise the final comparison finds it.
-        this.#needsCompare = true;
-      }
-    });
-    await Promise.all(written);
+    await Promise.all(operations.map(async (operation) => writer.write([operation])));
   }
 
   async #clear(group: number): Promise<void> {
@@ -263,7 +249,7 @@ function targetAt(leader: ShardLeader): Target {
     await writer.settled();
     for (const { reject } of writer.leave()) reject(takenOver());
   };
-  const writer = new SessionWriter(leader, { moved: () => void refuse() });
+  const writer = new SessionWriter(leader, { moved: () => void refuse(), movesValues: true });
   return { leader, writer };
 }
 

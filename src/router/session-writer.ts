@@ -65,6 +65,8 @@ export interface SessionWriterDeps {
   readonly load?: LoadLimit | null;
   /** A write is sent once this resolves, and fails if it rejects. Null: at once. */
   readonly gate?: () => Promise<void> | null;
+  /** Its large values are those of another shard: see ValueService.keep. */
+  readonly movesValues?: boolean;
   /** Memory of writes without an answer. */
   readonly bytesMax?: number;
   /** Writes of one session. */
@@ -86,6 +88,7 @@ export class SessionWriter {
   readonly #kept = new KeptOperations();
   readonly #aside: AsideWrites;
   readonly #mayLeave: boolean;
+  readonly #movesValues: boolean;
   #calls = 0;
   /** In the order of their calls, answered ones included; all before `#from` are answered. */
   readonly #writes: UnansweredWrite[] = [];
@@ -121,6 +124,7 @@ export class SessionWriter {
   constructor(leader: ShardLeader, deps: SessionWriterDeps) {
     this.#leader = leader;
     this.#moved = deps.moved;
+    this.#movesValues = deps.movesValues === true;
     this.#gate = deps.gate ?? (() => null);
     const rejoin = (write: AsideWrite): void => {
       if (this.#closed !== null) write.reject(this.#closed);
@@ -422,7 +426,7 @@ export class SessionWriter {
       const named = operationsOf(write.command).flatMap((one) => {
         return one.type === 'blob' ? [one.value] : [];
       });
-      const areKept = await values.keep(named);
+      const areKept = await values.keep(named, this.#movesValues);
       if (areKept.every(Boolean) || !this.#end(write)) continue;
       const message = 'Fragments of a large value were lost before its write. Write it again.';
       write.reject(new ThemisError('THEMIS_UNAVAILABLE', message));

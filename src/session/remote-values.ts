@@ -32,9 +32,12 @@ export class RemoteValues implements ValueService {
     });
   }
 
-  keep(manifests: readonly Uint8Array[]): Promise<boolean[]> {
+  keep(manifests: readonly Uint8Array[], areMoved: boolean): Promise<boolean[]> {
     return this.#answered((caller) => {
-      writeKeys(caller.begin(methods.keepValues), manifests);
+      const body = caller.begin(methods.keepValues);
+      writeKeys(body, manifests);
+      // The earlier release ignores this byte, and refuses unreadable values.
+      if (areMoved) body.u8(1);
       return caller.read((answer) => Array.from(answer?.rest() ?? [], Boolean));
     });
   }

@@ -22,7 +22,8 @@ export function clusterValueHandlers(
     [methods.continueValue]: (body) => stage(body.varint(), Buffer.from(body.rest())),
     [methods.cutValue]: async (body) => resources.find(body.varint(), ArrivingValue)?.cut(),
     [methods.keepValues]: async (body) => {
-      const kept = await values().keep(readKeys(body).map((manifest) => Buffer.from(manifest)));
+      const manifests = readKeys(body).map((manifest) => Buffer.from(manifest));
+      const kept = await values().keep(manifests, body.left > 0 && body.u8() === 1);
       return Uint8Array.from(kept, Number);
     },
     [methods.abandonValue]: async (body) => values().abandon(body.rest()),

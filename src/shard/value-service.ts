@@ -18,9 +18,9 @@ export interface ValueService {
   stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array>;
   /**
    * Lets writes at this node name values that were staged at another one; false for those whose
-   * fragments are gone.
+   * fragments are gone. `areMoved`: another shard names them, so they count even while unreadable.
    */
-  keep(manifests: readonly Uint8Array[]): Promise<boolean[]>;
+  keep(manifests: readonly Uint8Array[], areMoved: boolean): Promise<boolean[]>;
   /** No write will name it. */
   abandon(manifest: Uint8Array): void;
   /** The value, or a part of it, in chunks. Throws THEMIS_BLOB_LOST. */

@@ -1,5 +1,7 @@
 /** Large values while nodes leave the cluster, and are lost. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { MiB, must } from '../../src/base/index.js';
@@ -56,6 +58,31 @@ test('a value that a lone node took outlives that node after others have joined'
     const later = await clientOf(world);
     assert.ok(value.equals(must(await later.get(key), 'the second fragment is left')));
     await later.close();
+  } finally {
+    await world.close();
+  }
+});
+
+test('a split keeps the large values whose fragments are away', async () => {
+  const world = new NodeWorld(1);
+  const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film${at}`));
+  try {
+    await world.startAll([1], { shards: 1, peers: undefined });
+    const client = await clientOf(world);
+    for (const one of keys) await client.put(one, value.subarray(0, 2 * MiB));
+    await client.close();
+    await world.stop(1);
+    const device = join(world.folder(1), 'device-0');
+    renameSync(device, join(world.root, 'away'));
+    const [again] = await world.startAll([1], { shards: undefined, peers: undefined });
+    await world.change({ kind: 'split', shard: 1 });
+    await world.until(() => again.status().shards.length === 3);
+    const reader = await clientOf(world);
+    while ((await again.health()).activities.some(({ kind }) => kind === 'split')) {
+      await reader.put(key, key);
+    }
+    for (const one of keys) assert.is((await reader.stat(one))?.bytes, 2 * MiB);
+    await reader.close();
   } finally {
     await world.close();
   }

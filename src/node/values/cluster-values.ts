@@ -141,9 +141,9 @@ export class ClusterValues implements ValueService {
     this.#kept.delete(value);
   }
 
-  async keep(manifests: readonly Uint8Array[]): Promise<boolean[]> {
+  async keep(manifests: readonly Uint8Array[], areMoved: boolean): Promise<boolean[]> {
     const decoded = manifests.map((manifest) => this.#decode(manifest));
-    const isKnown = decoded.every(({ blob }) => this.isKept(blob));
+    const isKnown = areMoved || decoded.every(({ blob }) => this.isKept(blob));
     const holders = isKnown ? [] : await this.#search.ask(manifests, { nodes: this.#deps.nodes() });
     return decoded.map((manifest, at) => {
       const isThere = isKnown || isReadable(manifest, must(holders[at], 'holders of each value'));
