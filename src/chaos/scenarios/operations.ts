@@ -51,11 +51,10 @@ function join(stage: Stage): Promise<void> {
   const { cluster } = stage;
   return stage.act(`add ${newcomer}`, [newcomer], async () => {
     await cluster.start([newcomer]);
-    // Twelve replicas of shards on four nodes.
+    // Fifteen replicas on four nodes, those of the metadata shard included.
     await cluster.until(`${newcomer} has its share of the replicas`, (groups) => {
-      const shards = groups.filter(({ group }) => group > 0);
-      const own = shards.filter(({ group }) => holders(groups, group).includes(4));
-      return own.length === 3 && shards.every(({ replicas }) => replicas.length === 3);
+      const own = groups.filter(({ group }) => holders(groups, group).includes(4));
+      return own.length >= 3 && groups.every(({ replicas }) => replicas.length === 3);
     });
     await cluster.healthy();
   });
