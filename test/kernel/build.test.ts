@@ -91,4 +91,16 @@ test('a tarball that lacks a promised platform is no release', () => {
   });
 });
 
+// `npm pack` refuses other functions, and takes too long for a test.
+const onLinux = addonFile !== null && process.platform === 'linux' ? test : test.skip;
+onLinux('the addon calls only functions that a packed one may call', async () => {
+  const { importsOf, unportable } = await import(join(root, 'native/portable.mjs'));
+  const called = (importsOf(addonFile) as string[]).map((name) =>
+    name.replace(/@.*|64(v(?=2))?/g, ''),
+  );
+  // A packed addon has the C++ runtime inside, and native/prebuild has `stat`.
+  const runtime = /^(_Z|__cxa_|__libc_single_threaded$|__stack_chk_|__\w+_chk$|stat$)/;
+  assert.equal(unportable(called.filter((name) => !runtime.test(name))), []);
+});
+
 test.run();
