@@ -24,11 +24,25 @@ export function bufferOf(bytes: Uint8Array): Buffer {
 /** Below this, a loop beats making a view of the source. */
 const loopBytesMax = 192;
 
+/** Copies bytes of a memory to a place in the target. */
+export function copyBytes(
+  target: Uint8Array,
+  targetAt: number,
+  memory: Uint8Array,
+  at: number,
+  length: number,
+): void {
+  if (length > loopBytesMax) {
+    target.set(new Uint8Array(memory.buffer, memory.byteOffset + at, length), targetAt);
+    return;
+  }
+  for (let i = 0; i < length; i++) target[targetAt + i] = memory[at + i] as number;
+}
+
 /** A copy of a part of some bytes. */
 export function copiedPart(bytes: Uint8Array, at: number, length: number): Buffer {
   const copy = Buffer.allocUnsafe(length);
-  if (length > loopBytesMax) copy.set(new Uint8Array(bytes.buffer, bytes.byteOffset + at, length));
-  else for (let i = 0; i < length; i++) copy[i] = bytes[at + i] as number;
+  copyBytes(copy, 0, bytes, at, length);
   return copy;
 }
 

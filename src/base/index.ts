@@ -9,6 +9,7 @@ export {
   bufferOf,
   compareBytes,
   copiedPart,
+  copyBytes,
   isZero,
   readU64,
   smallBytes,

@@ -2,7 +2,7 @@
  * LevelDB through the addon: all entries of a call cross in one buffer. Errors are LevelDB's own
  * (see `levelStores`).
  */
-import { copiedPart, readU64, viewOf } from '../base/index.js';
+import { copiedPart, copyBytes, readU64, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { LevelCalls } from '../kernel/index.js';
 import { intervalOf } from './key-interval.js';
@@ -16,7 +16,6 @@ import type {
   KeyValueStore,
 } from './key-value-store.js';
 import { PackedEntries, readEntries, readValues } from './packed-entries.js';
-import { copyBytes } from './scratch-bytes.js';
 
 /** Keys that are fetched in one call when they are counted or removed. */
 const keysAtOnce = 1_000;

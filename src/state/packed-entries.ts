@@ -3,10 +3,9 @@
  * (native/leveldb/store.h): the bytes of the key and of the value, each a little-endian u32, then
  * both. `none` stands for the length of a missing value.
  */
-import { copiedPart, viewOf } from '../base/index.js';
+import { copiedPart, copyBytes, viewOf } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { KeyValueBatch, KeyValueEntry } from './key-value-store.js';
-import { copyBytes } from './scratch-bytes.js';
 
 const headerBytes = 8;
 const none = 0xffff_ffff;

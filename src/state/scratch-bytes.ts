@@ -20,21 +20,3 @@ export class ScratchBytes {
     return view;
   }
 }
-
-/** Below this, a loop beats making a view of the source. */
-const loopBytesMax = 64;
-
-/** Copies bytes of a memory to a place in the target. */
-export function copyBytes(
-  target: Uint8Array,
-  targetOffset: number,
-  memory: Uint8Array,
-  offset: number,
-  length: number,
-): void {
-  if (length > loopBytesMax) {
-    target.set(memory.subarray(offset, offset + length), targetOffset);
-    return;
-  }
-  for (let i = 0; i < length; i++) target[targetOffset + i] = memory[offset + i] as number;
-}
