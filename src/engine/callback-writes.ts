@@ -16,7 +16,13 @@ import {
 import { CallOrder, type PendingCall } from './call-order.js';
 import { checkedWrite, noFences, withFence } from './checked-write.js';
 import { coded } from './coded-errors.js';
-import { checkHolds, readFences, versionConflict } from './conditional-writes.js';
+import {
+  checkHolds,
+  expectedVersion,
+  readFences,
+  versionConflict,
+  type WriteConditions,
+} from './conditional-writes.js';
 import { hookedOperations, type WriteEvents } from './hooked-operations.js';
 import type { AnyLevel } from './levels.js';
 
@@ -74,6 +80,12 @@ export class CallbackWrites {
       this.#refusal ??= { error: coded(error) };
       return Promise.reject(coded(error));
     }
+  }
+
+  /** Resolves when the condition of a call that writes nothing holds. */
+  check(key: Uint8Array, options: WriteConditions): Promise<void> {
+    const version = expectedVersion(options);
+    return version === null ? done : this.#apply([], [{ key, version }]);
   }
 
   /** Makes the commit depend on the lease of a call, even if the call writes nothing. */

@@ -213,7 +213,10 @@ export class Transaction<K = string, V = string> {
     this.#run.writes.requireLease(options);
     const old = await this.#resuming(this.#get(key, options));
     const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
-    if (value === undefined) return value;
+    if (value === undefined) {
+      await this.#run.writes.check(this.#storedKey(key, options), options);
+      return value;
+    }
     const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
     const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key, options));
     const timed = kept === undefined ? options : { ...options, expiresMs: kept };

@@ -82,7 +82,9 @@ function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {
   }
   for (const [name, value] of Object.entries({ attemptsMax, timeoutMs })) {
     if (Number.isSafeInteger(value) && value > 0 && value <= timeoutMsMax) continue;
-    throw invalid(`In ${where}, ${name} is ${String(value)}; give a whole number from 1.`);
+    throw invalid(
+      `In ${where}, ${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`,
+    );
   }
 }
 

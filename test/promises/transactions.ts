@@ -285,6 +285,19 @@ export const transactions: Topic = {
     assert.equal([await db.getEntry(a), await db.getEntry(b)], [before, undefined]);
   },
 
+  'the condition of an update counts though it writes nothing': async ({ db, keys: [a, b] }) => {
+    await db.put(a, 'v');
+    const { version = 0 } = (await db.getEntry(a)) ?? {};
+    const keep = () => undefined;
+    for (const options of [{ ifAbsent: true }, { ifVersion: version + 1 }]) {
+      await refused('THEMIS_VERSION_CONFLICT', db.update(a, keep, options));
+      const inside = db.transaction((tx) => all([tx.put(b, 'v'), tx.update(a, keep, options)]));
+      await refused('THEMIS_VERSION_CONFLICT', inside);
+    }
+    await db.update(a, keep, { ifVersion: version });
+    await db.update(b, keep, { ifAbsent: true });
+  },
+
   'every write of a key gives it a higher version': async ({ db, keys: [a, b] }) => {
     let last = 0;
     for (const write of [
