@@ -294,6 +294,7 @@ export class NodeProcess implements RunningNode {
       disks: this.#gossip,
       wanted: (group) => wantedMembers(this.#record.membership, group),
       peerOf: (shard) => this.#routed().peerOf(shard),
+      slots: () => this.#record.membership.slots,
       changed: (group) => this.#changed(group),
       failed: (error) => this.#fail(error),
     };

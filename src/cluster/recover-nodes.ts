@@ -105,6 +105,7 @@ async function openFolder(
     network: new MemoryNetwork({ defer: setImmediate }),
     others: () => [],
     wanted: () => null,
+    slots: () => membership.slots,
     peerOf: () => {
       throw new ThemisError('THEMIS_UNAVAILABLE', 'The cluster is being recovered.');
     },

@@ -16,7 +16,13 @@ import {
   type RecoveredGroup,
 } from '../consensus/index.js';
 import { type Network, pause, systemFailure, type Transport } from '../io/index.js';
-import { generationOf, generationsMax, groupOf, type NodeBoot } from '../metadata/index.js';
+import {
+  generationOf,
+  generationsMax,
+  groupOf,
+  type NodeBoot,
+  type SlotMap,
+} from '../metadata/index.js';
 import type { FragmentNode, ShardService } from '../shard/index.js';
 import type { CallMeter } from '../slo/index.js';
 import {
@@ -73,6 +79,8 @@ export interface ClusterNodeOptions {
   readonly timedAt: 'replicas' | 'database';
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
   /** Members, the role or the service of a group changed at this node. */
   readonly changed: (host: ReplicaHost) => void;
   /** Called when a failure stops the node. */

@@ -16,6 +16,7 @@ import {
   type GroupMembers,
   type NodeBoot,
   type NodeMembership,
+  type SlotMap,
   type ValueRisk,
 } from '../metadata/index.js';
 import {
@@ -58,6 +59,8 @@ export interface NodeEngineDeps {
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** The shards of the cluster, for transactions over several. */
   readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
   /** Absent: nobody reads the events of this engine. */
   readonly events?: EventLog;
   /** Default: consensusTiming. */
@@ -123,6 +126,7 @@ export class NodeEngine {
         ...telemetry,
         timing: options.timing,
         peerOf: options.peerOf,
+        slots: options.slots,
         changed: ({ group }) => {
           engine?.reconcile(group);
           options.changed(group);

@@ -215,7 +215,7 @@ function createHost(
   group: number,
   { log, report }: Pick<OpenedNode, 'log' | 'report'>,
 ): ReplicaHost {
-  const { backend, metrics, options, groups, changed, peerOf } = node;
+  const { backend, metrics, options, groups, changed, peerOf, slots } = node;
   return new ReplicaHost(
     {
       backend,
@@ -232,6 +232,7 @@ function createHost(
       ...shared,
       changed,
       peerOf,
+      slots,
       commandBytesMax: commandBytesMaxOf(report),
       blockBytesMax: blockBytesMaxOf(report),
       ringBytes: options.ringBytes,

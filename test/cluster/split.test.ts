@@ -2,10 +2,11 @@
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../src/base/index.js';
+import { codeOf, must, ThemisError } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
 import { Deferred } from '../../src/cluster/deferred.js';
 import { NodeEngine } from '../../src/node/index.js';
+import { ShardTerritory } from '../../src/node/replica/shard-territory.js';
 import type { ChangeStream } from '../../src/shard/index.js';
 import { isProbeKey } from '../../src/state/index.js';
 import { type Attempt, defaultBudget } from '../../src/transaction/index.js';
@@ -178,6 +179,61 @@ test('snapshots, watches and their positions outlive splits', async () => {
     }
     await Promise.all([client.close(), stale.close()]);
   } finally {
+    await world.close();
+  }
+});
+
+/**
+ * Fails the first attempt of a split. In the second one it puts values before the copy and before
+ * the former owner closes, and holds the end until the new shard has met expired copies.
+ */
+function hinderSplit(put: (name: string, ttlMs: number) => Promise<unknown>) {
+  const { prototype } = ShardTerritory;
+  const { end, owns } = prototype;
+  const [swept, ended] = [new Deferred<void>(), new Deferred<void>()];
+  let closings = 0;
+  prototype.owns = function (key) {
+    // A deletion, if one follows, is logged before this confirmation of an unchanged generation.
+    const confirm = () => void end.call(this, 0, []).then(() => swept.resolve(), swept.reject);
+    if (this.generation === 2) queueMicrotask(confirm);
+    return owns.call(this, key);
+  };
+  prototype.end = async function (generation, slots) {
+    if (slots.length > 0 && ++closings === 1) throw new ThemisError('THEMIS_DISK_FULL', 'Planted.');
+    if (slots.length > 0) await put('late', 500);
+    if (generation === 2) await put('early', 1);
+    if (generation === 3) await swept.promise.finally(() => ended.resolve());
+    return end.call(this, generation, slots);
+  };
+  return { ended: ended.promise, undo: () => Object.assign(prototype, { end, owns }) };
+}
+
+test('a watch gets one del of each value that expires during a split', async () => {
+  const world = new NodeWorld(1);
+  const keysOf = (name: string) => Array.from({ length: 20 }, (_, at) => `brief ${name} ${at}`);
+  await world.startAll([1], { shards: 1 });
+  const client = await clientOf(world);
+  const put = (name: string, ttlMs: number) => {
+    const put = { type: 'put', value: bytes('v'), expiresMs: Date.now() + ttlMs } as const;
+    return Promise.all(keysOf(name).map((key) => client.write([{ ...put, key: bytes(key) }])));
+  };
+  const { ended, undo } = hinderSplit(put);
+  try {
+    const watch = client.watches.open({ gte: bytes('brief'), lt: bytes('brieg') });
+    await world.change({ kind: 'split', shard: 1 });
+    await ended;
+    // Each shard deletes in the order of expiry, so these come last.
+    await put('last', 501);
+    const seen = new Map<string, string>();
+    while (!keysOf('last').every((key) => seen.get(key)?.endsWith('del'))) {
+      for (const { key, type } of must(await watch.next(), 'the watch goes on').changes) {
+        seen.set(String(key), `${seen.get(String(key)) ?? ''} ${type}`.trim());
+      }
+    }
+    for (const key of ['early', 'late'].flatMap(keysOf)) assert.is(seen.get(key), 'put del', key);
+  } finally {
+    undo();
+    await client.close();
     await world.close();
   }
 });

@@ -64,6 +64,7 @@ function openEngine(machine: NodeMachine, of: NodeMembership): Promise<NodeEngin
     network: new MemoryNetwork({ defer: setImmediate }),
     others: () => [],
     wanted: () => null,
+    slots: () => null,
     peerOf: () => assert.unreachable() as never,
     changed: () => undefined,
     failed: () => undefined,

@@ -157,6 +157,7 @@ export class Survivors {
         return others.map(({ largeValues }) => largeValues.fragments);
       },
       wanted: () => null,
+      slots: () => membership.slots,
       peerOf: (shard) => {
         if (this.#store !== null) return this.#store.peerOf(shard);
         throw new ThemisError('THEMIS_UNAVAILABLE', 'The shards have no leaders yet.');

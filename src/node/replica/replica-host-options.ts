@@ -1,6 +1,7 @@
 /** The options of a ReplicaHost. */
 
 import type { RecoveredGroup } from '../../consensus/index.js';
+import type { SlotMap } from '../../metadata/index.js';
 import type { Backend, ComputeTarget, EngineMetrics } from '../../store/index.js';
 import type { TransactionPeer } from '../../transaction/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
@@ -22,6 +23,8 @@ export interface ReplicaHostOptions<Host> {
   readonly changed: (host: Host) => void;
   /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
   readonly commandBytesMax: number;
   readonly blockBytesMax: number;
   /** Size of the ring, which holds the entries that the state has not applied. */

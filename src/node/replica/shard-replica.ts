@@ -11,6 +11,7 @@ import {
   type GroupRole,
   type SessionTable,
 } from '../../consensus/index.js';
+import type { SlotMap } from '../../metadata/index.js';
 import {
   notLeader,
   type SessionPlace,
@@ -67,6 +68,8 @@ export interface ShardReplicaDeps {
   readonly checkpoint: (replica: ShardReplica) => Checkpoint;
   /** Other shards, for cross-shard transactions. */
   readonly peerOf: (shard: number) => TransactionPeer;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
   /** Called when the replica begins to serve. */
   readonly serves: () => void;
   /** Called when its state cannot be read or written any more. */
@@ -128,6 +131,8 @@ export class ShardReplica {
     this.#reader = this.#createReader();
     this.territory = new ShardTerritory({
       backend,
+      group: deps.group,
+      slots: deps.slots,
       log: this.log,
       state,
       reader: this.#reader,

@@ -6,7 +6,7 @@
 
 import { isThemisError } from '../../base/index.js';
 import { pause } from '../../io/index.js';
-import { slotOf } from '../../metadata/index.js';
+import { type SlotMap, shardNumber, slotOf } from '../../metadata/index.js';
 import { notLeader, type SlotPage } from '../../shard/index.js';
 import {
   filtered,
@@ -24,6 +24,9 @@ import { Territory } from './territory.js';
 
 export interface ShardTerritoryDeps {
   readonly backend: Pick<Backend, 'kernel' | 'timers'>;
+  readonly group: number;
+  /** The newest slot map that the node knows. */
+  readonly slots: () => SlotMap | null;
   readonly log: ShardLog;
   readonly state: Pick<ReplicaState, 'client' | 'liveSnapshots'>;
   readonly reader: VersionedReader;
@@ -62,8 +65,7 @@ export class ShardTerritory {
   /** False for the copies of a split: at the former owner, and at the new one before its origin. */
   owns(key: Uint8Array): boolean {
     const territory = this.#current;
-    // A new shard receives copies in its first generation, and never serves in that one.
-    if (territory.lost.length === 0) return territory.generation !== 1;
+    if (territory.lost.length === 0) return this.isWhole || this.#isInSlotMap;
     return !territory.hides(this.#slotOf(key), Number.MAX_SAFE_INTEGER);
   }
 
@@ -102,7 +104,10 @@ export class ShardTerritory {
     return last;
   }
 
-  /** A page of the entries of these slots after a key, including slots that have moved away. */
+  /**
+   * A page of the entries of these slots after a key, including slots that have moved away. Expired
+   * values move too, so that their next owner deletes them and watches learn of it.
+   */
   async entries(slots: ReadonlySet<number>, after: Uint8Array | null): Promise<SlotPage> {
     const { reader, log, state, confirm } = this.#deps;
     const { client, liveSnapshots } = state;
@@ -111,7 +116,7 @@ export class ShardTerritory {
     liveSnapshots.acquire(version);
     try {
       await client.whenApplied(version);
-      const cursor = reader.iterate(range, version);
+      const cursor = reader.iterate(range, version, () => false);
       const read = await cursor.nextv(pageKeysMax).finally(() => cursor.close());
       await confirm();
       return this.#pageOf(read, slots);
@@ -183,6 +188,12 @@ export class ShardTerritory {
       if (isThemisError(error) && log.ballot === ballot) this.#current = former;
       throw error;
     }
+  }
+
+  /** The generations in which a new shard receives copies are in no map. */
+  get #isInSlotMap(): boolean {
+    const { group, slots } = this.#deps;
+    return slots()?.shards.includes(shardNumber(group, this.generation)) === true;
   }
 
   /** No transaction that began in an earlier generation has a lock here. */
