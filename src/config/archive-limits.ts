@@ -17,6 +17,8 @@ export const archiveBaseMsMax = 24 * 3_600_000;
 export const archiveBaseLogBytes = 1 * GiB;
 /** Size at which an object is written. A longer command is not split. */
 export const archiveObjectBytes = 4 * MiB;
+/** Newest commands that a store without replicas keeps for its archive; the rest is read from disk. */
+export const archiveTailBytes = 48 * MiB;
 /** Cuts that wait for the archive; beyond that every second one is dropped. */
 export const archiveCutsMax = 4_096;
 /** Bytes of transactions in doubt that those cuts hold. */

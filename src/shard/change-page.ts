@@ -74,8 +74,7 @@ export class ChangePageBuilder {
     if (version <= this.#upTo) return;
     if (version !== this.#upTo + 1) throw changesGone(this.#upTo, version - 1);
     this.#upTo = version;
-    if (isOfTerritory(command)) return;
-    if (!concerns(command, this.#filter)) return;
+    if (!isChangeOf(command, 0, this.#filter)) return;
     const end = this.#bytes + command.length;
     if (end > this.#memory.length) {
       const larger = new Uint8Array(
@@ -87,7 +86,7 @@ export class ChangePageBuilder {
     this.#memory.set(command, this.#bytes);
     this.#bytes = end;
     this.#commands.push(version, end);
-    this.#hasLarge ||= putsLarge(command);
+    this.#hasLarge ||= putsLarge(command, 0);
   }
 
   /** Skips the entries up to this version, which are not commands of the store. */
@@ -143,29 +142,30 @@ export function* changesIn(
   }
 }
 
-/** Whether a command writes a key that passes. For a range it allocates nothing. */
-function concerns(command: Uint8Array, filter: KeyFilter): boolean {
-  if (typeof filter === 'function' || isExpiryCommand(command, 0)) {
-    return changesIn(command, filter).next().done !== true;
+/** Whether the command at `start` belongs in a page. For a range it allocates nothing. */
+export function isChangeOf(memory: Uint8Array, start: number, filter: KeyFilter): boolean {
+  if (isOfTerritory(memory, start)) return false;
+  if (typeof filter === 'function' || isExpiryCommand(memory, start)) {
+    return changesIn(memory.subarray(start), filter).next().done !== true;
   }
   const { gte, gt, lte, lt } = filter;
   const low = gte ?? gt;
   const high = lte ?? lt;
-  let at = commandHeaderBytes;
-  for (let left = commandOperations(command, 0); left > 0; left--) {
-    const isAbove = low === undefined || compareKey(command, at, low) >= (gte ? 0 : 1);
-    if (isAbove && (high === undefined || compareKey(command, at, high) <= (lte ? 0 : -1)))
+  let at = start + commandHeaderBytes;
+  for (let left = commandOperations(memory, start); left > 0; left--) {
+    const isAbove = low === undefined || compareKey(memory, at, low) >= (gte ? 0 : 1);
+    if (isAbove && (high === undefined || compareKey(memory, at, high) <= (lte ? 0 : -1)))
       return true;
-    at = nextOperation(command, at);
+    at = nextOperation(memory, at);
   }
   return false;
 }
 
-function putsLarge(command: Uint8Array): boolean {
-  let at = commandHeaderBytes;
-  for (let left = commandOperations(command, 0); left > 0; left--) {
-    if (operationKind(command, at) === operationKinds.blob) return true;
-    at = nextOperation(command, at);
+export function putsLarge(memory: Uint8Array, start: number): boolean {
+  let at = start + commandHeaderBytes;
+  for (let left = commandOperations(memory, start); left > 0; left--) {
+    if (operationKind(memory, at) === operationKinds.blob) return true;
+    at = nextOperation(memory, at);
   }
   return false;
 }
@@ -202,9 +202,9 @@ function passes(name: string, filter: KeyFilter): boolean {
  * Whether the command records or deletes slots that were given away; their keys still exist at the
  * new owner.
  */
-export function isOfTerritory(command: Uint8Array): boolean {
-  if (commandOperations(command, 0) === 0) return false;
-  return compareKey(command, commandHeaderBytes, territoryKey) === 0;
+export function isOfTerritory(memory: Uint8Array, start = 0): boolean {
+  if (commandOperations(memory, start) === 0) return false;
+  return compareKey(memory, start + commandHeaderBytes, territoryKey) === 0;
 }
 
 /** `kept`: changes after this version are available. */

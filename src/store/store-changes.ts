@@ -24,6 +24,7 @@ import type { Backend } from './backend/backend.js';
 import type { StateClient } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 import { RecentCommands, recentBytesMax } from './recent-commands.js';
+import { TailPages } from './tail-pages.js';
 
 /** Reads the commands from a position up to a committed version. */
 export type ReadChanges = (
@@ -62,6 +63,7 @@ export class StoreChanges implements ChangeFeed {
   /** Kept from the first follower on, until it has turned over without one. */
   #recent: RecentCommands | null = null;
   #unfollowedBytes = 0;
+  #tail: TailPages | null = null;
   #progress: TimerHandle | null = null;
   #isClosed = false;
 
@@ -82,6 +84,11 @@ export class StoreChanges implements ChangeFeed {
     const page = new ChangePageBuilder(range, place.after);
     recent.fill(page);
     return page.build(null);
+  }
+
+  async consume(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage> {
+    this.#tail ??= new TailPages(this.#ring.memory, range, this.version);
+    return this.#tail.take(place.after, spent) ?? this.read(place, range);
   }
 
   async areGone(keys: readonly Uint8Array[]): Promise<boolean[]> {
@@ -118,6 +125,8 @@ export class StoreChanges implements ChangeFeed {
   committed(index: number, position: number): void {
     const from = this.#position;
     this.#position = position >>> 0;
+    if (this.#tail?.isAbandoned === true) this.#tail = null;
+    if (this.#tail !== null) this.#ring.visitBetween(from, this.#position, this.#tail.add);
     if (this.#recent === null) return;
     const commands = this.#ring.payloadsBetween(from, this.#position);
     const firstVersion = index - commands.length + 1;

@@ -106,14 +106,19 @@ export class RingReader {
   /** Views of the payloads of the records from one position to the end of a later record. */
   payloadsBetween(from: number, to: number): Uint8Array[] {
     const payloads: Uint8Array[] = [];
+    this.visitBetween(from, to, (start, length) => {
+      payloads.push(this.memory.subarray(start, start + length));
+    });
+    return payloads;
+  }
+
+  /** The same payloads, by their offsets in `memory`. */
+  visitBetween(from: number, to: number, visit: (start: number, length: number) => void): void {
     for (let position = from; position !== to; position = this.next(position)) {
       position = this.settle(position);
       const offset = this.offsetOf(position);
-      const length = this.#words[(offset + recordOffsets.length) / 4] as number;
-      const start = offset + recordHeaderBytes;
-      payloads.push(this.memory.subarray(start, start + length));
+      visit(offset + recordHeaderBytes, this.#words[(offset + recordOffsets.length) / 4] as number);
     }
-    return payloads;
   }
 }
 

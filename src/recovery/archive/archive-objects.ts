@@ -19,6 +19,7 @@ import {
 } from '../../io/index.js';
 import { type BucketDeps, BucketObjects } from './bucket-objects.js';
 import { fingerprintOf, ObjectEnvelope } from './envelope.js';
+import type { ReusedBytes } from './reused-bytes.js';
 
 export const descriptorName = 'themis-archive.json';
 const format = 1;
@@ -154,8 +155,8 @@ export class ArchiveObjects {
   }
 
   /** Returns the fingerprint, or null if another object has the name. */
-  async write(name: string, contents: readonly Uint8Array[]): Promise<string | null> {
-    const sealed = this.#envelope.seal(name, contents);
+  async write(name: string, contents: readonly Uint8Array[], room?: ReusedBytes): Promise<string | null> {
+    const sealed = this.#envelope.seal(name, contents, room);
     // After a lost answer, the retry finds its own object.
     const isOwn =
       (await this.store.create(name, sealed)) || (await this.store.get(name))?.equals(sealed);

@@ -13,6 +13,7 @@
  *   used once, so the nonce is zero.
  */
 import { createCipheriv, createDecipheriv, createHash, createHmac, randomBytes } from 'node:crypto';
+import type { ReusedBytes } from './reused-bytes.js';
 
 const [headerBytes, saltBytes, tagBytes, hashBytes] = [8, 32, 16, 32];
 const nonce = Buffer.alloc(12);
@@ -28,15 +29,16 @@ export class ObjectEnvelope {
     this.#header = Buffer.from([...Buffer.from('THAR'), 1, key === null ? 0 : 1, 0, 0]);
   }
 
-  seal(name: string, contents: readonly Uint8Array[]): Buffer {
+  seal(name: string, contents: readonly Uint8Array[], into?: ReusedBytes): Buffer {
+    const join = (parts: Uint8Array[]): Buffer => into?.join(parts) ?? Buffer.concat(parts);
     if (this.#key === null) {
-      return Buffer.concat([this.#header, ...contents, this.#hashOf(name, contents)]);
+      return join([this.#header, ...contents, this.#hashOf(name, contents)]);
     }
     const salt = randomBytes(saltBytes);
     const cipher = createCipheriv('aes-256-gcm', keyOf(this.#key, salt), nonce);
     cipher.setAAD(this.#context(name));
     const encrypted = contents.map((part) => cipher.update(part));
-    return Buffer.concat([this.#header, salt, ...encrypted, cipher.final(), cipher.getAuthTag()]);
+    return join([this.#header, salt, ...encrypted, cipher.final(), cipher.getAuthTag()]);
   }
 
   /** The contents; null if the object fails its check. */

@@ -13,6 +13,7 @@
  * A *chain* is a run of segments without lost changes between them.
  */
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+import type { ReusedBytes } from './reused-bytes.js';
 
 export interface ArchiveHeader {
   /** Id of the store that may write the next segment, and of those that no longer may. */
@@ -87,12 +88,13 @@ export async function appendSegment(
   head: ArchiveSegment | null,
   fields: Omit<ArchiveHeader, 'previous'>,
   commands: readonly Uint8Array[],
+  room?: ReusedBytes,
 ): Promise<ArchiveSegment | null> {
   const number = (head?.number ?? 0) + 1;
   const header = { ...fields, previous: head?.fingerprint ?? '' };
   const text = Buffer.from(`\0\0\0\0${JSON.stringify(header)}`);
   text.writeUInt32LE(text.length - 4);
-  const fingerprint = await archive.write(segmentName(number), [text, ...commands]);
+  const fingerprint = await archive.write(segmentName(number), [text, ...commands], room);
   return fingerprint === null ? null : { number, header, fingerprint };
 }
 

@@ -19,6 +19,7 @@ import { type CommandOperation, nameOf, readCommand } from '../../transaction/in
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
 import type { LackingValues } from './lacking-values.js';
 import { largeAtOnce, referenceOf } from './large-values.js';
+import { ReusedBytes } from './reused-bytes.js';
 import { commandOf } from './runs.js';
 import {
   type ArchiveHeader,
@@ -64,8 +65,8 @@ export class Shipper {
   /** One of those values was replaced before it could be read. */
   #lostLarge: string | null = null;
   #floor: string | null;
-  #commands: Uint8Array[] = [];
-  #bytes = 0;
+  readonly #commands = new ReusedBytes();
+  readonly #sealed = new ReusedBytes();
   #moments: { timeMs: number; end: number }[] = [];
 
   /** Continues the chain of `head`, or else begins a new one after it. */
@@ -90,7 +91,7 @@ export class Shipper {
   }
 
   get hasChanges(): boolean {
-    return this.#bytes > 0;
+    return this.#commands.length > 0;
   }
 
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
@@ -108,8 +109,9 @@ export class Shipper {
     for (const [group, version] of cut.versions) {
       const shard = this.#shards.get(group) ?? this.#addShard(group, await this.#originOf(group));
       for (let span = await shard.reader.next(version); span !== null; ) {
-        shard.newest = span.last;
         await this.#append(span.memory, span.mayHaveLarge);
+        const memory = this.#commands.bytes.subarray(-span.last.memory.length);
+        shard.newest = { version: span.last.version, memory };
         span = await shard.reader.next(version);
       }
     }
@@ -132,13 +134,15 @@ export class Shipper {
       ...{ ...author, fenced: head?.header.fenced ?? [], chain, timeMs, check, floor },
       moments: this.#moments,
       shards: this.#progress(),
-      chainBytes: before + this.#bytes,
+      chainBytes: before + this.#commands.length,
     };
-    const written = await appendSegment(archive, head, header, this.#commands);
+    const written = await appendSegment(archive, head, header, [this.#commands.bytes], this.#sealed);
     if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
     this.head = written;
-    shipped(this.#bytes);
-    [this.#commands, this.#moments, this.#bytes] = [[], [], 0];
+    shipped(this.#commands.length);
+    this.#commands.clear();
+    this.#sealed.clear();
+    this.#moments = [];
     return written;
   }
 
@@ -162,7 +166,7 @@ export class Shipper {
     this.#floor = floor ?? this.#floor;
     // The wall clock may step back, and the next leader has another one.
     this.timeMs = Math.max(timeMs, this.timeMs + 1);
-    this.#moments.push({ timeMs: this.timeMs, end: this.#bytes });
+    this.#moments.push({ timeMs: this.timeMs, end: this.#commands.length });
   }
 
   #addShard(group: number, after: number): ShippedShard {
@@ -187,9 +191,8 @@ export class Shipper {
   }
 
   async #push(commands: Uint8Array): Promise<void> {
-    if (this.#bytes >= limits.archiveObjectBytes) await this.flush();
-    this.#commands.push(commands);
-    this.#bytes += commands.length;
+    if (this.#commands.length >= limits.archiveObjectBytes) await this.flush();
+    this.#commands.add(commands);
   }
 
   /** Decodes only commands that may concern a large value. */

@@ -125,7 +125,7 @@ function operationOf([key, value, expiresMs]: Readonly<StoreEntry>): CommandOper
     : { type: 'put', key, value, expiresMs };
 }
 
-/** Consecutive commands of one shard. */
+/** Consecutive commands of one shard. Their memory is valid until the reader's next call. */
 export interface CommandSpan {
   readonly memory: Uint8Array;
   /** False if none of them puts a large value. */
@@ -164,8 +164,10 @@ export class ShardLogReader {
       if (this.version === upTo) break;
       const { upTo: after, position } = this.#page;
       this.#feed ??= await this.#logs.feedOf(this.#group);
-      this.#page = await this.#feed.read({ after, position }, dataRange);
-      this.#next = 0;
+      const [feed, place, spent] = [this.#feed, { after, position }, this.#page];
+      this.#page = new ChangePageBuilder(dataRange, after).build(position);
+      this.#page = await (feed.consume?.(place, dataRange, spent) ?? feed.read(place, dataRange));
+      this.#next = this.#page.commands.countUpTo(after);
       if (this.#page.upTo > after || this.#page.position !== position) continue;
       if (++stalls === stallsMax) {
         const message = `The log of shard ${this.#group} does not reach version ${upTo}.`;
