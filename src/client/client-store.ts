@@ -182,9 +182,9 @@ export class ClientStore extends RoutedStore {
   }
 
   /** Throws THEMIS_CALL_UNKNOWN while a node would ignore the floor. */
-  override async writeFloor(record: Uint8Array): Promise<void> {
+  override async writeFloor(...taken: Parameters<RoutedStore['writeFloor']>): Promise<void> {
     const old = (await this.#reports()).find(({ report }) => report && !report.hasVersionFloors);
-    if (old === undefined) return super.writeFloor(record);
+    if (old === undefined) return super.writeFloor(...taken);
     const message = `Node ${old.node} runs an earlier Themis, which cannot raise versions. Upgrade it.`;
     throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
   }

@@ -19,7 +19,6 @@ import {
   type RestoreRecord,
   refuseHalfRestored,
   restoreKey,
-  writeVersionFloor,
 } from '../shard/index.js';
 import {
   floorAbove,
@@ -54,6 +53,7 @@ class Fill {
   readonly #deps: FillDeps;
   readonly #outages: OutageDeps;
   readonly #counts: MirrorCounts = { entries: 0, bytes: 0, written: 0, deleted: 0 };
+  readonly #owner = randomUUID();
   readonly #claim: RestoreClaim;
 
   constructor(deps: FillDeps) {
@@ -62,7 +62,7 @@ class Fill {
     this.#outages = { clock, timers, check: () => pace.in('copy').pace(0) };
     const about = { source: source.location, startedMs: clock.wallMs(), isRange: range !== null };
     const describe = () => ({ ...about, entries: this.#counts.entries });
-    this.#claim = new RestoreClaim({ store, clock, timers, owner: randomUUID(), describe });
+    this.#claim = new RestoreClaim({ store, clock, timers, owner: this.#owner, describe });
   }
 
   async run(): Promise<MirrorProgress> {
@@ -109,8 +109,7 @@ class Fill {
     const record = await store.get(versionFloorKey);
     const target = { record, splits: store.shardOf !== undefined };
     const original = await source.floorRecord();
-    await this.#claim.confirm();
-    await writeVersionFloor(store, floorAbove(original, target, clock.wallMs()));
+    await this.#claim.writeFloor(floorAbove(original, target, clock.wallMs()));
   }
 
   #copy(keys: KeyRange): Promise<void> {
@@ -128,7 +127,7 @@ class Fill {
         ...{ source, target, range, readsWhole: true, copy: null, counts: this.#counts },
         ...pace.in('copy'),
         writeBatch: (operations) => this.#claim.write(operations),
-        beforeCommit: () => this.#claim.confirm(),
+        restoreOwner: this.#owner,
       });
       return mirror.run();
     });

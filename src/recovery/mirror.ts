@@ -30,8 +30,8 @@ export interface MirrorOptions {
   readonly pace: (bytes: number) => Promise<void>;
   readonly onProgress: (progress: MirrorProgress) => void;
   readonly writeBatch: WriteBatch;
-  /** Resolves when a streamed value may be committed; rejects to abort. */
-  readonly beforeCommit?: () => Promise<void>;
+  /** See StreamSource. */
+  readonly restoreOwner?: string;
 }
 
 export class Mirror {
@@ -118,14 +118,9 @@ export class Mirror {
   }
 
   async #putLarge(key: Uint8Array, value: BlobReference, expiresMs?: number): Promise<void> {
-    const { source, target, copy, beforeCommit } = this.#options;
-    const counted = this.#counted(source.readLarge(value));
-    const chunks = async function* (): AsyncGenerator<Buffer> {
-      yield* counted;
-      // A store of another process commits as soon as the stream ends.
-      await beforeCommit?.();
-    };
-    await target.putStream(key, new StreamSource(chunks(), {}, beforeCommit), expiresMs);
+    const { source, target, copy, restoreOwner } = this.#options;
+    const chunks = this.#counted(source.readLarge(value));
+    await target.putStream(key, new StreamSource(chunks, {}, restoreOwner), expiresMs);
     if (copy === null) return;
     const blob = (await target.stat(key))?.large?.blob;
     if (blob !== undefined) copy.copied.add(blob, identityOf(value));

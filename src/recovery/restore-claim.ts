@@ -2,27 +2,23 @@
  * One restore at a time into a store. Its process rewrites the restore record every second, on the
  * condition that the record is still its own. Another process takes the record over only after it
  * has seen no change for `takeOverMs`. No wall clock takes part.
- *
- * Each batch is a transaction that reads a fence, a key that names the owner. The record lists the
- * fences, and they are deleted in the commit that changes its owner. Each shard gets a fence of its
- * own, so that a batch stays within one shard.
- *
- * No transaction can carry a stream or the version floor. The owner sends those no later than
- * `validMs` after it began its last successful renewal.
+ * Its writes are fenced: see RestoreFences.
  */
-import { isThemisError, must, SerialQueue, ThemisError } from '../base/index.js';
+import { isThemisError, SerialQueue } from '../base/index.js';
 import { type Clock, pause, type TimerHandle, type Timers } from '../io/index.js';
 import {
   decodeRestore,
   type PublicStore,
+  RestoreFences,
   type RestoreRecord,
+  restoreFenceKey,
   restoreKey,
+  restoreRunning,
   type UnfinishedRestore,
 } from '../shard/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
 
 const renewMs = 1_000;
-const validMs = 3_000;
 const takeOverMs = 6_000;
 const pollMs = 200;
 /** Commits of one batch whose nodes may be lost, before the copy compares its keys again. */
@@ -40,17 +36,16 @@ export interface RestoreClaimDeps {
 export class RestoreClaim {
   readonly #deps: RestoreClaimDeps;
   readonly #writes = new SerialQueue();
-  /** The number of each shard's fence, once it is stored. */
-  readonly #fences = new Map<number, Promise<number>>();
+  readonly #fences: RestoreFences;
   #timer: TimerHandle | null = null;
   #renewing: Promise<void> | null = null;
-  #renewedMs = Number.NEGATIVE_INFINITY;
   #beat = 0;
   #isFinishing = false;
   readonly #isOwn = (now: RestoreRecord | null): boolean => now?.owner === this.#deps.owner;
 
   constructor(deps: RestoreClaimDeps) {
     this.#deps = deps;
+    this.#fences = new RestoreFences(deps.store, deps.owner);
   }
 
   /**
@@ -68,36 +63,27 @@ export class RestoreClaim {
       await pause(timers, pollMs);
       await wait();
       const now = decodeRestore(await store.get(restoreKey));
-      if (!isFound(now)) throw running(now);
+      if (!isFound(now)) throw restoreRunning(now);
     }
     await this.#write(isFound, owner);
-    // The next write renews the claim itself, and gets the error.
+    // After a takeover, the next write gets the error.
     this.#timer ??= timers.every(renewMs, () => void this.#renew().catch(() => undefined));
   }
 
   /** Writes a batch of one shard. Throws THEMIS_RESTORE_RUNNING after a takeover. */
   async write(operations: readonly TransactionOperation[]): Promise<void> {
-    const { store, owner } = this.#deps;
-    const fence = fenceKey(
-      await this.#fenceIn(must(operations[0], 'a batch has an operation').key),
-    );
-    const run = async (attempt: Attempt): Promise<void> => {
-      if ((await attempt.get(fence))?.toString() === owner) return;
-      throw running(decodeRestore(await store.get(restoreKey)));
-    };
-    const commit = (attempt: Attempt) => attempt.commit(operations);
     for (let commits = 1; ; commits++) {
       try {
-        return await store.transactions.run({ run, commit }, defaultBudget);
+        return await this.#fences.write(operations);
       } catch (error) {
         if (!isThemisError(error, 'THEMIS_OUTCOME_UNKNOWN') || commits === commitsMax) throw error;
       }
     }
   }
 
-  /** Resolves when a write without a fence may be sent. Throws THEMIS_RESTORE_RUNNING after a takeover. */
-  async confirm(): Promise<void> {
-    while (this.#deps.clock.monotonicMs() - this.#renewedMs > validMs) await this.#renew();
+  /** Throws THEMIS_RESTORE_RUNNING after a takeover. */
+  writeFloor(record: Uint8Array): Promise<void> {
+    return this.#fences.writeFloor(record);
   }
 
   /** Deletes the record: the store is whole. */
@@ -116,21 +102,6 @@ export class RestoreClaim {
     return this.#write(this.#isOwn, null);
   }
 
-  #fenceIn(key: Uint8Array): Promise<number> {
-    const { store, owner } = this.#deps;
-    const shardOf = (one: Uint8Array): number => store.shardOf?.(one) ?? 0;
-    const shard = shardOf(key);
-    const known = this.#fences.get(shard);
-    if (known !== undefined) return known;
-    let fence = 0;
-    while (shardOf(fenceKey(fence)) !== shard) fence++;
-    const stored = this.#write(this.#isOwn, owner, fence).then(() => fence);
-    this.#fences.set(shard, stored);
-    // The batch gets the error.
-    stored.catch(() => this.#fences.delete(shard));
-    return stored;
-  }
-
   #renew(): Promise<void> {
     this.#renewing ??= this.#write(this.#isOwn, this.#deps.owner).finally(() => {
       this.#renewing = null;
@@ -138,48 +109,22 @@ export class RestoreClaim {
     return this.#renewing;
   }
 
-  /** `owner` undefined deletes the record. `added` is the number of a new fence. */
+  /** `owner` undefined deletes the record. */
   #write(
     isExpected: (now: RestoreRecord | null) => boolean,
     owner: string | null | undefined,
-    added?: number,
   ): Promise<void> {
-    const { store, clock, describe } = this.#deps;
+    const { store, describe } = this.#deps;
     const run = async (attempt: Attempt): Promise<void> => {
       const now = decodeRestore(await attempt.get(restoreKey));
-      if (!isExpected(now)) throw running(now);
-      const fences = new Set(now?.fences);
-      if (owner !== now?.owner) {
-        attempt.write(Array.from(fences, (fence) => ({ type: 'del', key: fenceKey(fence) })));
-        fences.clear();
-      }
-      if (added !== undefined) {
-        fences.add(added);
-        const value = Buffer.from(this.#deps.owner);
-        attempt.write([{ type: 'put', key: fenceKey(added), value }]);
-      }
-      const record = { ...describe(), owner, beat: ++this.#beat, fences: [...fences] };
+      if (!isExpected(now)) throw restoreRunning(now);
+      const [fences, ended] = owner === now?.owner ? [now?.fences] : [[], now?.fences];
+      attempt.write((ended ?? []).map((fence) => ({ type: 'del', key: restoreFenceKey(fence) })));
+      const record = { ...describe(), owner, beat: ++this.#beat, fences };
       const [key, value] = [restoreKey, Buffer.from(JSON.stringify(record))];
       attempt.write([owner === undefined ? { type: 'del', key } : { type: 'put', key, value }]);
     };
     const commit = (attempt: Attempt) => attempt.commit(attempt.operations);
-    return this.#writes.take(async () => {
-      const beganMs = clock.monotonicMs();
-      await store.transactions.run({ run, commit }, defaultBudget);
-      this.#renewedMs = beganMs;
-    });
+    return this.#writes.take(() => store.transactions.run({ run, commit }, defaultBudget));
   }
-}
-
-function fenceKey(fence: number): Uint8Array {
-  return Buffer.concat([restoreKey, Buffer.from(`/${fence}`)]);
-}
-
-function running(other: RestoreRecord | null): ThemisError {
-  const message =
-    other === null
-      ? 'Another restore into this store has just finished; this one writes nothing more.'
-      : `Another restore into this store is running, from ${other.source}. Wait for its end, or ` +
-        'stop it first.';
-  return new ThemisError('THEMIS_RESTORE_RUNNING', message);
 }

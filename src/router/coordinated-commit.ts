@@ -112,6 +112,11 @@ export function commitFromAfar(transaction: TransactionCommit, routeTo: RouteTo)
 }
 
 function partAt({ shard: number, ...part }: NumberedPart, routeTo: RouteTo): CommittingShard {
+  if (part.operations[0]?.type === 'blob') {
+    const message =
+      'A node runs an earlier Themis, which cannot restore this large value. Upgrade it.';
+    throw new ThemisError('THEMIS_CALL_UNKNOWN', message);
+  }
   const commits = routeTo(number).calls;
   return {
     number,

@@ -218,7 +218,7 @@ export class RoutedStore implements Routed {
 
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     this.#order.writes++;
-    return this.#writer.putStream(key, source, expiresMs);
+    return this.#writer.putStream(key, source, expiresMs, this);
   }
 
   /** Must not delete later writes of others, so a move of slots after its marks fails it. */
@@ -337,12 +337,14 @@ export class RoutedStore implements Routed {
     this.#cuts.release(snapshot);
   }
 
-  async writeFloor(value: Uint8Array): Promise<void> {
+  async writeFloor(value: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void> {
     const slots = this.#slots;
     const operations = [{ type: 'put', key: versionFloorKey, value }] as const;
-    await Promise.all(this.#all().map(({ writer }) => writer.write(operations)));
+    await Promise.all(
+      slots.shards.map(writeAt ?? ((at) => this.routeTo(at).writer.write(operations))),
+    );
     // A shard that was split meanwhile has handed its write to the owner of the key.
-    if (this.#slots !== slots) await this.writeFloor(value);
+    if (this.#slots !== slots) await this.writeFloor(value, writeAt);
   }
 
   /** Those of the large values that no shard names. */

@@ -14,6 +14,7 @@ import type { LoadLimit } from '../resilience/index.js';
 import {
   checkedBytes,
   copyOf,
+  lostBeforeWrite,
   notLeader,
   type SessionPlace,
   type ShardService,
@@ -428,8 +429,7 @@ export class SessionWriter {
       });
       const areKept = await values.keep(named, this.#movesValues);
       if (areKept.every(Boolean) || !this.#end(write)) continue;
-      const message = 'Fragments of a large value were lost before its write. Write it again.';
-      write.reject(new ThemisError('THEMIS_UNAVAILABLE', message));
+      write.reject(lostBeforeWrite());
     }
   }
 

@@ -28,6 +28,7 @@ import {
   WriteSet,
   withWritten,
   writeConflict,
+  writesByShard,
 } from '../transaction/index.js';
 import type { HeldShard } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
@@ -185,7 +186,7 @@ export class VersionedAttempt implements RunningAttempt {
     this.#checkOpen();
     this.#committed = operations;
     if (operations.length === 0) return this.#commitReads();
-    const written = groupBy(operations, ({ key }) => this.#shards.shardOf(key));
+    const written = writesByShard(operations, this.#shards);
     const shards = [...written.keys()].sort((a, b) => a - b);
     if (!this.#isSerializable) await this.#joinMoment(shards);
     const { tickets, protocol, proposed } = this.#deps;

@@ -147,6 +147,9 @@ export const methods = {
   history: 142,
   origin: 143,
 
+  /** `writeValue` with the owner of a restore before the key. */
+  restoreValue: 150,
+
   /** Measurements. */
   observe: 200,
   countSagas: 201,

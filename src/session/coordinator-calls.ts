@@ -1,5 +1,5 @@
 /** Calls to a node as the coordinator of commits and cuts: both ends. */
-import type { ThemisError } from '../base/index.js';
+import { ThemisError } from '../base/index.js';
 import {
   type Answered,
   type BodyReader,
@@ -24,6 +24,7 @@ import type {
   TransactionCommit,
 } from '../shard/index.js';
 import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
+import type { CommitRequest } from '../transaction/index.js';
 import {
   closeResource,
   committedShards,
@@ -79,7 +80,17 @@ function commitAt(
   for (const one of parts) part.write(body, one);
   transactionName.write(body, name);
   body.varint(protocolNumbers[protocol]);
+  if (parts[0]?.operations[0]?.type === 'blob') body.u8(1);
   return caller.write((answer) => (answer === null ? null : readError(answer)));
+}
+
+/** The commit of a restore whose only operation has the manifest of a staged value. */
+function namingValue<Part extends Pick<CommitRequest, 'operations'>>(one: Part | undefined): Part {
+  const [only, ...others] = one?.operations ?? [];
+  if (one !== undefined && only?.type === 'put' && others.length === 0) {
+    return { ...one, operations: [{ ...only, type: 'blob' }] };
+  }
+  throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The commit names no single large value.');
 }
 
 /** A cut that a node holds for as long as this connection lasts. */
@@ -178,7 +189,9 @@ export function coordinatorHandlers(
       const parts = committedShards.read(body).map((shard) => ({ shard, ...part.read(body) }));
       for (const { shard } of parts) useShard(shard);
       const name = transactionName.read(body);
-      const failure = await coordinator().commit({ name, protocol: readProtocol(body), parts });
+      const protocol = readProtocol(body);
+      if (body.left > 0 && body.u8() === 1) parts[0] = namingValue(parts[0]);
+      const failure = await coordinator().commit({ name, protocol, parts });
       return failure === null ? undefined : bodyOf((answer) => writeError(answer, failure));
     },
     [methods.commitOutcome]: async (body) => {

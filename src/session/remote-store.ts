@@ -148,9 +148,13 @@ export class RemoteStore implements PublicStore {
 
   async putStream(key: Uint8Array, source: StreamSource, expiresMs = 0): Promise<void> {
     const number = this.#caller.newResource();
-    const body = this.#caller.begin(methods.writeValue);
+    const { restoreOwner: owner } = source;
+    const body = this.#caller.begin(
+      owner === undefined ? methods.writeValue : methods.restoreValue,
+    );
     body.varint(number);
     body.varint(expiresMs);
+    if (owner !== undefined) body.text(owner);
     body.rest(key);
     return sendChunks(this.#caller, number, source, this.#caller.write());
   }

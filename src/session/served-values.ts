@@ -1,5 +1,5 @@
 /** Calls that read and write the values of a whole store in chunks. */
-import type { Handlers } from '../frames/index.js';
+import type { BodyReader, Handlers } from '../frames/index.js';
 import { leasedChunks, type PublicStore, StreamSource } from '../shard/index.js';
 import { BlobReference } from '../state/index.js';
 import { methods } from './calls.js';
@@ -9,6 +9,16 @@ import { ArrivingValue, ServedValue } from './served-streams.js';
 
 export function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers {
   const { resources } = calls;
+  const writeValue = (body: BodyReader, isRestore: boolean): Promise<void> => {
+    const number = body.varint();
+    const expiresMs = body.varint();
+    const owner = isRestore ? body.text() : undefined;
+    const key = Buffer.from(body.rest());
+    const source = new StreamSource(resources.add(number, new ArrivingValue()), {}, owner);
+    return store
+      .putStream(key, source, expiresMs === 0 ? undefined : expiresMs)
+      .finally(() => resources.close(number));
+  };
   return {
     [methods.openValue]: (body) => {
       const number = body.varint();
@@ -26,15 +36,8 @@ export function valueHandlers(store: PublicStore, calls: ServedCalls): Handlers 
       const reference = new BlobReference(Buffer.from(body.rest()));
       resources.add(number, new ServedValue(store.blobs.readStream(reference, {})));
     },
-    [methods.writeValue]: (body) => {
-      const number = body.varint();
-      const expiresMs = body.varint();
-      const key = Buffer.from(body.rest());
-      const source = new StreamSource(resources.add(number, new ArrivingValue()));
-      return store
-        .putStream(key, source, expiresMs === 0 ? undefined : expiresMs)
-        .finally(() => resources.close(number));
-    },
+    [methods.writeValue]: (body) => writeValue(body, false),
+    [methods.restoreValue]: (body) => writeValue(body, true),
     ...chunkHandlers(calls),
   };
 }

@@ -15,8 +15,8 @@ export interface ChangeFeed {
   /** Commands of the range, in the order of the log. Throws THEMIS_REVISION_COMPACTED. */
   read(place: ChangePlace, range: KeyRange): Promise<ChangePage>;
   /**
-   * `read` for the archive, which reads everything once and always asks for the same range. The page
-   * may begin earlier. The memory of `spent`, the caller's previous page, is used again.
+   * `read` for the archive, which reads everything once and always asks for the same range. The
+   * page may begin earlier. The memory of `spent`, the caller's previous page, is used again.
    */
   consume?(place: ChangePlace, range: KeyRange, spent: ChangePage): Promise<ChangePage>;
   /** Which of the keys have no value now. */

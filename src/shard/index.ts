@@ -21,10 +21,10 @@ export {
   commitsOf,
   isChangeOf,
   isOfTerritory,
-  putsLarge,
   type LoggedChange,
   type PackedPage,
   packPage,
+  putsLarge,
   unpackPage,
 } from './change-page.js';
 export type { ChangeStream, RawCommit } from './change-stream.js';
@@ -81,11 +81,14 @@ export {
   repairStart,
   repairSteps,
 } from './repair-step.js';
+export { RestoreFences } from './restore-fences.js';
 export {
   decodeRestore,
   type RestoreRecord,
   refuseHalfRestored,
+  restoreFenceKey,
   restoreKey,
+  restoreRunning,
   type UnfinishedRestore,
   unfinishedRestore,
 } from './restore-record.js';
@@ -131,7 +134,7 @@ export {
   isTime,
   type Lifetime,
 } from './time-to-live.js';
-export type { ValueChunks, ValueService } from './value-service.js';
+export { lostBeforeWrite, type ValueChunks, type ValueService } from './value-service.js';
 export { type BlobSink, type ValueStream, ValueWriter, type WrittenValue } from './value-writer.js';
 export { WaitingWrites } from './waiting-writes.js';
 export { positionInvalid, readPosition, shardSplit, type Versions } from './watch-position.js';

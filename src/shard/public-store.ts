@@ -61,8 +61,8 @@ export interface PublicStore extends Observable {
   releaseSnapshot(snapshot: number): void;
   /** The shard that has a key; absent where there is one. */
   shardOf?(key: Uint8Array): number;
-  /** Gives every shard this record of its version floor; absent where there is one shard. */
-  writeFloor?(record: Uint8Array): Promise<void>;
+  /** Gives every shard this record of its version floor, or calls `writeAt`; absent with one shard. */
+  writeFloor?(record: Uint8Array, writeAt?: (shard: number) => Promise<void>): Promise<void>;
   /** Takes a checkpoint of the state, which shortens the log. */
   takeSnapshot(): Promise<void>;
   /** The log that has the keys of a range. Throws THEMIS_ACROSS_SHARDS where several have. */

@@ -47,3 +47,16 @@ export function refuseHalfRestored(restore: UnfinishedRestore | null): void {
   const advice = 'Wait for its end; if it was interrupted, run it again.';
   throw new ThemisError('THEMIS_RESTORE_UNFINISHED', `${restoreText(restore)}. ${advice}`);
 }
+
+export function restoreFenceKey(fence: number): Uint8Array {
+  return Buffer.concat([restoreKey, Buffer.from(`/${fence}`)]);
+}
+
+export function restoreRunning(other: RestoreRecord | null): ThemisError {
+  const message =
+    other === null
+      ? 'Another restore into this store has just finished; this one writes nothing more.'
+      : `Another restore into this store is running, from ${other.source}. Wait for its end, or ` +
+        'stop it first.';
+  return new ThemisError('THEMIS_RESTORE_RUNNING', message);
+}

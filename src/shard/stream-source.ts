@@ -23,8 +23,8 @@ export interface SourceOptions {
 const readBefore = new WeakSet<ChunkIterator>();
 
 export class StreamSource {
-  /** Called when the bytes are durable, before the log names them; rejects to abandon them. */
-  readonly beforeCommit: (() => Promise<void>) | undefined;
+  /** The value is written only while this restore has the store: see RestoreFences. */
+  readonly restoreOwner: string | undefined;
   readonly #source: Chunks;
   readonly #iterator: ChunkIterator;
   readonly #signal: AbortSignal | undefined;
@@ -39,13 +39,9 @@ export class StreamSource {
   #isSuspected = false;
 
   /** Throws THEMIS_CONFIG_INVALID for an invalid source or invalid options. */
-  constructor(
-    source: Chunks,
-    { signal, bytesMax }: SourceOptions = {},
-    beforeCommit?: () => Promise<void>,
-  ) {
+  constructor(source: Chunks, { signal, bytesMax }: SourceOptions = {}, restoreOwner?: string) {
     checkOptions(signal, bytesMax);
-    this.beforeCommit = beforeCommit;
+    this.restoreOwner = restoreOwner;
     // Its iterator listens for errors only while it reads. One that comes before or later, when
     // a client goes away, would end the process.
     if (source instanceof Readable) source.on('error', () => undefined);

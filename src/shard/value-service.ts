@@ -1,4 +1,5 @@
 /** Large values at a node of a cluster, as routers write and read them. Any node will do. */
+import { ThemisError } from '../base/index.js';
 import type { ByteRange } from '../blob/index.js';
 
 /** The chunks of a value, or of a part of it. */
@@ -25,4 +26,9 @@ export interface ValueService {
   abandon(manifest: Uint8Array): void;
   /** The value, or a part of it, in chunks. Throws THEMIS_BLOB_LOST. */
   read(manifest: Uint8Array, range: ByteRange): AsyncIterable<Buffer>;
+}
+
+export function lostBeforeWrite(): ThemisError {
+  const message = 'Fragments of a large value were lost before its write. Write it again.';
+  return new ThemisError('THEMIS_UNAVAILABLE', message);
 }

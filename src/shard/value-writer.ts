@@ -21,6 +21,7 @@ import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
 import type { KeyRange } from '../state/index.js';
 import { isInRange, nameOf, type WriteCheck } from '../transaction/index.js';
+import { type FencedStore, RestoreFences } from './restore-fences.js';
 import type { StreamSource } from './stream-source.js';
 import { type StreamedValue, StreamedValues } from './streamed-values.js';
 import { WaitingWrites } from './waiting-writes.js';
@@ -47,6 +48,8 @@ export interface BlobSink {
   write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue>;
   openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<ValueStream>;
   settle(draft: BlobDraft, outcome: 'committed' | 'abandoned'): void;
+  /** Lets a write name a value that another node may have staged; throws if it is gone. */
+  keep?(manifest: Uint8Array): Promise<void>;
 }
 
 /** The log, as writers need it. */
@@ -113,8 +116,20 @@ export class ValueWriter {
     return this.#writeSmall(operations, check);
   }
 
+  /** The commit of a transaction. That of a restore may name a staged value, and nothing else. */
+  writeChecked(operations: readonly WriteOperation[], check: WriteCheck): Promise<void> {
+    const [first] = operations;
+    const kept = first?.type === 'blob' ? this.#deps.blobs.keep?.(first.value) : undefined;
+    return kept?.then(() => this.write(operations, check)) ?? this.write(operations, check);
+  }
+
   /** A value that comes in chunks; it goes to the devices when it turns out to be large. */
-  async putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
+  async putStream(
+    key: Uint8Array,
+    source: StreamSource,
+    expiresMs?: number,
+    store?: FencedStore,
+  ): Promise<void> {
     const ownKey = Uint8Array.from(key);
     const leave = this.#reporting(() => {
       checkKey(ownKey);
@@ -123,12 +138,12 @@ export class ValueWriter {
     const streamed = this.#streamed.begin(ownKey);
     try {
       const { operations, drafts } = await this.#readStream(ownKey, source);
-      await source.beforeCommit?.().catch((error: unknown) => {
-        this.#abandon(drafts);
-        throw error;
-      });
       const ready = { operations: operations.map((one) => ({ ...one, expiresMs })), drafts };
-      await this.#writeStreamed(ownKey, ready, streamed, leave);
+      const { restoreOwner } = source;
+      if (restoreOwner === undefined)
+        return await this.#writeStreamed(ownKey, ready, streamed, leave);
+      const fences = new RestoreFences(must(store, 'a store takes restores'), restoreOwner);
+      await this.#settle(drafts, fences.write(ready.operations));
     } finally {
       this.#streamed.end(ownKey, streamed);
       leave();
@@ -381,7 +396,7 @@ export class ValueWriter {
   /** Proposes before it returns; resolves when the log has answered. */
   async #propose({ operations, drafts, check }: ReadyWrite): Promise<void> {
     if (operations.length === 0) return;
-    const { blobs, rejected } = this.#deps;
+    const { rejected } = this.#deps;
     let written: Promise<void>;
     try {
       written = this.#toLog(operations, check);
@@ -390,6 +405,11 @@ export class ValueWriter {
       rejected(error);
       throw error;
     }
+    await this.#settle(drafts, written);
+  }
+
+  async #settle(drafts: readonly BlobDraft[], written: Promise<void>): Promise<void> {
+    const { blobs } = this.#deps;
     try {
       await written;
     } catch (error) {

@@ -125,8 +125,12 @@ export class StoreChanges implements ChangeFeed {
   committed(index: number, position: number): void {
     const from = this.#position;
     this.#position = position >>> 0;
-    if (this.#tail?.isAbandoned === true) this.#tail = null;
-    if (this.#tail !== null) this.#ring.visitBetween(from, this.#position, this.#tail.add);
+    const tail = this.#tail;
+    if (tail !== null) {
+      this.#ring.visitBetween(from, this.#position, tail.add);
+      assert(tail.version === index, 'each version has one record');
+      if (tail.isAbandoned) this.#tail = null;
+    }
     if (this.#recent === null) return;
     const commands = this.#ring.payloadsBetween(from, this.#position);
     const firstVersion = index - commands.length + 1;

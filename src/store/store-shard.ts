@@ -227,6 +227,6 @@ export class StoreShard implements TransactionShard {
   }
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
-    return this.#deps.writer.write(operations, check);
+    return this.#deps.writer.writeChecked(operations, check);
   }
 }

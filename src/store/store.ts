@@ -244,7 +244,7 @@ export class Store {
 
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
     this.#count.put.inc();
-    return this.#deps.writer.putStream(key, source, expiresMs);
+    return this.#deps.writer.putStream(key, source, expiresMs, this);
   }
 
   /**

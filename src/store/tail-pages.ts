@@ -45,6 +45,10 @@ export class TailPages {
     this.#open = this.#begin(0);
   }
 
+  get version(): number {
+    return this.#version;
+  }
+
   /** The reader has stayed away for twice the memory. */
   get isAbandoned(): boolean {
     return this.#droppedBytes > limits.archiveTailBytes;

@@ -1,5 +1,6 @@
 /** The attempts that a runner retries: at leaders in this process, or behind connections. */
-import { ThemisError } from '../base/index.js';
+import { groupBy, ThemisError } from '../base/index.js';
+import { staysWithShard } from '../state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
 import type { Reads } from './common/recent-writes.js';
 import type { Attempt } from './transactions.js';
@@ -44,6 +45,16 @@ export interface Attempts<A extends RunningAttempt> {
   readonly mayHoldShards: boolean;
   /** Null when the shard's leader gives no turn now. */
   takeTurn(shard: number, keys: Reads): Promise<LeaderTurn | null>;
+}
+
+/** A record that each shard has of its own goes to the shard of the first operation. */
+export function writesByShard<T extends { readonly key: Uint8Array }>(
+  operations: readonly T[],
+  shards: { shardOf(key: Uint8Array): number },
+): Map<number, T[]> {
+  return groupBy(operations, ({ key }) => {
+    return shards.shardOf(staysWithShard(key) ? (operations[0] as T).key : key);
+  });
 }
 
 /** Adds the written keys to those that were read, by shard. */

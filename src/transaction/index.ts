@@ -22,6 +22,7 @@ export {
   type RunningAttempt,
   withWritten,
   writeConflict,
+  writesByShard,
 } from './attempts.js';
 export {
   type CommitProtocol,

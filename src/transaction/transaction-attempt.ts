@@ -10,7 +10,13 @@ import { assert, groupBy, isThemisError, must, ThemisError } from '../base/index
 import { limits } from '../config/index.js';
 import { queueMicrotask } from '../io/index.js';
 import { far, type KeyRange, type StoreCursor } from '../state/index.js';
-import { type AttemptDeps, type RunningAttempt, withWritten, writeConflict } from './attempts.js';
+import {
+  type AttemptDeps,
+  type RunningAttempt,
+  withWritten,
+  writeConflict,
+  writesByShard,
+} from './attempts.js';
 import { isRefused } from './common/cross-shard-commit.js';
 import { keyOf, nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
@@ -194,7 +200,7 @@ export class TransactionAttempt implements RunningAttempt {
   }
 
   async #commitOverAll(operations: readonly TransactionOperation[]): Promise<void> {
-    const written = groupBy(operations, ({ key }) => this.#shards.shardOf(key));
+    const written = writesByShard(operations, this.#shards);
     for (const shard of written.keys()) {
       const begun = this.#begin(shard);
       if (begun instanceof Promise) await begun;

@@ -14,6 +14,7 @@ import {
   decodeRestore,
   type PublicStore,
   restoreKey,
+  StreamSource,
   type WriteOperation,
 } from '../../src/shard/index.js';
 import { floorAbove, floorOf, isReserved, logIndexesMax } from '../../src/state/index.js';
@@ -101,7 +102,12 @@ test('a claim holds while its owner renews it, and a paused owner loses it', asy
   let skippedMs = 0;
   const clock = { wallMs: () => 0, monotonicMs: () => skippedMs };
   const real = nodeTimers();
-  const timers = Object.assign(Object.create(real), { every: () => ({ cancel: () => undefined }) });
+  let renew = (): void => undefined;
+  const every = (_: number, tick: () => void) => {
+    renew = tick;
+    return { cancel: () => undefined };
+  };
+  const timers = Object.assign(Object.create(real), { every });
   const describe = () => ({ source: 'backup', startedMs: 0, entries: 0, isRange: false });
   const [a, b] = ['a', 'b'].map(
     (owner) => new RestoreClaim({ store, clock, timers, owner, describe }),
@@ -113,10 +119,13 @@ test('a claim holds while its owner renews it, and a paused owner loses it', asy
   const keep = setInterval(() => undefined, 1_000);
   await first.take(null, skip);
   assert.is(await outcome(second.take(null, skip)), 'THEMIS_RESTORE_RUNNING');
-  const renewing = () => skip().then(() => first.confirm());
+  const renewing = async (): Promise<void> => {
+    const { beat } = must(await found(), 'it is claimed');
+    renew();
+    while ((await found())?.beat === beat);
+  };
   assert.is(await outcome(second.take(await found(), renewing)), 'THEMIS_RESTORE_RUNNING');
   await second.take(await found(), skip);
-  assert.is(await outcome(first.confirm()), 'THEMIS_RESTORE_RUNNING');
   assert.is(await outcome(first.finish()), 'THEMIS_RESTORE_RUNNING');
   await second.finish();
   assert.is(await found(), null);
@@ -176,6 +185,54 @@ test('the store refuses the writes of a restore that was paused and replaced', a
   const records = store.iterate({ gte: restoreKey, lt: Buffer.from([...restoreKey, 0xff]) });
   assert.equal(await records.nextv(1).finally(() => records.close()), []);
   await Promise.all([original.close(), db.close()]);
+});
+
+/** A takeover falls between the last byte of a stream and its commit. */
+async function checkFences(store: PublicStore): Promise<void> {
+  let nowMs = 0;
+  const clock = { wallMs: () => 0, monotonicMs: () => (nowMs += 10_000) };
+  const noRenewals = { every: () => ({ cancel: () => undefined }) };
+  const timers = Object.assign(Object.create(nodeTimers()), noRenewals);
+  const describe = () => ({ source: 'backup', startedMs: 0, entries: 0, isRange: true });
+  const claimOf = (owner: string) => new RestoreClaim({ store, clock, timers, owner, describe });
+  const take = async (claim: RestoreClaim): Promise<void> => {
+    await claim.take(decodeRestore(await store.get(restoreKey)), async () => undefined);
+  };
+  const [first, second, key] = [claimOf('first'), claimOf('second'), Buffer.from('film')];
+  const floorAt = (wallMs: number) =>
+    floorAbove(undefined, { record: undefined, splits: true }, wallMs);
+  const [low, high] = [floorAt(2e12), floorAt(3e12)];
+  await take(first);
+  await first.writeFloor(low);
+  await store.putStream(key, new StreamSource([Buffer.alloc(2 * MiB, 1)], {}, 'first'));
+  const paused = async function* (): AsyncGenerator<Buffer> {
+    yield Buffer.alloc(2 * MiB, 2);
+    await take(second);
+    await second.writeFloor(high);
+  };
+  const late = store.putStream(key, new StreamSource(paused(), {}, 'first'));
+  assert.is(await outcome(late), 'THEMIS_RESTORE_RUNNING');
+  assert.is(await outcome(first.writeFloor(low)), 'THEMIS_RESTORE_RUNNING');
+  assert.ok((await store.get(key))?.equals(Buffer.alloc(2 * MiB, 1)));
+  assert.ok((await store.stat(key))?.large);
+  const logs = must(store.watches.logs, 'it has logs');
+  for (const shard of logs.shardsOf({})) {
+    assert.is(floorOf(await logs.floorRecord(shard)), floorOf(high));
+  }
+  await second.finish();
+}
+
+test('the stream and the version floor of a replaced restore are refused', async () => {
+  const held = setInterval(() => undefined, 1_000);
+  for (const options of [{}, { replicas: 3, shards: 3 }]) {
+    const db = await open(join(temporaryFolder(), 'db'), options);
+    await checkFences(storeOf(db)).finally(() => db.close());
+  }
+  await onSockets(3, async (addresses) => {
+    const db = await connect(addresses, { insecure: true });
+    await checkFences(storeOf(db)).finally(() => db.close());
+  });
+  clearInterval(held);
 });
 
 function overriding<T extends object>(target: T, members: Record<string, unknown>): T {

@@ -8,6 +8,7 @@ import { limits } from '../../config/index.js';
 import {
   type BlobSink,
   type BlobSource,
+  lostBeforeWrite,
   noDevices,
   orInline,
   type ValueStat,
@@ -63,6 +64,12 @@ export class ShardValues implements BlobSource, BlobSink {
     const { values } = this.#deps;
     if (outcome === 'committed') values.release(blob);
     else values.remove([manifest]);
+  }
+
+  async keep(manifest: Uint8Array): Promise<void> {
+    const [isKept] = await this.#deps.values.keep([manifest], false);
+    if (isKept !== true) throw lostBeforeWrite();
+    this.#inUse = true;
   }
 
   /** Throws THEMIS_SESSION_GAP for a value that is not kept here: an attachment keeps it. */

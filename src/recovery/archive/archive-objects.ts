@@ -155,7 +155,11 @@ export class ArchiveObjects {
   }
 
   /** Returns the fingerprint, or null if another object has the name. */
-  async write(name: string, contents: readonly Uint8Array[], room?: ReusedBytes): Promise<string | null> {
+  async write(
+    name: string,
+    contents: readonly Uint8Array[],
+    room?: ReusedBytes,
+  ): Promise<string | null> {
     const sealed = this.#envelope.seal(name, contents, room);
     // After a lost answer, the retry finds its own object.
     const isOwn =

@@ -136,7 +136,13 @@ export class Shipper {
       shards: this.#progress(),
       chainBytes: before + this.#commands.length,
     };
-    const written = await appendSegment(archive, head, header, [this.#commands.bytes], this.#sealed);
+    const written = await appendSegment(
+      archive,
+      head,
+      header,
+      [this.#commands.bytes],
+      this.#sealed,
+    );
     if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
     this.head = written;
     shipped(this.#commands.length);

@@ -109,15 +109,18 @@ test('an archive that is away stops no write, reports its lag, and then gets eve
 test('a log that was truncated before it was shipped leaves a gap, and a new base follows', () =>
   inFolder(async (at) => {
     const archive = at('archive');
-    const stepped = await Stepped.open(at('db'), { archive }, { segmentBytes: 256 * KiB });
-    await stepped.store.put(bytes('n'), bytes('before'));
-    const before = await stepped.step();
+    const options = { segmentBytes: 256 * KiB };
+    const earlier = await Stepped.open(at('db'), { archive }, options);
+    await earlier.store.put(bytes('n'), bytes('before'));
+    const before = await earlier.step();
+    await earlier.archiver.abort();
     for (let round = 0; round < 3; round++) {
       for (let put = 0; put < 10; put++)
-        await stepped.store.put(bytes('n'), Buffer.alloc(60_000, round));
-      await stepped.store.takeSnapshot();
+        await earlier.store.put(bytes('n'), Buffer.alloc(60_000, round));
+      await earlier.store.takeSnapshot();
     }
-    await stepped.step(10_000);
+    await earlier.store.close();
+    const stepped = await Stepped.open(at('db'), { archive }, options, before + 10_000);
     await stepped.close();
     assert.ok(stepped.eventNames.includes('archive gap'));
     assert.equal(await stateAt(archive, before), { n: 'before' });
