@@ -44,6 +44,8 @@ export const leaderSilenceMs = 100;
 export const leaderElectionMs = 1_000;
 /** Longest interval at which they are asked afterwards. */
 export const leaderSilenceMsMax = 1_600;
+/** Interval at which a leader is pinged while only watches and waiters for leases call it. */
+export const leaderPingMs = 1_000;
 /** Interval in which the calls to a shard are counted. */
 export const loadIntervalMs = 100;
 /** A queue is long from this wait on, plus two usual answers. */

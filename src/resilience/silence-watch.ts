@@ -6,9 +6,11 @@ import type { LoadLimit } from './load-limit.js';
 /** A peer is late after so many of its usual answers. */
 const usualAnswers = 4;
 
+type WatchedQueue = Pick<LoadLimit, 'open' | 'answers' | 'usualMs'>;
+
 export class SilenceWatch {
   readonly #timers: Timers;
-  readonly #queues: readonly LoadLimit[];
+  readonly #queues: readonly WatchedQueue[];
   readonly #silent: (silentMs: number) => void;
   #looks: TimerHandle | null = null;
   #answers = 0;
@@ -16,7 +18,7 @@ export class SilenceWatch {
   #reportedMs = 0;
 
   /** `silent` is called again while the silence lasts, after an election's time ever more rarely. */
-  constructor(timers: Timers, queues: readonly LoadLimit[], silent: (silentMs: number) => void) {
+  constructor(timers: Timers, queues: readonly WatchedQueue[], silent: (silentMs: number) => void) {
     this.#timers = timers;
     this.#queues = queues;
     this.#silent = silent;

@@ -6,7 +6,7 @@
 import { isThemisError, must } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
-import type { Cut, ShardService } from '../shard/index.js';
+import type { Cut, PausedShard, ShardService } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import { cutUnavailable } from './cut-errors.js';
 import { type HeldShard, HeldVersion } from './held-shard.js';
@@ -84,16 +84,25 @@ export class CutTaker {
       this.#leaders = [leader];
       return leader.callNow((service) => {
         const cut = must(service.coordinator, 'a client has only remote nodes').cut(range);
-        cut.taken?.catch((error) => leader.isLost(service, error));
-        return cut;
+        const taken = leader.unlessDeposed(service, must(cut.taken, 'a remote cut takes time'));
+        taken.catch((error) => leader.isLost(service, error));
+        return takenBy(cut, taken);
       });
     }
     this.#leaders = shards.map(leaderOf);
     const services = this.#leaders.map((leader) => leader.callNow((service) => service));
+    const pause = (service: ShardService, at: number): Promise<PausedShard> => {
+      const paused = service.pause(this.#limitMs, only === null ? undefined : (range ?? undefined));
+      return pausedUnlessDeposed(
+        must(this.#leaders[at], 'a service has its leader'),
+        service,
+        paused,
+      );
+    };
     const held =
       this.#form === 'embedded'
         ? holdShards(services, range !== null)
-        : pauseShards(services, this.#limitMs, only === null ? undefined : (range ?? undefined));
+        : pauseShards(services, pause, only !== null);
     return new ShardsCut(held, this.#places);
   }
 
@@ -129,6 +138,30 @@ export class CutTaker {
     // Only a leader answers, so each is known then.
     await Promise.all(this.#leaders.map((leader) => leader.whenFound()));
   }
+}
+
+function takenBy(cut: Cut, taken: Promise<void>): Cut {
+  return {
+    taken,
+    getMany: (keys) => cut.getMany(keys),
+    getSync: (key) => cut.getSync(key),
+    iterate: (range) => cut.iterate(range),
+    places: () => cut.places(),
+    release: () => cut.release(),
+  };
+}
+
+function pausedUnlessDeposed(
+  leader: ShardLeader,
+  service: ShardService,
+  answer: Promise<PausedShard>,
+): Promise<PausedShard> {
+  if (!service.isRemote) return answer;
+  return leader
+    .unlessDeposed(service, answer, (late) => late.close())
+    .then((paused) => {
+      return { ...paused, resume: () => leader.unlessDeposed(service, paused.resume()) };
+    });
 }
 
 /** Within one tick. A scan also lets the leaders confirm that they still lead. */

@@ -29,15 +29,15 @@ export interface HeldShards {
 }
 
 /**
- * Pauses all shards, or the only one of `range`. Then `taken` rejects with
+ * Pauses all shards, or the only one of a range. With `isAlone`, `taken` rejects with
  * THEMIS_TRANSACTION_CONFLICT if others decide a write in the range.
  */
 export function pauseShards(
   services: readonly ShardService[],
-  limitMs: number,
-  range?: KeyRange,
+  pauseAt: (service: ShardService, at: number) => Promise<PausedShard>,
+  isAlone: boolean,
 ): HeldShards {
-  const pauses = services.map((service) => service.pause(limitMs, range));
+  const pauses = services.map(pauseAt);
   const paused = Promise.all(pauses);
   const resume = () => Promise.all(pauses.map(async (pause) => (await pause).resume()));
   const resumed = paused.then(resume, (error: unknown) => {
@@ -47,7 +47,7 @@ export function pauseShards(
   });
   const later = paused.then((all) => {
     if (!all.some(({ hasTransactions }) => hasTransactions)) return;
-    if (range !== undefined) throw committing();
+    if (isAlone) throw committing();
     return overlay(shards);
   });
   const shards: PausedVersion[] = services.map((service, at) => {

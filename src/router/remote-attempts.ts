@@ -27,9 +27,10 @@ export function remoteAttempts(deps: RemoteAttemptsDeps): Attempts<VersionedAtte
     shardsOf,
     commitsOf: (shard) => routeTo(shard).calls,
     hold: (shard) => {
-      return routeTo(shard).leader.call(async (service) => {
-        return new HeldVersion(service, await service.hold());
-      });
+      return routeTo(shard).leader.call(
+        async (service) => new HeldVersion(service, await service.hold()),
+        (late) => late.release(),
+      );
     },
     commit: (transaction, sent) => commit(deps, transaction, sent),
   };
@@ -64,7 +65,7 @@ async function commit(
   const transaction = { ...unnamed, name };
   let failure: ThemisError | null;
   try {
-    failure = await home.leader.call((service) => {
+    failure = await home.leader.callToEnd((service) => {
       const coordinator = must(service.coordinator ?? own, 'a node coordinates');
       const sentMs = clock.monotonicMs();
       const answered = coordinator.commit(transaction);

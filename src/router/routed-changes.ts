@@ -117,17 +117,23 @@ export class RoutedChanges implements WatchedLogs {
 
   async feedOf(shard: number): Promise<ChangeFeed> {
     const map = this.#deps.followed.current;
-    const feed = await this.#call(shard, (service) => service.changes({}));
+    const leader = this.#deps.leaderOf(this.#numberOf(shard));
+    const [service, feed] = await this.#following(() => {
+      return leader.call(async (asked) => [asked, await asked.changes({})] as const);
+    });
+    const ask = <T>(work: () => Promise<T>): Promise<T> => {
+      return this.#following(() => leader.unlessDeposed(service, work()), map);
+    };
     return {
       get version() {
         return feed.version;
       },
-      read: (place, range) => this.#following(() => this.#read(shard, feed, place, range), map),
-      areGone: (keys) => this.#following(() => feed.areGone(keys), map),
+      read: (place, range) => ask(() => this.#read(shard, feed, place, range)),
+      areGone: (keys) => ask(() => feed.areGone(keys)),
       follow: () => {
         const follower = feed.follow();
         return {
-          next: (edit) => this.#following(() => follower.next(edit), map),
+          next: (edit) => this.#following(() => leader.polled(service, follower.next(edit)), map),
           wake: () => follower.wake(),
           close: () => follower.close(),
         };

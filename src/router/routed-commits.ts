@@ -2,6 +2,7 @@
 
 import { isThemisError, ThemisError } from '../base/index.js';
 import { groupOf } from '../metadata/index.js';
+import type { ShardService } from '../shard/index.js';
 import {
   type ShardCommits,
   type UnfinishedTransactions,
@@ -28,17 +29,19 @@ function shownParts(leader: ShardLeader): Pick<ShardCommits, 'parts' | 'resolve'
   };
 }
 
-export function routedCommits(leader: Pick<ShardLeader, 'call' | 'read' | 'isLost'>): ShardCommits {
+export function routedCommits(
+  leader: Pick<ShardLeader, 'call' | 'callToEnd' | 'unlessDeposed' | 'read' | 'isLost'>,
+): ShardCommits {
   /**
    * Makes a call without retries, and resolves to its error or null. A retry would be refused where
    * the first call succeeded, and a late one would lock keys for an aborted transaction.
    */
   const once = (
-    work: (commits: ShardCommits) => Promise<void>,
+    work: (service: ShardService) => Promise<void>,
   ): Promise<{ readonly error: unknown } | null> => {
-    return leader.call(async (service) => {
+    return leader.callToEnd(async (service) => {
       try {
-        await work(service.commits);
+        await work(service);
         return null;
       } catch (error) {
         // The next call goes to another node.
@@ -54,15 +57,17 @@ export function routedCommits(leader: Pick<ShardLeader, 'call' | 'read' | 'isLos
     read: (keys) => leader.call(({ commits }) => commits.read(keys)),
     checkReads: (reads) => leader.read(({ commits }) => commits.checkReads(reads)),
     prepare: async (transaction, request) => {
-      const failure = await once((commits) => commits.prepare(transaction, request));
+      const failure = await once((service) => {
+        return leader.unlessDeposed(service, service.commits.prepare(transaction, request));
+      });
       if (failure !== null) throw notPrepared(failure.error);
     },
     decide: async (transaction, others) => {
-      const failure = await once((commits) => commits.decide(transaction, others));
+      const failure = await once(({ commits }) => commits.decide(transaction, others));
       if (failure !== null) throw failure.error;
     },
     stage: async (transaction, home, others) => {
-      const failure = await once((commits) => commits.stage(transaction, home, others));
+      const failure = await once(({ commits }) => commits.stage(transaction, home, others));
       if (failure !== null) throw failure.error;
     },
     forget: (transaction) => leader.call(({ commits }) => commits.forget(transaction)),

@@ -10,7 +10,7 @@ import {
 } from '../fencing/index.js';
 import type { Clock, Timers } from '../io/index.js';
 import { shownVersion } from '../metadata/index.js';
-import { notLeader } from '../shard/index.js';
+import { notLeader, type ShardService } from '../shard/index.js';
 import type { TransactionShard, Transactions } from '../transaction/index.js';
 import type { RouterForm } from './cut-taker.js';
 import type { FollowedSlots } from './followed-slots.js';
@@ -47,7 +47,11 @@ export class RoutedLeases implements LeaseArbitration {
   }
 
   ask(request: LeaseRequest): Promise<LeaseAnswer> {
-    return this.#atLeader(request.name, (arbiter) => arbiter.ask(request));
+    return this.#atLeader(
+      request.name,
+      (arbiter) => arbiter.ask(request),
+      request.kind === 'acquire',
+    );
   }
 
   statusOf(name: string): Promise<LeaseStatus | null> {
@@ -64,14 +68,20 @@ export class RoutedLeases implements LeaseArbitration {
     this.#own?.close();
   }
 
-  #atLeader<T>(name: string, work: (arbiter: LeaseArbitration) => Promise<T>): Promise<T> {
+  #atLeader<T>(
+    name: string,
+    work: (arbiter: LeaseArbitration) => Promise<T>,
+    isPoll = false,
+  ): Promise<T> {
     const { form, followed, shardOf, leaderOf } = this.#deps;
     if (form === 'embedded') return work(must(this.#own, 'it has all leaders'));
     return followed.call(() => {
       const shard = shardOf(recordKeyOf(name));
-      return leaderOf(shard).call(async ({ coordinator }) => {
-        return work((coordinator ?? this).arbiterOf(shard));
-      });
+      const leader = leaderOf(shard);
+      const ask = async ({ coordinator }: ShardService) =>
+        work((coordinator ?? this).arbiterOf(shard));
+      if (!isPoll) return leader.call(ask);
+      return leader.callToEnd((service) => leader.polled(service, ask(service)));
     });
   }
 

@@ -32,14 +32,14 @@ export class RoutedValues implements BlobSink {
   async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<WrittenValue> {
     const leader = this.#leaderOf(key);
     const own = isStable ? value : Uint8Array.from(value);
-    const staged = leader.call((service) => this.#stage(service, [own]));
+    const staged = leader.callToEnd((service) => this.#stage(service, [own]));
     return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
   }
 
   async openWriteStream(key: Uint8Array): Promise<ValueStream> {
     const leader = this.#leaderOf(key);
     return new SentStream({
-      stage: (chunks, begun) => leader.call((service) => this.#stage(service, chunks, begun)),
+      stage: (chunks, begun) => leader.callToEnd((service) => this.#stage(service, chunks, begun)),
       abandon: (draft) => this.settle(draft, 'abandoned'),
     });
   }

@@ -15,7 +15,6 @@ import {
   checkedBytes,
   copyOf,
   lostBeforeWrite,
-  notLeader,
   type SessionPlace,
   type ShardService,
   type WriteOperation,
@@ -106,8 +105,6 @@ export class SessionWriter {
   #client: number | null = null;
   #attached: SessionAttachment | null = null;
   #isAttaching = false;
-  /** The node that was last asked to attach the session. */
-  #asked: { readonly service: ShardService; readonly giveUp: (why: Error) => void } | null = null;
   /** Attachments that were lost since a write was answered, and the reason for the last. */
   #losses = 0;
   #loss: unknown = null;
@@ -143,7 +140,6 @@ export class SessionWriter {
     // The former leader may stay silent until its connection fails.
     leader.onFound((service) => {
       if (this.#attached !== null && this.#attached.service !== service) this.#detach();
-      if (this.#asked?.service !== service) this.#asked?.giveUp(notLeader(service.node));
     });
   }
 
@@ -401,11 +397,9 @@ export class SessionWriter {
     const client = this.#client;
     try {
       if (this.#losses >= limits.fruitlessAttachmentsMax) throw keepsFailing(this.#loss);
-      await this.#leader.call(async (service) => {
-        const place = await new Promise<SessionPlace>((resolve, giveUp) => {
-          this.#asked = { service, giveUp };
-          service.attachSession(client).then(resolve, giveUp);
-        });
+      // The work changes the session, so it must not go on at two nodes.
+      await this.#leader.callToEnd(async (service) => {
+        const place = await this.#leader.unlessDeposed(service, service.attachSession(client));
         await this.#keepValues(service, place);
         this.#resume(service, place);
       });
@@ -420,14 +414,15 @@ export class SessionWriter {
   }
 
   /** The leader takes only writes whose large values it keeps. */
-  async #keepValues({ values }: ShardService, { newest }: SessionPlace): Promise<void> {
+  async #keepValues(service: ShardService, { newest }: SessionPlace): Promise<void> {
     for (const write of this.#unanswered()) {
       const isWritten = write.sequence !== 0 && write.sequence <= newest;
       if (!write.hasValues || isWritten) continue;
       const named = operationsOf(write.command).flatMap((one) => {
         return one.type === 'blob' ? [one.value] : [];
       });
-      const areKept = await values.keep(named, this.#movesValues);
+      const kept = service.values.keep(named, this.#movesValues);
+      const areKept = await this.#leader.unlessDeposed(service, kept);
       if (areKept.every(Boolean) || !this.#end(write)) continue;
       write.reject(lostBeforeWrite());
     }

@@ -5,8 +5,8 @@
  * With a policy, for nodes behind connections:
  *
  *   retry     the first one goes as soon as a leader is known, later ones after a random pause
- *   hedge     while the leader is silent the other nodes are probed; if one leads, open reads and
- *             writes go there without waiting for the first connection to fail
+ *   hedge     while the leader is silent the other nodes are probed; if one leads, the open calls
+ *             that may be repeated go there without waiting for the first connection to fail
  *   breaker   a node that keeps failing is probed four times a second, and hints to it are ignored
  *   overload  reads and writes are refused while they arrive faster than the leader answers
  */
@@ -17,6 +17,7 @@ import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
 import { groupOf, shardTitle } from '../metadata/index.js';
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
 import { foreignCause, type ShardService } from '../shard/index.js';
+import { type AwaitedAnswer, AwaitedAnswers } from './awaited-answers.js';
 import { type OpenRead, OpenReads } from './open-reads.js';
 
 export interface ShardLeaderDeps {
@@ -43,6 +44,7 @@ interface LeaderWaiter {
 interface LeaderLoad {
   readonly reads: OpenReads;
   readonly writes: LoadLimit;
+  readonly awaited: AwaitedAnswers;
   readonly silence: SilenceWatch;
 }
 
@@ -164,8 +166,34 @@ export class ShardLeader {
     });
   }
 
-  /** Calls the leader, and the next one when it has lost its leadership before the answer. */
-  async call<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
+  /**
+   * Calls the leader, and the next one when it has lost its leadership before the answer. `work`
+   * may still run at a silent leader while it is repeated: see `unlessDeposed`.
+   */
+  call<T>(work: (service: ShardService) => Promise<T>, discard?: (late: T) => void): Promise<T> {
+    if (this.#load === null) return this.callToEnd(work);
+    return this.callToEnd((service) => this.unlessDeposed(service, work(service), discard));
+  }
+
+  /**
+   * The answer of a call that may be repeated. Rejects with THEMIS_NOT_LEADER as soon as another
+   * node leads; `discard` then gets the answer, if it still comes.
+   */
+  unlessDeposed<T>(
+    service: ShardService,
+    answer: Promise<T>,
+    discard?: (late: T) => void,
+  ): Promise<T> {
+    return this.#awaited({ service, answer, discard, isPoll: false });
+  }
+
+  /** `unlessDeposed` for a call that a healthy leader holds back until something happens. */
+  polled<T>(service: ShardService, answer: Promise<T>): Promise<T> {
+    return this.#awaited({ service, answer, isPoll: true });
+  }
+
+  /** `call` for work that is repeated only after it has failed, however silent its node is. */
+  async callToEnd<T>(work: (service: ShardService) => Promise<T>): Promise<T> {
     this.asked();
     try {
       const known = this.#leader;
@@ -219,7 +247,17 @@ export class ShardLeader {
     this.#isClosed = true;
     this.#hold.release();
     this.#load?.silence.stop();
+    this.#load?.awaited.close();
     this.#rejectAll(closed());
+  }
+
+  #awaited<T>(call: AwaitedAnswer<T>): Promise<T> {
+    if (this.#load === null || this.#isClosed || !call.service.isRemote) return call.answer;
+    const { awaited } = this.#load;
+    const answer = awaited.add(call);
+    const leader = this.#leader;
+    if (leader !== null && leader.node !== call.service.node) awaited.keepOnly(leader);
+    return answer;
   }
 
   /** The steps of `call`, which would add two promises to every get. The first answer settles the read. */
@@ -347,7 +385,8 @@ export class ShardLeader {
     }
     this.#waiters.clear();
     if (this.#load === null || this.#isClosed) return;
-    const { reads } = this.#load;
+    const { reads, awaited } = this.#load;
+    awaited.keepOnly(service);
     const isNew = former !== null && former !== service;
     if (isNew) for (const read of reads.all()) void this.#send(reads, read);
     for (const listener of this.#onFound) listener(service);
@@ -357,10 +396,11 @@ export class ShardLeader {
     const busy = (): void => silence.start();
     const reads = policy.newLimit(`Reads of shard ${groupOf(this.group)}`, busy);
     const writes = policy.newLimit(`Writes to shard ${groupOf(this.group)}`, busy);
-    const silence = new SilenceWatch(policy.timers, [reads, writes], (silentMs) => {
+    const awaited = new AwaitedAnswers(policy.timers, busy);
+    const silence = new SilenceWatch(policy.timers, [reads, writes, awaited], (silentMs) => {
       void this.#hedge(policy, silentMs);
     });
-    return { reads: new OpenReads(reads), writes, silence };
+    return { reads: new OpenReads(reads), writes, awaited, silence };
   }
 
   /** During an election probes are free: the budget of a quiet client would not outlast it. */

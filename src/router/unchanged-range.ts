@@ -90,10 +90,19 @@ export class UnchangedRange implements Cut {
     const count = likelyShare(wanted(), services.length);
     const request = { range, count, isAlone: services.length === 1 };
     const cursors: StoreCursor[] = [];
+    const asked: Promise<void>[] = [];
     const opened = services.map(async (service, at) => {
       const leader = must(leaders[at], 'a service has its leader');
+      const answer = this.#openAt(
+        service,
+        witnessesOf(leader, service, called),
+        request,
+        cursors,
+        at,
+      );
+      asked.push(answer);
       try {
-        await this.#openAt(service, witnessesOf(leader, service, called), request, cursors, at);
+        await leader.unlessDeposed(service, answer);
       } catch (error) {
         leader.isLost(service, error);
         throw error;
@@ -104,7 +113,10 @@ export class UnchangedRange implements Cut {
       if (services.every((_, at) => at in cursors)) return cursors;
       throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'The range was written meanwhile.');
     } catch (error) {
-      void Promise.allSettled(opened).then(() => closeAll(cursors));
+      for (const [at, answer] of asked.entries()) {
+        const close = () => closeAll([cursors[at]]);
+        answer.then(close, close);
+      }
       throw error;
     }
   }

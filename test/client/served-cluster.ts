@@ -11,12 +11,15 @@ import {
   memoryFramePorts,
   nodeClock,
   nodeTimers,
+  systemRandom,
 } from '../../src/io/index.js';
 import { loadKernel } from '../../src/kernel/index.js';
 import { readSlots } from '../../src/metadata/index.js';
+import { CallPolicy } from '../../src/resilience/index.js';
 import { RoutedStore } from '../../src/router/index.js';
 import { noGuard, RemoteNode, RemoteShard, ServedNode } from '../../src/session/index.js';
 import type { NodeReport } from '../../src/shard/index.js';
+import { MetricsArena } from '../../src/telemetry/index.js';
 import { type ClusterDisk, openOnDisk } from '../engine/cluster-world.js';
 import { lastingLeases } from '../engine/lasting-leases.js';
 import { clientOver } from './client-over.js';
@@ -86,6 +89,7 @@ export async function serveCluster(
       clusterId: 'a',
       services,
       source,
+      policy: new CallPolicy({ ...process, random: systemRandom(), arena: new MetricsArena() }),
     });
   };
   const links: ServedCluster['links'] = new Map();

@@ -18,6 +18,11 @@ class LosingLeader {
   }
 
   readonly read = this.call;
+  readonly callToEnd = this.call;
+
+  unlessDeposed<T>(_: ShardService, answer: Promise<T>): Promise<T> {
+    return answer;
+  }
 
   isLost(): boolean {
     return true;

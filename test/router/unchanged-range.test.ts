@@ -33,6 +33,7 @@ async function scanOf(nodes: number, promised: () => Promise<ReplicaPromise>): P
     const leader: Partial<ShardLeader> = {
       services,
       callNow: (work) => work(service),
+      unlessDeposed: (_, answer) => answer,
       isLost: () => true,
     };
     return leader as ShardLeader;
