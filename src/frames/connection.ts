@@ -76,7 +76,7 @@ export class Connection {
       },
       ended: (error) => {
         this.#messagesLeft = Number.POSITIVE_INFINITY;
-        this.#takeWaiting();
+        this.#take();
         this.#end(this.#error ?? lost(error));
       },
     };
@@ -110,9 +110,7 @@ export class Connection {
   #arrived(bytes: Uint8Array): void {
     this.#silentChecks = 0;
     if (this.#error !== null) return;
-    const frame = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    if (this.#waiting.length > 0) this.#waiting.push(frame);
-    else this.#take(frame);
+    this.#take(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength));
     this.#adjustPause();
   }
 
@@ -124,19 +122,15 @@ export class Connection {
     else this.#port.resume();
   }
 
-  #take(frame: Buffer): void {
+  /** Handles the waiting frames, and then one that has arrived, as far as this turn allows. */
+  #take(arrived?: Buffer): void {
     try {
-      checkForm(frame);
-      for (let at = 0; at < frame.length && this.#error === null; ) {
-        if (this.#messagesLeft-- === 0) {
-          this.#waiting.push(frame.subarray(at));
-          this.#timers.defer(this.#nextTurn);
-          return;
-        }
-        const start = at + headBytes;
-        const end = start + frame.readUInt32LE(at);
-        this.#dispatch(frame[at + 4] as number, frame.readUInt32LE(at + 5), frame, start, end);
-        at = end;
+      if (arrived !== undefined) {
+        checkForm(arrived);
+        this.#waiting.push(arrived);
+      }
+      while (this.#mayTake && this.#waiting.length > 0) {
+        this.#takeFrame(this.#waiting.shift() as Buffer);
       }
     } catch (error) {
       if (!isThemisError(error)) throw error;
@@ -144,18 +138,27 @@ export class Connection {
     }
   }
 
+  get #mayTake(): boolean {
+    return this.#messagesLeft > 0 && this.#error === null;
+  }
+
+  #takeFrame(frame: Buffer): void {
+    let at = 0;
+    while (at < frame.length && this.#mayTake) {
+      if (--this.#messagesLeft === 0) this.#timers.defer(this.#nextTurn);
+      const start = at + headBytes;
+      const end = start + frame.readUInt32LE(at);
+      this.#dispatch(frame[at + 4] as number, frame.readUInt32LE(at + 5), frame, start, end);
+      at = end;
+    }
+    if (at < frame.length) this.#waiting.unshift(frame.subarray(at));
+  }
+
   readonly #nextTurn = (): void => {
     this.#messagesLeft = messagesAtOnce;
-    this.#takeWaiting();
+    this.#take();
     if (this.#error === null) this.#adjustPause();
   };
-
-  #takeWaiting(): void {
-    for (const frame of this.#waiting.splice(0)) {
-      if (this.#waiting.length > 0) this.#waiting.push(frame);
-      else if (this.#error === null) this.#take(frame);
-    }
-  }
 
   #dispatch(kind: number, number: number, frame: Buffer, start: number, end: number): void {
     if (!this.#isGreeted) {
