@@ -127,7 +127,7 @@ export class GrpcCarrier {
  * grpc-js has no public way to refuse a GET, to widen its windows of 64 KiB, or to end one
  * connection. package.json holds it to the minor version that has this field.
  */
-function http2ServerOf(server: Server): Http2Server {
+export function http2ServerOf(server: Server): Http2Server {
   const servers: ReadonlyMap<Http2Server, unknown> | undefined = Reflect.get(
     server,
     'http2Servers',
