@@ -15,6 +15,7 @@ import { CallPolicy } from '../resilience/index.js';
 import { peerPort, ServedNode } from '../session/index.js';
 import type { Health } from '../shard/index.js';
 import { type SloReport, sloOf } from '../slo/index.js';
+import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { Deferred } from './deferred.js';
 import { DirectoryLeader } from './directory-leader.js';
@@ -79,6 +80,7 @@ export class NodeProcess implements RunningNode {
   readonly #stopped = new Deferred<NodeFailure | null>();
   readonly #calls: ServedNode;
   readonly #policy: CallPolicy;
+  readonly #callMetrics = new MetricsArena();
   readonly #peers: FragmentPeers;
   readonly #journals = new KnownJournals(() => {
     if (this.#engine === null) return null;
@@ -104,7 +106,7 @@ export class NodeProcess implements RunningNode {
     record.changed = () => this.#learned();
     this.#record = record;
     this.#watch = new TopologyWatch(record);
-    this.#policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
+    this.#policy = new CallPolicy({ clock, timers, random, arena: this.#callMetrics });
     this.#peers = new FragmentPeers({
       policy: this.#policy,
       openSession: (peer) => this.#openSession(peer),
@@ -204,7 +206,7 @@ export class NodeProcess implements RunningNode {
   }
 
   async metrics(): Promise<string> {
-    const own = await this.observer.metricsText();
+    const own = (await this.observer.metricsText()) + (await arenaText(this.#callMetrics));
     const failover = await this.#failover.metricsText();
     return own + failover + (await this.#deps.environment.links.metricsText());
   }

@@ -68,8 +68,11 @@ export class LoadLimit {
     return this.#usualMs ?? 0;
   }
 
-  /** The result of a further call, rejected with THEMIS_OVERLOADED; null if it may begin. */
-  refusal(): Promise<never> | null {
+  /**
+   * The result of a further call, rejected with THEMIS_OVERLOADED; null if it may begin. Without
+   * `mayRefuse` the queue is only judged.
+   */
+  refusal(mayRefuse = true): Promise<never> | null {
     // Only answers change the verdict, so the calls of one burst share a reading of the clock.
     if (this.#overload === null && this.#own.answers === this.#judgedAnswers) return null;
     this.#judgedAnswers = this.#own.answers;
@@ -80,6 +83,7 @@ export class LoadLimit {
     if (this.#own.advance(nowMs, longMs)) this.#adjust(nowMs);
     if (this.#overload === null || this.#own.open < this.#overload.callsMax) return null;
     this.#refusedMs = nowMs;
+    if (!mayRefuse) return null;
     refusals.inc();
     return this.#overload.refusal;
   }

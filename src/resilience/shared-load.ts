@@ -33,8 +33,10 @@ export class LoadShare {
   /** Begins a call with arguments of this size. Rejects with THEMIS_OVERLOADED. */
   admit<T>(bytes: number, begin: () => Promise<T>): Promise<T> {
     const load = this.#load;
-    const refusal = this.#isBurst ? null : load.limit.refusal();
-    if (refusal !== null && load.clients >= limits.overloadClientsMin) return refusal;
+    const refusal = this.#isBurst
+      ? null
+      : load.limit.refusal(load.clients >= limits.overloadClientsMin);
+    if (refusal !== null) return refusal;
     const answer = begin();
     const weight = 1 + Math.floor(bytes / KiB);
     this.#weight += weight;

@@ -73,7 +73,7 @@ async function leaderPlace(): Promise<number> {
   return nodes.findIndex(leads);
 }
 
-async function metric(db: Themis, series: string): Promise<number> {
+async function metric(db: Pick<Themis, 'metrics'>, series: string): Promise<number> {
   const line = (await db.metrics()).split('\n').find((one) => one.startsWith(`${series} `));
   return Number(must(line, series).split(' ').at(-1));
 }
@@ -178,6 +178,8 @@ scene('past saturation puts are refused, and only those are missing', async ({ l
     codes,
     codes.map((_, at) => (stored.has(`load:${at}`) ? 'ok' : 'THEMIS_OVERLOADED')),
   );
+  // One client is left to its own judgement.
+  for (const node of nodes) assert.is(await metric(node, 'themis_rpc_overload_refusals_total'), 0);
   await db.clear({ gte: 'load:', lt: 'load;' });
 });
 

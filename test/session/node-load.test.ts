@@ -24,6 +24,7 @@ function world(clientCount: number) {
     return new Promise<void>((answer) => queue.push({ sentMs: clock.monotonicMs(), answer }));
   };
   let next = 0;
+  let refused = 0;
   /** The clients take turns. `shard` is the first argument of each call. */
   return async (durationMs: number, perMs: number, shard = 1, bytes = 100) => {
     const body = Buffer.alloc(bytes, shard);
@@ -47,6 +48,9 @@ function world(clientCount: number) {
       }
     }
     await Promise.resolve();
+    refused += result.refused;
+    const [counted] = arena.read('themis_rpc_overload_refusals_total').series;
+    assert.is(counted?.value, refused, 'the metric counts the refusals');
     return result;
   };
 }
