@@ -8,8 +8,8 @@ import { testSeeds } from '../seed-tests.js';
 testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   profile: 'nodes',
   from: 1_001,
-  seeds: 7,
-  batch: 7,
+  seeds: 30,
+  batch: 10,
   twiceEvery: 1_003,
 });
 test.run();
