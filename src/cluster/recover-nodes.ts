@@ -75,11 +75,14 @@ export async function recoverNodes(recovery: NodeRecovery): Promise<MissingNode[
   return missing;
 }
 
-export function majorityLost(nodes: number, missing: readonly MissingNode[]): ThemisError {
-  const advice =
-    missing.length < nodes
-      ? "recovery: 'unsafe-recover' goes on without them, and may lose acknowledged writes."
-      : 'No node is left to recover from.';
+export function majorityLost(
+  nodes: number,
+  missing: readonly MissingNode[],
+  hasRest = missing.length < nodes,
+): ThemisError {
+  const advice = hasRest
+    ? "recovery: 'unsafe-recover' goes on from what is left, and may lose acknowledged writes."
+    : 'No node is left to recover from.';
   const what = missing.map(({ node, why }) => `node ${node}: ${why}`).join('; ');
   return new ThemisError(
     'THEMIS_UNAVAILABLE',

@@ -14,12 +14,13 @@
  *       36     4  member: its incarnation; cluster: 1 while nodes take over (`isTakenOver`)
  *       40   4*n  cluster: lowest incarnation of each node
  *       40  12*n  member: the newest start of each node that it stored: incarnation (4), boot (8)
+ *      256  12*n  cluster: the same, as of the last open; zeros if that is unknown
  *     4092     4  CRC32C of bytes [0, 4092)
  *
  * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
  * locks out releases that would read `member`.
  */
-import { bufferOf, codeOf, readU64, viewOf } from '../../base/index.js';
+import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type FileSystem, isIgnoredName } from '../../io/index.js';
 import type { BlockFormat } from '../../kernel/index.js';
@@ -32,6 +33,7 @@ export const clusterName = 'cluster';
 export const memberName = 'member';
 const states = { creating: 1, created: 2 } as const;
 const listOffset = 40;
+const startsOffset = 256;
 const startBytes = 12;
 
 export interface ClusterShape {
@@ -45,6 +47,8 @@ export interface ClusterManifest extends ClusterShape {
   readonly state: keyof typeof states;
   /** By node, from node 1. Files of an older incarnation are not used. */
   readonly incarnations: readonly number[];
+  /** These expose old copies while no node that knows better is there. */
+  readonly starts: readonly NodeStart[];
   /** See NodeRecovery. True until every group has a leader. */
   readonly isTakenOver: boolean;
 }
@@ -102,6 +106,7 @@ export function readCluster(ports: ClusterPorts, location: string): ClusterManif
     incarnations: Array.from({ length: shape.nodes }, (_, at) => {
       return view.getUint32(listOffset + 4 * at, true);
     }),
+    starts: startsIn(view, startsOffset, shape),
     isTakenOver: view.getUint32(36, true) === 1,
   };
 }
@@ -121,6 +126,11 @@ export function writeCluster(
   for (const [at, incarnation] of manifest.incarnations.entries()) {
     view.setUint32(listOffset + 4 * at, incarnation, true);
   }
+  for (const { node, incarnation, boot } of manifest.starts) {
+    const offset = startsOffset + startBytes * (node - 1);
+    view.setUint32(offset, incarnation, true);
+    writeU64(view, offset + 4, boot);
+  }
   writeBlock(ports, location, clusterName, block, clusterFormat);
 }
 
@@ -130,17 +140,18 @@ export function readMember(ports: ClusterPorts, directory: string): NodeMembersh
   if (block === null) return null;
   const view = viewOf(block);
   const shape = shapeOf(block);
-  const starts = Array.from({ length: shape.nodes }, (_, at): NodeStart => {
-    const offset = listOffset + startBytes * at;
-    return {
-      node: at + 1,
-      incarnation: view.getUint32(offset, true),
-      boot: readU64(view, offset + 4),
-    };
-  });
+  const starts = startsIn(view, listOffset, shape);
   const self = { node: view.getUint8(32), incarnation: view.getUint32(36, true), boot: 0 };
-  const stored = starts.filter(({ boot }) => boot > 0);
-  return { ...foundingMembership(shape, self.node), phase: 'member', self, starts: stored };
+  return { ...foundingMembership(shape, self.node), phase: 'member', self, starts };
+}
+
+function startsIn(view: DataView, first: number, { nodes }: ClusterShape): NodeStart[] {
+  const starts = Array.from({ length: nodes }, (_, at): NodeStart => {
+    const offset = first + startBytes * at;
+    const [incarnation, boot] = [view.getUint32(offset, true), readU64(view, offset + 4)];
+    return { node: at + 1, incarnation, boot };
+  });
+  return starts.filter(({ boot }) => boot > 0);
 }
 
 /** The initial membership of a node in a new cluster, which the embedding process founds. */

@@ -56,7 +56,7 @@ function newCluster({ random }: Backend, nodes: number, shards: number): FoundCl
   const id = new Uint8Array(identityBytes);
   random.stream('cluster id').fill(id);
   const incarnations = new Array<number>(nodes).fill(1);
-  const shape = { nodes, groups: shards + 1, incarnations, isTakenOver: false };
+  const shape = { nodes, groups: shards + 1, incarnations, starts: [], isTakenOver: false };
   const manifest = {
     clusterId: Buffer.from(id).toString('hex'),
     state: 'creating',

@@ -15,6 +15,7 @@ import {
 import { fenceBoot, newestStarts, staleness, withLastBoot } from '../handshake.js';
 import {
   type ClusterManifest,
+  clusterName,
   foundingMembership,
   holdsCluster,
   nodeFolder,
@@ -107,7 +108,15 @@ function manifestOf(memberships: readonly NodeMembership[]): ClusterManifest | n
   if (known === undefined) return null;
   const { clusterId, founders: nodes, groups } = known;
   const incarnations = new Array<number>(nodes).fill(1);
-  return { clusterId, nodes, groups, state: 'created', incarnations, isTakenOver: false };
+  return {
+    clusterId,
+    nodes,
+    groups,
+    state: 'created',
+    incarnations,
+    starts: [],
+    isTakenOver: false,
+  };
 }
 
 interface Survey {
@@ -132,7 +141,7 @@ function findNode(
   const read = readMembership(ports, directory) ?? founding;
   if (read === null)
     return isThere ? 'its file node is missing or damaged' : 'its folder is missing';
-  checkOwner(directory, read, manifest, node);
+  checkOwner(ports, location, read, { ...manifest, node });
   if (read.phase === 'joining') return 'it was interrupted while it came back';
   const booted = withLastBoot(read, () => lastBootOf(ports, directory));
   if (typeof booted === 'string') return booted;
@@ -141,20 +150,36 @@ function findNode(
     return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];
   });
   const starts = [fences, ...peers.map((peer) => peer.starts)].reduce(newestStarts, read.starts);
-  return staleness(booted.self, [...peers, { ...read, starts }]) ?? { ...read, starts };
+  const witnesses = [...peers, { ...read, starts }, { ...read, starts: manifest.starts }];
+  return staleness(booted.self, witnesses) ?? { ...read, starts };
 }
 
+/** Advises to remove a folder only where the store does not need it. */
 function checkOwner(
-  directory: string,
+  ports: ClusterPorts,
+  location: string,
   { clusterId, self }: NodeMembership,
-  manifest: ClusterManifest,
-  node: number,
+  wanted: { readonly clusterId: string; readonly node: number },
 ): void {
-  if (clusterId === manifest.clusterId && self.node === node) return;
-  const what =
-    clusterId === manifest.clusterId
-      ? `is a copy of the folder of node ${self.node}`
-      : `belongs to cluster ${clusterId}, not to ${manifest.clusterId}`;
-  const advice = 'Put its own folder back, or remove it: the node then joins anew.';
-  throw new ThemisError('THEMIS_FOLDER_FOREIGN', `${directory} ${what}. ${advice}`);
+  if (clusterId === wanted.clusterId && self.node === wanted.node) return;
+  const directory = nodeFolder(location, wanted.node);
+  const all = readMemberships(ports, location);
+  const alike = all.filter((one) => one.clusterId === clusterId);
+  const remove = 'Put its own folder back, or move it away: the node then joins anew.';
+  const refusal = (message: string) => new ThemisError('THEMIS_FOLDER_FOREIGN', message);
+  if (clusterId !== wanted.clusterId) {
+    const what = `${directory} belongs to cluster ${clusterId}, not to ${wanted.clusterId}.`;
+    if (2 * alike.length <= all.length) throw refusal(`${what} ${remove}`);
+    throw refusal(
+      `${what} So do most node folders here: if they are the right ones, delete the file ` +
+        `${location}/${clusterName}, which is written again from them.`,
+    );
+  }
+  if (alike.filter((one) => one.self.node === self.node).length > 1) {
+    throw refusal(`${directory} is a copy of the folder of node ${self.node}. ${remove}`);
+  }
+  throw refusal(
+    `${directory} is the only folder of node ${self.node}, and belongs at ` +
+      `${nodeFolder(location, self.node)}. Are drives or links swapped? Delete nothing.`,
+  );
 }

@@ -25,6 +25,7 @@ import {
 } from '../../node/index.js';
 import { type Backend, lostName, nodeFileName } from '../../store/index.js';
 import { Deferred } from '../deferred.js';
+import { newestStarts } from '../handshake.js';
 import { MemoryLinks } from '../memory-links.js';
 import { majorityLost, recoverNodes } from '../recover-nodes.js';
 import type { Cluster } from './cluster.js';
@@ -66,8 +67,8 @@ export class ClusterStart {
   /** Resolves when every group has a leader. The caller closes the cluster after a failure. */
   async run(): Promise<void> {
     const { cluster } = this.#deps;
-    const found = this.#find();
-    const { nodes, isTakenOver, state } = this.#manifest;
+    const found = this.#findOrUseCopies();
+    const { nodes, isTakenOver } = this.#manifest;
     const mayElect = 2 * found.present.length > nodes && !isTakenOver;
     const first = mayElect ? await this.#open(found, nodes) : null;
     const { attempt, missing, voters } =
@@ -84,14 +85,37 @@ export class ClusterStart {
     await Promise.all(cluster.numbers.map((group) => cluster.whenServed(group)));
     await this.#untilJoined([...attempt.nodes, ...joining]);
     this.#report(missing, [...attempt.nodes, ...joining]);
-    if (state === 'creating' || this.#manifest.isTakenOver) {
-      this.#write({ state: 'created', isTakenOver: false });
-    }
+    const starts = [...attempt.nodes, ...joining].flatMap(({ stage, storage }) => {
+      if (stage.kind !== 'started' || storage === null) return [];
+      return { ...storage.self, boot: storage.report.boot };
+    });
+    const newest = newestStarts(this.#manifest.starts, starts);
+    this.#write({ state: 'created', isTakenOver: false, starts: newest });
   }
 
-  #find(): FoundNodes {
+  #find(manifest = this.#manifest): FoundNodes {
     const { backend, options } = this.#deps;
-    return findNodes(portsOf(backend), options.location, this.#manifest);
+    return findNodes(portsOf(backend), options.location, manifest);
+  }
+
+  /** Where only old copies are left, an unsafe recovery uses them and gives up the other nodes. */
+  #findOrUseCopies(): FoundNodes {
+    const found = this.#find();
+    if (found.present.length > 0) return found;
+    const { present, missing } = this.#find({ ...this.#manifest, starts: [] });
+    if (present.length === 0) return found;
+    const { nodes, starts } = this.#manifest;
+    const { options, notes } = this.#deps;
+    if (options.recovery !== 'unsafe-recover') throw majorityLost(nodes, found.missing, true);
+    const incarnations = this.#manifest.incarnations.map((lowest, at) => {
+      const start = starts.find(({ node }) => node === at + 1);
+      const isGivenUp = missing.some(({ node }) => node === at + 1);
+      return isGivenUp ? Math.max(lowest, (start?.incarnation ?? lowest) + 1) : lowest;
+    });
+    this.#write({ starts: [], incarnations });
+    this.wasUnsafe = true;
+    notes.push('The store went on from old copies of its nodes; later writes are gone.');
+    return this.#find();
   }
 
   #write(change: Partial<ClusterManifest>): void {
@@ -141,7 +165,7 @@ export class ClusterStart {
       stored: (node) => this.#unlink(node, [memberName]),
       notes,
     });
-    this.wasUnsafe = options.recovery === 'unsafe-recover' && !this.#manifest.isTakenOver;
+    this.wasUnsafe ||= options.recovery === 'unsafe-recover' && !this.#manifest.isTakenOver;
     const after = this.#find();
     const missing = after.missing.map((now) => {
       return { ...now, why: before.find(({ node }) => node === now.node)?.why ?? now.why };

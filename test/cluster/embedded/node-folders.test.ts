@@ -1,7 +1,7 @@
 /** Which folders of an embedded cluster are used, set aside or done without; and format 1. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB, viewOf, writeU64 } from '../../../src/base/index.js';
+import { MiB, must, viewOf, writeU64 } from '../../../src/base/index.js';
 import {
   nodeFolder,
   readCluster,
@@ -141,6 +141,50 @@ test('nodes that a recovery gave up do not outvote the one that went on', async 
   assert.equal(await whenWhole(store), [1, 2, 2]);
   assert.not.match(store.health().findings.join(), 'has all entries');
   assert.is(String(await store.get(bytes('b'))), '2');
+  await store.close();
+});
+
+test('old copies of all nodes that are there need an unsafe recovery', async () => {
+  const disk = copyOf(await closed);
+  const ports = { fileSystem: disk.fileSystem, kernel };
+  const manifest = must(readCluster(ports, '/cluster'), 'it was written');
+  assert.is(manifest.starts.length, 3);
+  // As a later open leaves it.
+  const starts = manifest.starts.map((start) => ({ ...start, boot: start.boot + 1 }));
+  writeCluster(ports, '/cluster', { ...manifest, starts });
+  const rules = [{ path: 'node-3/', error: 'EIO', sticky: true }] as const;
+  const failing = new FaultyFileSystem(disk.fileSystem, { rules });
+  for (const fileSystem of [failing, undefined]) {
+    const refusal = await openOnDisk(disk, clusterOptions(), fileSystem).catch(String);
+    assert.match(String(refusal), /node 1: its files are an older copy.*unsafe-recover/);
+  }
+  const old = await openOnDisk(disk, clusterOptions({ recovery: 'unsafe-recover' }), failing);
+  await old.put(bytes('b'), bytes('2'));
+  await old.close();
+  const store = await openOnDisk(disk, clusterOptions());
+  assert.equal(await whenWhole(store), [1, 1, 2]);
+  assert.is(String(await store.get(bytes('b'))), '2');
+  await store.close();
+});
+
+test('the advice on folders that are mixed up loses nothing', async () => {
+  const disk = copyOf(await closed);
+  const refusal = async () => String(await openOnDisk(disk, clusterOptions()).catch(String));
+  const swap = () => {
+    for (const [from, to] of ['1 9', '2 1', '9 2'].map((pair) => pair.split(' '))) {
+      disk.fileSystem.rename(`/cluster/node-${from}`, `/cluster/node-${to}`);
+    }
+  };
+  swap();
+  assert.match(await refusal(), 'only folder of node 2, and belongs at /cluster/node-2');
+  swap();
+  const ports = { fileSystem: disk.fileSystem, kernel };
+  const manifest = must(readCluster(ports, '/cluster'), 'it was written');
+  writeCluster(ports, '/cluster', { ...manifest, clusterId: 'ab'.repeat(16) });
+  assert.match(await refusal(), 'delete the file /cluster/cluster');
+  disk.fileSystem.unlink('/cluster/cluster');
+  const store = await openOnDisk(disk, clusterOptions());
+  assert.equal(await whenWhole(store), [1, 1, 1]);
   await store.close();
 });
 
