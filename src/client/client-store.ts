@@ -13,6 +13,7 @@ import {
   askReport,
   type RemoteShard,
   sendSagaCounts,
+  simultaneous,
 } from '../session/index.js';
 import {
   decodeRestore,
@@ -249,8 +250,15 @@ export class ClientStore extends RoutedStore {
     return decodeRestore(record);
   }
 
+  #reports(): Promise<NodeAnswer[]> {
+    return simultaneous(this.#firstReports(), this.#deps.timers, (number) => {
+      const node = this.#nodes.all().find((one) => one.number === number);
+      return node && askReport(node);
+    });
+  }
+
   /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
-  async #reports(): Promise<NodeAnswer[]> {
+  async #firstReports(): Promise<NodeAnswer[]> {
     const asked = new Map(this.#nodes.all().map((node) => [node, askReport(node)]));
     await this.#deps.view.update();
     return Promise.all(this.#nodes.all().map((node) => asked.get(node) ?? askReport(node)));

@@ -5,7 +5,7 @@ import { type FramePort, holdProcess, type Timers } from '../io/index.js';
 import {
   askEvents,
   askNodes,
-  askReport,
+  askReports,
   type GatheredEvents,
   NodeSessions,
   peerPort,
@@ -34,8 +34,7 @@ export class ClusterObserver {
 
   /** `cluster`: the directory, as any node has it. */
   async report(cluster: ClusterDescription): Promise<ClusterReport> {
-    const asked = this.#nodesOf(cluster).map((node) => askReport(node, this.#timers));
-    return reportOf(cluster, await Promise.all(asked));
+    return reportOf(cluster, await askReports(this.#nodesOf(cluster), this.#timers));
   }
 
   events(cluster: ClusterDescription, query: EventQuery): Promise<GatheredEvents> {

@@ -4,7 +4,7 @@ import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
 import type { FramePort, TimerHandle, Timers } from '../io/index.js';
 import { groupOf, type NodeMembership, type NodeRecord } from '../metadata/index.js';
-import { askReport, NodeSessions, type RemoteNode } from '../session/index.js';
+import { askReports, NodeSessions, type RemoteNode } from '../session/index.js';
 import { type Health, judge, type NodeReport, type PlacedShard } from '../shard/index.js';
 import { otherNodes } from './known-nodes.js';
 import { heldByServer } from './node-links.js';
@@ -101,13 +101,7 @@ export class HealthWatch {
     const records = known.nodes.filter(({ state }) => state !== 'LEFT');
     const others = this.others();
     received(report());
-    const answers = await Promise.all(
-      others.map(async (node) => {
-        const answer = await askReport(node, timers);
-        if (answer.report !== null) received(answer.report);
-        return answer;
-      }),
-    );
+    const answers = await askReports(others, timers, received);
     if (this.#isClosed) return null;
     const nodes = records.map((record) => {
       return {
@@ -143,4 +137,13 @@ export function placedShards({
     nodes: members,
     slots: counts.get(shard) ?? 0,
   }));
+}
+
+export function reportedDirectory(known: NodeMembership | null): NodeReport['directory'] {
+  if (known === null || known.revision === 0) return undefined;
+  return {
+    revision: known.revision,
+    departing: known.nodes.filter(({ state }) => state === 'DRAINING' || state === 'LOST'),
+    placed: known.shards.map(({ shard, members }) => [shard, ...members]),
+  };
 }

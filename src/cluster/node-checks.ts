@@ -36,13 +36,13 @@ export function awayNodes({
 }
 
 export function nodeChecks(node: CheckedNode): NodeCheck[] {
-  const { phase, waitsFor, groups, findings, security } = node;
+  const { phase, groups, findings, security } = node;
   const used = groups.filter(({ role }) => role !== 'none');
   const leaderless = used.filter(({ leader }) => leader === null).map(({ group }) => group);
   const learning = used.filter(({ role }) => role === 'learner').map(({ group }) => group);
   const away = awayNodes(node);
   return [
-    check('serving', phase === 'ready' ? '' : phase === 'starting' ? waitsFor : `it is ${phase}`),
+    check('serving', whyNotServing(node)),
     check('leaders', sentence('no leader of shard', leaderless)),
     check('caught-up', phase === 'ready' ? node.catchingUp : ''),
     check('storage', node.notStoring),
@@ -51,6 +51,16 @@ export function nodeChecks(node: CheckedNode): NodeCheck[] {
     check('security', security.join(' ')),
     check('peers', away.map(({ node: n, address }) => `node ${n} (${address}) is away`).join(', ')),
   ];
+}
+
+function whyNotServing({ phase, waitsFor, self, nodes }: CheckedNode): string {
+  if (hasLeft(self, nodes)) return 'it has left the cluster, and may be stopped';
+  if (phase === 'ready') return '';
+  return phase === 'starting' ? waitsFor : `it is ${phase}`;
+}
+
+export function hasLeft(self: number | null, nodes: readonly NodeRecord[]): boolean {
+  return nodes.some(({ node, state }) => node === self && state === 'LEFT');
 }
 
 function check(name: string, why: string): NodeCheck {

@@ -12,11 +12,18 @@ import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { CatchUp } from './catch-up.js';
 import type { Gossip } from './gossip.js';
-import { HealthWatch, type HealthWatchDeps } from './health-watch.js';
+import { HealthWatch, type HealthWatchDeps, reportedDirectory } from './health-watch.js';
 import { addressesOf, placedGroups } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
 import type { NodeCheck, NodeFailure, NodePhase, NodeStatus } from './node.js';
-import { awayNodes, nodeChecks, readinessOf, whyCatchingUp, whyNotStoring } from './node-checks.js';
+import {
+  awayNodes,
+  hasLeft,
+  nodeChecks,
+  readinessOf,
+  whyCatchingUp,
+  whyNotStoring,
+} from './node-checks.js';
 import { NodeEvents } from './node-events.js';
 import type { NodeData, NodeEnvironment } from './node-links.js';
 import type { NodeSlots } from './node-slots.js';
@@ -193,6 +200,7 @@ export class NodeObserver {
     const groups = this.#openGroups();
     const placed = new Set(groups.flatMap(({ group, role }) => (role === 'none' ? [] : group)));
     const isPlaced = ({ group }: ReplicaSummary): boolean => placed.has(group);
+    const repairs = engine?.node.redundancies ?? [];
     this.#noteLeaders(groups);
     return {
       kernel: engine?.kernel.name ?? '',
@@ -217,6 +225,8 @@ export class NodeObserver {
       isExpired: links.isExpired?.() === true,
       ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),
       fragments: engine?.largeValues.fragments.count ?? 0,
+      stripeWidthMax: Math.max(0, ...repairs.map(({ counts }) => counts?.widthMax ?? 0)),
+      directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
       split: slots.report(),
       hasVersionFloors: true,
       ...(archive && { archive }),
@@ -234,6 +244,14 @@ export class NodeObserver {
     if (record.current === null) return;
     environment.events.node = record.current.self.node;
     this.#events.directory(record.current);
+    this.publishServing();
+  }
+
+  /** Sets the answer to gRPC's health checks. */
+  publishServing(): void {
+    const { environment, record, node } = this.#deps;
+    const isOut = hasLeft(this.#self, record.current?.nodes ?? []);
+    environment.links.setServing(node.phase === 'ready' && !isOut);
   }
 
   /** `only`: the one group that has changed. */
@@ -328,8 +346,8 @@ export class NodeObserver {
     const nowMs = this.#deps.environment.clock.monotonicMs();
     for (const { group, leader } of groups) {
       const before = this.#leaders.get(group) ?? { leader, leftMs: Number.NEGATIVE_INFINITY };
-      const hasLeft = before.leader !== null && before.leader !== leader;
-      this.#leaders.set(group, { leader, leftMs: hasLeft ? nowMs : before.leftMs });
+      const isGone = before.leader !== null && before.leader !== leader;
+      this.#leaders.set(group, { leader, leftMs: isGone ? nowMs : before.leftMs });
     }
   }
 

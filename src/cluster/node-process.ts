@@ -446,7 +446,7 @@ export class NodeProcess implements RunningNode {
 
   #setPhase(phase: NodePhase): void {
     this.#phase = phase;
-    this.#deps.environment.links.setServing(phase === 'ready');
+    this.observer.publishServing();
   }
 
   #groups(only?: number): ReplicaSummary[] {

@@ -23,7 +23,9 @@ export const healthPollStartMs = 200;
 export const healthPollShardMs = 4;
 /** A node that does not report within this time counts as silent. */
 export const reportWaitMs = 2_000;
-/** A shard whose voters hear each other may be between two leaders for so long. */
+/** Reports that are further apart may be from both sides of an election, and are renewed. */
+export const reportsApartMs = 250;
+/** A shard may be between two leaders for so long, if a majority of its voters hear each other. */
 export const leaderChangeMs = 2_000;
 /** A replica has caught up when it has all that its leader had committed this long ago. */
 export const caughtUpMs = 2_500;

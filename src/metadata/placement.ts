@@ -125,9 +125,11 @@ class Placement {
     const next = this.#candidate(shard, kept);
     if (gone !== undefined) {
       if (next !== null) return [...kept, next];
-      // A lost node may come back. One that leaves waits for a further node, unless enough remain.
-      const isLeaving = this.#nodes.get(gone)?.state === 'DRAINING';
-      return isLeaving && kept.length >= Math.max(replicasOfShard, wanted) ? kept : null;
+      // The replica waits for a further node, unless enough remain: a vote that is never cast
+      // makes the majority harder to reach. A lost node that comes back gets a new replica.
+      const state = this.#nodes.get(gone)?.state;
+      const isGoing = state === 'DRAINING' || state === 'LOST';
+      return isGoing && kept.length >= Math.max(replicasOfShard, wanted) ? kept : null;
     }
     if (members.length < wanted && next !== null) return [...members, next];
     return null;

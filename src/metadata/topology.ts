@@ -42,6 +42,8 @@ export function inState({ isSpare, ...record }: NodeRecord, state: NodeState): N
 /** The state as people read it. */
 export function nodeStateText(record: Pick<NodeRecord, 'state' | 'isSpare' | 'isFenced'>): string {
   if (record.isFenced === true && record.state === 'LOST') return 'fenced';
+  // `draining` is the phase of a node that hands over its leadership.
+  if (record.state === 'DRAINING') return 'leaving';
   return record.isSpare === true ? 'spare' : record.state.toLowerCase();
 }
 

@@ -1,10 +1,10 @@
 /** Questions to every node of a cluster. They need no quorum, and a silent node fails none. */
 
-import { isThemisError, ThemisError } from '../base/index.js';
+import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
-import { type FramePort, RunDeadline, type Timers } from '../io/index.js';
-import type { NodeAnswer } from '../shard/index.js';
+import { type FramePort, RunDeadline, type Timers, within } from '../io/index.js';
+import type { NodeAnswer, NodeReport } from '../shard/index.js';
 import { RemoteNode, type RemoteNodeDeps } from './remote-node.js';
 
 export interface GatheredEvents {
@@ -24,6 +24,38 @@ export async function askReport(node: RemoteNode, timers?: Timers): Promise<Node
     if (!isThemisError(error)) throw error;
     return { node: node.number, report: null, why: error.message };
   }
+}
+
+/**
+ * The answers of a round, as of one moment. While one node keeps a round waiting, the others elect
+ * leaders in its place, so those that answered are asked once more.
+ */
+export async function simultaneous(
+  round: Promise<NodeAnswer[]>,
+  timers: Timers,
+  askAgain: (node: number) => Promise<NodeAnswer> | undefined,
+): Promise<NodeAnswer[]> {
+  const prompt = await within(timers, limits.reportsApartMs, round);
+  if (prompt !== undefined) return prompt;
+  const answers = await round;
+  return Promise.all(answers.map((one) => (one.report && askAgain(one.node)) ?? one));
+}
+
+/** `received` is called with each report as it arrives. */
+export function askReports(
+  nodes: readonly RemoteNode[],
+  timers: Timers,
+  received?: (report: NodeReport) => void,
+): Promise<NodeAnswer[]> {
+  const ask = async (node: RemoteNode): Promise<NodeAnswer> => {
+    const answer = await askReport(node, timers);
+    if (answer.report !== null) received?.(answer.report);
+    return answer;
+  };
+  const byNumber = new Map(nodes.map((node) => [node.number, node]));
+  return simultaneous(Promise.all(nodes.map(ask)), timers, (number) => {
+    return ask(must(byNumber.get(number), 'it was asked'));
+  });
 }
 
 /**

@@ -6,8 +6,10 @@
 export {
   askEvents,
   askReport,
+  askReports,
   type GatheredEvents,
   NodeSessions,
+  simultaneous,
 } from './ask-nodes.js';
 export { callerOver } from './caller-over.js';
 export { CheckedPort, type NodeRoute, peerPort } from './checked-port.js';

@@ -1,5 +1,6 @@
 /** A node's status report for clients. Version 0.1 leaves out the optional fields. */
 import type { ShardHealthReport } from '../blob/index.js';
+import type { NodeRecord } from '../metadata/index.js';
 import type { ArchiveStatus } from './archive-status.js';
 import type { OldestSnapshot } from './snapshot-leases.js';
 import type { ReplicaStatus } from './status.js';
@@ -32,10 +33,22 @@ export interface NodeReport {
   readonly hears?: readonly number[];
   /** Fragments of large values on its devices. */
   readonly fragments?: number;
+  /** Most fragments that a stripe has in the shards that it leads, as of their last surveys. */
+  readonly stripeWidthMax?: number;
+  readonly directory?: ReportedDirectory | undefined;
   /** Present while a shard is split. `keys`: those that this node has copied. */
   readonly split?: SplitReport | undefined;
   /** Absent at a node without an archive. */
   readonly archive?: ArchiveStatus;
+}
+
+/** The part of a node's copy of the directory that changes while replicas move. */
+export interface ReportedDirectory {
+  readonly revision: number;
+  /** Nodes that leave, or are lost or fenced. */
+  readonly departing: readonly NodeRecord[];
+  /** For each shard its number, and then its nodes. */
+  readonly placed: readonly (readonly number[])[];
 }
 
 export interface ReplicaReport extends Omit<ReplicaStatus, 'node' | 'lag'> {

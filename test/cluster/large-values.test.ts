@@ -28,6 +28,9 @@ test('a node leaves when others have its fragments, and another one may be lost'
     };
     await world.change({ kind: 'remove', node: 1 });
     await world.until(() => stateOf(1) === 'LEFT');
+    const serving = () => world.running.get(1)?.checks()[0]?.why ?? '';
+    await world.until(() => world.running.get(1)?.status().nodes[0]?.state === 'LEFT');
+    assert.match(serving(), 'has left the cluster');
     await world.stop(1);
     assert.ok(await isWhole());
     await world.stop(2);

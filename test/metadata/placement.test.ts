@@ -100,6 +100,17 @@ test('whatever becomes of nodes, placement comes to rest with whole shards', () 
   );
 });
 
+test('the metadata shard of five gives up lost nodes, down to three', () => {
+  const five = foundingTopology(['a', 'b', 'c', 'd', 'e'], 2);
+  const membersWith = (active: number) => {
+    const nodes = five.nodes.map((one): NodeRecord => {
+      return one.node > active ? { ...one, state: 'LOST' } : one;
+    });
+    return placed({ ...five, nodes }).shards[0]?.members.length;
+  };
+  assert.equal([4, 3, 2].map(membersWith), [4, 3, 3]);
+});
+
 test('while a shard has not got its members yet, only that one may change', () => {
   const [first, ...others] = foundingTopology(['a', 'b', 'c'], 4).nodes as [NodeRecord];
   const topology = withNodes(

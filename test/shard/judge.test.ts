@@ -45,6 +45,8 @@ const values = (documentsDegraded: number, redundancyLeft: number, lost = 0): Ch
 };
 
 const stepsDown = { replica: { role: 'follower', leader: 3, hasLeftLeader: true } } as const;
+const alone = (node: number): Change => ({ ...stepsDown, hears: [node] });
+const electing = { hears: [2, 3], replica: { leader: null, hasLeftLeader: true } } as const;
 const starting = { groups: [], waitsFor: 'it reads its log' };
 /** Node 3 gives its replicas up, and believes that it votes. */
 const gives: Change = {
@@ -119,7 +121,10 @@ const rows: Row[] = [
   ],
   // A handover is no outage; a leader that gives up for lack of a majority is.
   [healthOf(3, { 1: stepsDown }), 'healthy', 1, [1, 2, 3], /^Healthy/],
-  [healthOf(3, { 1: { ...stepsDown, hears: [1] } }), 'failed', 0, [1, 2, 3], /^Shard 1 cannot/],
+  [healthOf(3, { 1: alone(1), 2: alone(2), 3: alone(3) }), 'failed', 0, [1, 2, 3], /^Shard 1 can/],
+  // Node 1 stood still: it has stepped down, or still leads while the others elect.
+  [healthOf(3, { 1: stepsDown, 2: electing, 3: electing }), 'healthy', 1, [1, 2, 3], /^Healthy/],
+  [healthOf(3, { 2: electing, 3: electing }), 'degraded', 0, [], /^Node 2 is cut off/],
   [healthOf(3, { 1: stepsDown, 2: null, 3: null }), 'failed', 0, [], /^Shard 1 cannot/],
   [healthOf(3, { 3: starting }), 'degraded', 0, [3], /^Node 3 does not serve yet: [^.]*\. All/],
   [healthOf(3, { 2: starting, 3: starting }), 'failed', 0, [], /^Shard 1 cannot/],
@@ -189,6 +194,32 @@ test('work in progress says how far it is, and what it waits for', () => {
   for (const [{ activities }, sentence] of cases) assert.is(activities.at(-1)?.sentence, sentence);
 });
 
+test('a judge with an old directory takes no replica that was given up for a new one', () => {
+  const record = { node: 5, address: '10.0.0.5:7101', zone: 'a', incarnation: 1 };
+  const [before, after] = [
+    [1, 2, 3, 4, 5],
+    [1, 2, 3, 4],
+  ];
+  const placed = [0, 1].map((shard) => [shard, ...after]);
+  const directory = { revision: 9, placed, departing: [{ ...record, state: 'DRAINING' as const }] };
+  const old = { directory: { revision: 8, placed: [], departing: [] } };
+  for (const leaver of [{ groups: [] }, { replica: { voters: before } }]) {
+    const changes = { 1: old, 2: { directory }, 5: leaver };
+    const { verdict, activities } = healthOf(5, changes, before, after);
+    const sentences = activities.map(({ sentence }) => sentence);
+    assert.equal([verdict, sentences], ['healthy', ['Node 5 leaves: 2 of 2 shards.']]);
+  }
+});
+
+test('a leave says when large values need more nodes than would remain', () => {
+  const waitOf = (stripeWidthMax: number) => {
+    const changes: Changes = { 1: { stripeWidthMax }, 4: { state: 'DRAINING', fragments: 6 } };
+    return healthOf(4, changes, [1, 2, 3]).activities[0]?.waitsFor ?? '';
+  };
+  assert.is(waitOf(3), '6 fragments to move');
+  assert.match(waitOf(4), /have 4 fragments, and 3 nodes would remain\. Add .* cluster stay 4$/);
+});
+
 test('a node is ready once it has caught up, and with a full disk only if all have one', () => {
   const cases: [ReturnType<typeof judge>, isCaughtUp: boolean, isStoring: boolean][] = [
     [healthOf(3), true, true],
@@ -234,12 +265,14 @@ test('lag is measured in time: a replica that follows a busy leader has caught u
 
 test('the tables fit 80 columns, and a finding stays text', () => {
   const streams = { stdout: new Capture(80), stderr: new Capture(80), env: {} };
-  const health = healthOf(5, { 2: null, 3: { findings: ['\x1b[2J'] } });
+  const leaves = { state: 'DRAINING' } as const;
+  const health = healthOf(5, { 2: null, 3: { findings: ['\x1b[2J'] }, 4: leaves });
   const [first = '', ...lines] = clusterText(health, createTerminal(streams, false)).split('\n');
   assert.match(first, '\\x1b[2J');
   for (const line of lines) assert.ok(line.length <= 80, line);
   assert.match(lines.join('\n'), /^ +2 {2}10\.0\.0\.2:7101 +a +silent +- +0 +1$/m);
   assert.match(lines.join('\n'), /^ +1 {2}node 1 +1, 2, 3, 4, 5 +4,096 +0$/m);
+  assert.match(lines.join('\n'), /^ +4 {2}10\.0\.0\.4:7101 +a +leaving /m);
   assert.match(lines.join('\n'), /^node 2 {2}refused$/m);
 });
 

@@ -98,7 +98,7 @@ const node = object({
   incarnation: whole,
   address: text,
   zone: text,
-  state: oneOf('joining', 'active', 'draining', 'lost', 'spare', 'fenced'),
+  state: oneOf('joining', 'active', 'leaving', 'lost', 'spare', 'fenced'),
   version: orNull(text),
   condition: oneOf(
     'ok',

@@ -30,8 +30,10 @@ export class Fitness {
   readonly #isDiskFull: () => boolean;
   /** Start of the current wait for the log; null while every record is durable. */
   #waitingSinceMs: number | null = null;
-  /** `checked` has seen the current stall. */
-  #isStallSeen = false;
+  /** From when the current stall is the disk's fault; null until `checked` has seen it. */
+  #hungAtMs: number | null = null;
+  /** Delay of the event loop during the current wait. */
+  #lateMs = 0;
   #isFull = false;
   #unfitUntilMs = Number.NEGATIVE_INFINITY;
   readonly #disk = new SlowDisk();
@@ -52,11 +54,14 @@ export class Fitness {
   durable(nowMs: number, hasMore: boolean): void {
     if (this.#stalls(nowMs)) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
     if (this.#waitingSinceMs !== null) {
-      this.#disk.waited(nowMs - this.#waitingSinceMs, this.#wasIdle, nowMs);
+      // A busy processor prolongs the wait for a write, and says nothing about the disk.
+      const waitMs = Math.max(0, nowMs - this.#waitingSinceMs - this.#lateMs);
+      this.#disk.waited(waitMs, this.#wasIdle, nowMs);
     }
     this.#wasIdle = !hasMore;
     this.#waitingSinceMs = hasMore ? nowMs : null;
-    this.#isStallSeen = false;
+    this.#hungAtMs = null;
+    this.#lateMs = 0;
     this.#isFull = false;
   }
 
@@ -67,7 +72,7 @@ export class Fitness {
 
   /** A timer fired `byMs` milliseconds late. */
   late(byMs: number, nowMs: number): void {
-    if (this.#waitingSinceMs !== null && byMs > 0) this.#disk.loopWasLate(byMs);
+    if (this.#waitingSinceMs !== null && byMs > 0) this.#lateMs += byMs;
     if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
   }
 
@@ -79,7 +84,7 @@ export class Fitness {
   /** A slow node stays fit: it may lead when the others are no better. */
   logState(nowMs: number): LogState {
     if (this.#isFull) return 'full';
-    if (this.#stalls(nowMs)) return 'hung';
+    if (this.#hangs(nowMs)) return 'hung';
     return this.#disk.isSlow(nowMs) ? 'slow' : 'ok';
   }
 
@@ -87,12 +92,12 @@ export class Fitness {
   finding(nowMs: number): string | null {
     if (this.#isFull) return 'its drive has no space for the log. Free some; it then catches up';
     if (this.#isDiskFull()) return 'its drive is full. Delete entries, or free some space';
-    return this.#stalls(nowMs) ? 'its log waits for a drive that does not answer' : null;
+    return this.#hangs(nowMs) ? 'its log waits for a drive that does not answer' : null;
   }
 
   /** The next time at which `isFit` may change without an event. */
   get checkAtMs(): number {
-    const waitingSinceMs = this.#isStallSeen ? null : this.#waitingSinceMs;
+    const waitingSinceMs = this.#hungAtMs === null ? this.#waitingSinceMs : null;
     const stallAtMs = (waitingSinceMs ?? Number.POSITIVE_INFINITY) + this.#bounds.logStallMs;
     return this.#unfitUntilMs === Number.NEGATIVE_INFINITY
       ? stallAtMs
@@ -101,8 +106,14 @@ export class Fitness {
 
   /** Called at or after `checkAtMs`. */
   checked(nowMs: number): void {
-    if (this.#stalls(nowMs)) this.#isStallSeen = true;
+    // If the process stood still, so did the thread that writes: it gets that time again.
+    const excusedMs = Math.min(this.#lateMs, this.#bounds.logStallMs);
+    if (this.#stalls(nowMs)) this.#hungAtMs ??= nowMs + excusedMs;
     if (nowMs >= this.#unfitUntilMs) this.#unfitUntilMs = Number.NEGATIVE_INFINITY;
+  }
+
+  #hangs(nowMs: number): boolean {
+    return this.#hungAtMs !== null && nowMs >= this.#hungAtMs;
   }
 
   #stalls(nowMs: number): boolean {

@@ -10,22 +10,13 @@ export class SlowDisk {
   #writesMs = 0;
   /** Time spent on fast writes since the last slow one. */
   #fastMs = 0;
-  /** Delay of the event loop during the current wait. */
-  #lateMs = 0;
   #slowUntilMs = Number.NEGATIVE_INFINITY;
-
-  /** A busy processor prolongs the wait for a write, and says nothing about the disk. */
-  loopWasLate(byMs: number): void {
-    this.#lateMs += byMs;
-  }
 
   /**
    * A wait for the log has ended. One write is reported once for each of its groups, so a short
    * wait proves a fast write only if the log was idle before it.
    */
-  waited(totalMs: number, wasIdle: boolean, nowMs: number): void {
-    const waitMs = Math.max(0, totalMs - this.#lateMs);
-    this.#lateMs = 0;
+  waited(waitMs: number, wasIdle: boolean, nowMs: number): void {
     if (waitMs < limits.slowWriteMs) {
       this.#fastMs += waitMs;
       if (!wasIdle && this.#fastMs < limits.slowWriteMs) return;

@@ -99,7 +99,10 @@ export class ClusterValues implements ValueService {
   async stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array> {
     const { nodes, options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
-    const own = codeOfCluster(nodes().length, options.redundancy);
+    const all = nodes();
+    // A wider value would keep nodes from leaving. Three never shrink.
+    const staying = all.filter(({ isLeaving }) => !isLeaving).length;
+    const own = codeOfCluster(Math.max(staying, Math.min(all.length, 3)), options.redundancy);
     const before = begun === undefined ? undefined : this.#decode(begun);
     const code = before === undefined ? own : codeOfBegun(before, own);
     const stream = await this.#writes.openStream(code, undefined, before);

@@ -64,8 +64,9 @@ function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
   if (shard !== 0 && health.slots === 0) return [];
   return replicas.flatMap(({ node, problem, isVoter, applied }) => {
     const isNew = health.nodes.includes(node) && (!isVoter || problem === 'copying');
-    const isLost = nodes.some((one) => one.node === node && one.state === 'LOST');
-    if (isLost || (!isNew && problem !== 'behind')) return [];
+    const own = nodes.find((one) => one.node === node);
+    const isGone = own?.state === 'LOST' || own?.isFenced === true;
+    if (isGone || (!isNew && problem !== 'behind')) return [];
     const subject = `Node ${node} ${isNew ? 'copies' : 'catches up in'} ${groupName(shard)}`;
     const leaderless = isReadable ? null : `a leader of ${groupName(shard)}`;
     return activity(subject, {
@@ -75,7 +76,7 @@ function copies(health: GroupHealth, { nodes }: JudgedCluster): Activity[] {
       done: Math.min(applied, committed),
       total: committed,
       unit: 'entries',
-      waitsFor: obstacleAt(nodes.find((one) => one.node === node)) ?? leaderless,
+      waitsFor: obstacleAt(own) ?? leaderless,
     });
   });
 }
@@ -89,7 +90,7 @@ function obstacleAt(node: NodeHealth | undefined): string | null {
 /** A node that leaves or is lost gives its replicas to others. */
 function leave(
   { node, state, report }: ReportedNode,
-  { groups, nodes }: JudgedCluster,
+  { cluster, groups, nodes }: JudgedCluster,
 ): Activity[] {
   if (state !== 'DRAINING' && state !== 'LOST') return [];
   const held = groups.filter(({ replicas }) => replicas.some((one) => one.node === node));
@@ -97,8 +98,8 @@ function leave(
   if (state === 'LOST' && held.length === 0) return [];
   const hasPlace = ({ nodes: members }: GroupHealth): boolean => {
     const isFree = (one: NodeHealth) => one.state === 'ACTIVE' && !members.includes(one.node);
-    // The metadata shard of a larger cluster can do without a node that leaves.
-    const hasEnough = state === 'DRAINING' && members.length > 3;
+    // The metadata shard of a larger cluster can do without the node.
+    const hasEnough = members.length > 3;
     return !members.includes(node) || hasEnough || nodes.some(isFree);
   };
   const leaderless = groups.filter(({ isWritable }) => !isWritable).map(({ group }) => group);
@@ -109,6 +110,7 @@ function leave(
     leaderless.length > 0 ? `a majority of ${groupsName(leaderless)}` : null,
     held.length === 0 || held.some(hasPlace) ? null : 'a further node to take its replicas',
     ...receivers.map((replica) => obstacleAt(nodes.find((one) => one.node === replica.node))),
+    state === 'DRAINING' && fragments > 0 ? roomForFragments(node, cluster) : null,
     held.length === 0 && fragments > 0 ? `${counted(fragments, 'fragment')} to move` : null,
   ];
   const subject =
@@ -124,6 +126,17 @@ function leave(
       waitsFor: obstacles.find((obstacle) => obstacle !== null) ?? null,
     }),
   ];
+}
+
+/** Values keep their code, and each fragment of a stripe needs a node of its own. */
+function roomForFragments(node: number, { nodes }: ClusterReport): string | null {
+  const width = Math.max(...nodes.map(({ report }) => report?.stripeWidthMax ?? 0));
+  const staying = nodes.filter(({ state }) => state === 'ACTIVE').length;
+  if (width <= staying) return null;
+  return (
+    `a further node: some large values have ${width} fragments, and ${counted(staying, 'node')} ` +
+    `would remain. Add a node, write those values again, or run themis cluster stay ${node}`
+  );
 }
 
 function drain({ node, report }: ReportedNode, groups: readonly GroupHealth[]): Activity[] {

@@ -48,7 +48,9 @@ function judgeGroup(
   const voters = newest?.voters ?? placed?.nodes ?? presumedVoters(cluster, answered);
   const nodes = placed?.nodes ?? voters;
   const present = [...answered, ...outgoing.filter(({ node }) => voters.includes(node))];
-  const members = new Set([...nodes, ...voters, ...answered.map(({ node }) => node)]);
+  // A replica is not told of its removal, and its node reports it until the directory arrives.
+  const learners = answered.filter(({ role }) => role === 'learner').map(({ node }) => node);
+  const members = new Set([...nodes, ...voters, ...learners]);
   const replicas = [...members]
     .sort((a, b) => a - b)
     .map((node): ReplicaHealth => {
@@ -65,20 +67,24 @@ function judgeGroup(
     });
   const majority = majorityOf({ replicas });
   const running = replicas.filter(({ role }) => role !== 'stopped');
+  const voting = present.filter(({ node }) => voters.includes(node));
+  // Those who have given a leader up are cut off from it, until it learns of the next one.
+  const passing = changesLeader(voting, majority) ? (['cut off'] as const) : null;
   const having = (...problems: ReplicaHealth['problem'][]): number => {
     return running.filter(({ problem }) => problem === null || problems.includes(problem)).length;
   };
+  const servesWith = (...problems: ReplicaHealth['problem'][]): boolean => {
+    return (leader ?? passing) !== null && having(...problems, ...(passing ?? [])) >= majority;
+  };
   const lags = running.map(({ applied }) => applied);
-  const isLed =
-    leader !== null || changesLeader(present.filter(({ node }) => voters.includes(node)));
   return {
     group,
     leader,
     nodes,
     slots: placed?.slots ?? 0,
     committed,
-    isReadable: isLed && having('behind', 'not storing') >= majority,
-    isWritable: isLed && having('behind') >= majority,
+    isReadable: servesWith('behind', 'not storing'),
+    isWritable: servesWith('behind'),
     mayFail: having() - majority,
     behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
     replicas,
@@ -95,12 +101,18 @@ function leaderOf(answered: readonly AnsweredReplica[]): number | null {
   return named.toSorted((a, b) => votes(b) - votes(a))[0] ?? null;
 }
 
-/** Calls wait for the end of a handover, and reports from both sides of it name no leader. */
-function changesLeader(voters: readonly AnsweredReplica[]): boolean {
-  const hearsAll = ({ report: { hears } }: AnsweredReplica): boolean => {
-    return voters.every(({ node }) => hears?.includes(node) !== false);
+/**
+ * Calls wait for the end of a handover or an election, and reports from both sides of it name no
+ * leader. It ends if some voter is connected to a majority.
+ */
+function changesLeader(voters: readonly AnsweredReplica[], majority: number): boolean {
+  const hears = ({ report }: AnsweredReplica, { node }: AnsweredReplica): boolean => {
+    return report.hears?.includes(node) !== false;
   };
-  return voters.some(({ hasLeftLeader }) => hasLeftLeader === true) && voters.every(hearsAll);
+  const mayLead = (one: AnsweredReplica): boolean => {
+    return voters.filter((other) => hears(one, other) && hears(other, one)).length >= majority;
+  };
+  return voters.some(({ hasLeftLeader }) => hasLeftLeader === true) && voters.some(mayLead);
 }
 
 /** The problem of a replica that its node does not report. A node that starts has yet to read it. */

@@ -18,6 +18,7 @@ import type {
 import { clusterActivities, repairActivities } from './activities.js';
 import { blobFindings } from './blob-findings.js';
 import { judgeGroups } from './group-health.js';
+import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes } from './node-health.js';
 import { capitalized, counted, groupsName, named } from './words.js';
 
@@ -28,7 +29,7 @@ export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
 const replicasWanted = 3;
 
 export function judge(report: HealthReport): Health {
-  return report.kind === 'single' ? judgeSingle(report) : judgeCluster(report);
+  return report.kind === 'single' ? judgeSingle(report) : judgeCluster(withNewestDirectory(report));
 }
 
 function verdictOf(isFailed: boolean, findings: readonly string[]): Health['verdict'] {

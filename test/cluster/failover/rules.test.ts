@@ -97,6 +97,7 @@ test('a disk is slow when all its writes are, and its node passes the lead to fa
       fitness.durable(nowMs, true);
       fitness.durable(nowMs, isBusy);
     }
+    fitness.checked(nowMs + laterMs);
     return fitness.logState(nowMs + laterMs);
   };
   const repeated = (times: number, waitsMs: number[]) => Array(times).fill(waitsMs).flat();

@@ -64,4 +64,18 @@ test('a stall that was seen is not due again and again while it lasts', () => {
   assert.is(fitness.checkAtMs, 5_100);
 });
 
+test('a process that stood still does not blame its disk, unless the write stays out', () => {
+  const fitness = new Fitness(bounds);
+  const diagnosisAt = (nowMs: number) => [fitness.logState(nowMs), fitness.finding(nowMs) !== null];
+  fitness.appended(0);
+  assert.equal(diagnosisAt(500), ['ok', false], 'before the late timer has fired');
+  fitness.late(480, 500);
+  fitness.checked(500);
+  assert.equal(diagnosisAt(599), ['ok', false]);
+  assert.equal(diagnosisAt(600), ['hung', true]);
+  fitness.durable(700, true);
+  fitness.checked(800);
+  assert.equal(diagnosisAt(800), ['hung', true], 'at once, while the loop is on time');
+});
+
 test.run();

@@ -44,9 +44,9 @@ function nodeTable({ nodes }: Health): string {
 }
 
 function stateText(node: NodeHealth): string {
-  // The state `draining` is that of a node that leaves.
   if (node.condition === 'draining') return 'drained';
-  return node.condition === 'ok' || node.isFenced ? nodeStateText(node) : node.condition;
+  const isGone = node.isFenced === true || (node.state === 'LOST' && node.condition === 'silent');
+  return node.condition === 'ok' || isGone ? nodeStateText(node) : node.condition;
 }
 
 /** Each shard's nodes, its leader, and the lag of its slowest replica. */
