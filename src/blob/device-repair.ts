@@ -53,6 +53,7 @@ export class DeviceRepair {
       ...deps,
       shardId,
       places: this.#places,
+      namesKeys: true,
       listener: {
         surveying: () => {
           // A new device is listed before its change is reported.
@@ -108,6 +109,11 @@ export class DeviceRepair {
   /** Values were written without some of their fragments. */
   noteIncomplete(blobs: Iterable<number>): void {
     for (const blob of blobs) this.#repair.suspect(blob);
+  }
+
+  /** See ShardRepair. */
+  unreferenced(blobs: readonly { readonly blob: number }[]): void {
+    this.#repair.unreferenced(blobs);
   }
 
   deviceChanged(device: RepairDeviceView): void {

@@ -43,6 +43,7 @@ export type {
   FragmentPlaces,
   LocatedValue,
 } from './fragment-places.js';
+export { chunksOfKey, namingKey, valueOfKey } from './lost-value.js';
 export {
   decodeManifest,
   digestOf,

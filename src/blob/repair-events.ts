@@ -1,12 +1,14 @@
 /** Records a period in which large values lack fragments: its start, first failure and end. */
 import type { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
+import { quotedKey } from './lost-value.js';
 
 export class RepairEvents {
   readonly #events: EventRecorder | undefined;
   readonly #shard: string;
   /** Null while every value is whole. */
-  #period: { repaired: number; hasFailed: boolean } | null = null;
+  #period: { repaired: number; hasFailed: boolean; readonly named: Set<number> } | null = null;
 
   constructor(events: EventRecorder | undefined, shard: string) {
     this.#events = events;
@@ -15,9 +17,17 @@ export class RepairEvents {
 
   incomplete(): void {
     if (this.#period !== null) return;
-    this.#period = { repaired: 0, hasFailed: false };
+    this.#period = { repaired: 0, hasFailed: false, named: new Set() };
     const message = `Large values of shard ${this.#shard} lack fragments; their repair begins.`;
     this.#events?.record('warn', 'repair started', message, { shard: Number(this.#shard) });
+  }
+
+  unreadable(blob: number, key: Uint8Array): void {
+    const named = this.#period?.named;
+    if (named === undefined || named.has(blob) || named.size >= limits.lostKeysNamedMax) return;
+    named.add(blob);
+    const message = `The value of the key ${quotedKey(key)} has too few fragments to be read.`;
+    this.#events?.record('error', 'value unreadable', message, { shard: Number(this.#shard) });
   }
 
   repaired(): void {

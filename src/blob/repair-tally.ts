@@ -1,5 +1,5 @@
 /** Counts repairs since the open, for health reports and metrics. */
-import type { ThemisError } from '../base/index.js';
+import type { ErrorCode, ThemisError } from '../base/index.js';
 import type { Clock } from '../io/index.js';
 import type { RepairMetrics } from './repair-metrics.js';
 
@@ -13,7 +13,8 @@ export class RepairTally {
   readonly #metrics: Counted;
   #lastScan: number | null = null;
   #lastRepair: number | null = null;
-  #lastError: string | null = null;
+  /** `blob`: the value whose repair failed. */
+  #last: { readonly error: ThemisError; readonly blob: number | undefined } | null = null;
 
   constructor(clock: Clock, metrics: Counted) {
     this.#clock = clock;
@@ -30,7 +31,7 @@ export class RepairTally {
 
   /** Cleared when a survey finds nothing missing. */
   get lastError(): string | null {
-    return this.#lastError;
+    return this.#last?.error.message ?? null;
   }
 
   surveyed(documents: number): void {
@@ -46,19 +47,25 @@ export class RepairTally {
     this.#metrics.durationSeconds.observe(tookMs / 1000);
   }
 
-  failed(error: ThemisError): void {
+  failed(error: ThemisError, blob: number): void {
     if (error.code === 'THEMIS_CLOSED') return;
     this.#metrics.attempts.inc();
     this.#metrics.failures.inc();
-    this.note(error);
+    this.note(error, blob);
   }
 
   /** Ignores the error of a stop. */
-  note(error: ThemisError): void {
-    if (error.code !== 'THEMIS_CLOSED') this.#lastError = error.message;
+  note(error: ThemisError, blob?: number): void {
+    if (error.code !== 'THEMIS_CLOSED') this.#last = { error, blob };
+  }
+
+  /** The error of that value, or only one with `code`, is no longer true. */
+  withdraw(blob: number, code?: ErrorCode): void {
+    if (this.#last?.blob !== blob) return;
+    if (code === undefined || code === this.#last.error.code) this.#last = null;
   }
 
   allIsWhole(): void {
-    this.#lastError = null;
+    this.#last = null;
   }
 }

@@ -9,7 +9,7 @@
  * no durable state: after a restart or a change of leader, the first survey finds what is left.
  */
 
-import { ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
@@ -18,6 +18,7 @@ import type { BlobEntry } from '../state/index.js';
 import { repairStripes } from './blob-repair.js';
 import { CatalogLookup, catalogPages } from './catalog-lookup.js';
 import type { CatalogValue, FragmentPlaces } from './fragment-places.js';
+import { namingKey } from './lost-value.js';
 import { decodeManifest, type Manifest } from './manifest.js';
 import { RepairEvents } from './repair-events.js';
 import type { RepairMetrics } from './repair-metrics.js';
@@ -41,6 +42,8 @@ export interface ShardRepairDeps {
   readonly timers: Timers;
   readonly metrics: RepairMetrics;
   readonly events?: EventRecorder;
+  /** Errors of repairs name keys. Not at nodes, whose health is shown to callers without a role. */
+  readonly namesKeys?: boolean;
   /** True while the foreground has work that repair should not compete with. */
   readonly isBusy: () => boolean;
   readonly listener: RepairListener;
@@ -145,6 +148,13 @@ export class ShardRepair {
   suspect(blob: number): void {
     this.#enqueue(blob, 0);
     this.#work();
+  }
+
+  /** No version of any key has these values any more, so they need no repair and are not lost. */
+  unreferenced(blobs: readonly { readonly blob: number }[]): void {
+    const known = blobs.filter(({ blob }) => this.#incomplete.has(blob) || this.#queue.has(blob));
+    for (const { blob } of known) this.#forget(blob);
+    if (known.length > 0 && this.#queue.size === 0) this.#wantSurvey();
   }
 
   /** A place came, went or changed its state: failed repairs may succeed now. */
@@ -264,11 +274,7 @@ export class ShardRepair {
       ended?.(false);
       throw error;
     }
-    for (const blob of unseen) {
-      if (this.#queue.isTaken(blob)) continue;
-      listener.deleted?.(blob);
-      this.#done(blob);
-    }
+    for (const blob of unseen) this.#forget(blob);
     this.#tally.surveyed(counts.scanned);
     this.#counts = counts;
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
@@ -295,18 +301,21 @@ export class ShardRepair {
     );
     let isWhole = true;
     for (const [at, { manifest, spare }] of needy.entries()) {
-      if (entries[at] === null) continue;
-      if (this.#record(manifest, spare)) isWhole = false;
+      const entry = entries[at];
+      if (!entry) continue;
+      if (this.#record(entry, manifest, spare)) isWhole = false;
       this.#enqueue(manifest.blob, spare);
     }
     return isWhole;
   }
 
   /** True if the value lacks fragments; others only have copies to move or to delete. */
-  #record({ blob, parity }: Manifest, spare: number): boolean {
+  #record({ blob, key }: BlobEntry, { parity }: Manifest, spare: number): boolean {
+    if (spare >= 0) this.#tally.withdraw(blob, 'THEMIS_BLOB_LOST');
     if (spare < parity) this.#incomplete.set(blob, spare);
     else this.#incomplete.delete(blob);
     if (spare < parity) this.#events.incomplete();
+    if (spare < 0) this.#events.unreadable(blob, key);
     return spare < parity;
   }
 
@@ -315,10 +324,21 @@ export class ShardRepair {
     this.#queue.add(blob, spare, this.#now);
   }
 
+  /** If the value is being repaired, the catalog is read again after that. */
+  #forget(blob: number): void {
+    if (this.#queue.isTaken(blob)) {
+      this.#reportedAgain.add(blob);
+      return;
+    }
+    this.#deps.listener.deleted?.(blob);
+    this.#done(blob);
+  }
+
   /** The value needs no work, or is deleted. */
   #done(blob: number): void {
     if (!this.#incomplete.delete(blob) && !this.#queue.has(blob)) return;
     this.#queue.done(blob);
+    this.#tally.withdraw(blob);
     for (const watch of this.#watches) watch.settled(blob, null);
   }
 
@@ -365,23 +385,35 @@ export class ShardRepair {
     const [value] = await places.locate([{ manifest, encoded: entry.manifest }]);
     const plans = value === undefined ? [] : planValue(value);
     if (value === undefined || plans[0] === undefined) return;
-    const isIncomplete = this.#record(manifest, plans[0].spare);
+    const isIncomplete = this.#record(entry, manifest, plans[0].spare);
     const rebuilt = (): void => {
       metrics.fragmentsRebuilt.inc();
       for (const watch of this.#watches) watch.rebuilt(blob);
     };
     const stripes = plans.map(({ stripe }) => stripe);
-    await repairStripes({ places, pace: () => this.pace.admit(), rebuilt }, value, stripes);
+    try {
+      await repairStripes({ places, pace: () => this.pace.admit(), rebuilt }, value, stripes);
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_BLOB_LOST')) this.#events.unreadable(blob, entry.key);
+      throw this.#deps.namesKeys === true ? namingKey(entry.key, error) : error;
+    }
     if (!isIncomplete) return;
     this.#tally.succeeded(this.#now - beganMs);
     this.#events.repaired();
   }
 
+  #forgetIfDeleted(blob: number): void {
+    this.#lookup.find(blob).then(
+      (entry) => entry === null && this.#forget(blob),
+      (error: unknown) => this.note(asThemisError(error, 'reading the catalog')),
+    );
+  }
+
   /** `changes`: the count of changes of places when the attempt began. */
   #failed(blob: number, error: ThemisError, changes: number): void {
     const isIncomplete = this.#incomplete.has(blob);
-    if (isIncomplete) this.#tally.failed(error);
-    else this.note(error);
+    if (isIncomplete) this.#tally.failed(error, blob);
+    else this.#tally.note(error, blob);
     if (isIncomplete && this.#isRunning) this.#events.failed(error);
     this.#deps.listener.failed?.(error);
     // No busy loop: each immediate retry needs another change.
@@ -391,6 +423,7 @@ export class ShardRepair {
     }
     if (error.code === 'THEMIS_BLOB_LOST') this.#incomplete.set(blob, -1);
     this.#queue.park(blob, this.#now);
+    if (this.#reportedAgain.has(blob)) this.#forgetIfDeleted(blob);
     for (const watch of this.#watches) watch.settled(blob, isIncomplete ? error : null);
   }
 }

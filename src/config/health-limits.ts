@@ -15,6 +15,10 @@ export const eventFilePauseMs = 250;
 export const eventFileCloseMs = 1_000;
 /** Bytes of a key that an event shows. */
 export const eventKeyBytesMax = 64;
+/** Bytes of its key that are shown for a lost large value. */
+export const lostKeyBytesMax = 256;
+/** Lost values of a shard that events name, until all are whole or deleted. */
+export const lostKeysNamedMax = 20;
 
 /** Interval at which a node collects the reports of the others; shorter until it is ready. */
 export const healthPollMs = 1_000;

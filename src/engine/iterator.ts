@@ -2,6 +2,7 @@
 
 import { AbstractIterator, type AbstractLevel } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
+import { valueOfKey } from '../blob/index.js';
 import { LeasedCursor, type PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import { BlobReference, type StoreCursor } from '../state/index.js';
@@ -100,7 +101,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
     if (!(value instanceof BlobReference)) return [key, value, ...expiry];
     return [
       key,
-      await this.#untilAborted(this.#cursor.use(() => this.#store.whole(value))),
+      await this.#untilAborted(this.#cursor.use(() => valueOfKey(key, this.#store.whole(value)))),
       ...expiry,
     ];
   }

@@ -1,6 +1,6 @@
 /** Entries of a cursor one by one, read many at a time. */
 import { MiB } from '../base/index.js';
-import { lengthOf } from '../blob/index.js';
+import { chunksOfKey, lengthOf } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import {
   BlobReference,
@@ -98,7 +98,7 @@ export function wholeValues(
     const entry = page[at];
     if (entry?.[1] instanceof BlobReference) {
       const chunks: Buffer[] = [];
-      for await (const chunk of readLarge(entry[1])) chunks.push(chunk);
+      for await (const chunk of chunksOfKey(entry[0], readLarge(entry[1]))) chunks.push(chunk);
       entry[1] = Buffer.concat(chunks);
     }
     return page;

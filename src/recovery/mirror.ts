@@ -4,7 +4,7 @@
  */
 import { createHash } from 'node:crypto';
 import { compareBytes } from '../base/index.js';
-import { lengthOf } from '../blob/index.js';
+import { chunksOfKey, lengthOf } from '../blob/index.js';
 import { type PublicStore, StreamSource } from '../shard/index.js';
 import { BlobReference, isReserved, type KeyRange } from '../state/index.js';
 import { BatchWriter, type WriteBatch } from './batch-writer.js';
@@ -119,7 +119,7 @@ export class Mirror {
 
   async #putLarge(key: Uint8Array, value: BlobReference, expiresMs?: number): Promise<void> {
     const { source, target, copy, restoreOwner } = this.#options;
-    const chunks = this.#counted(source.readLarge(value));
+    const chunks = this.#counted(chunksOfKey(key, source.readLarge(value)));
     await target.putStream(key, new StreamSource(chunks, {}, restoreOwner), expiresMs);
     if (copy === null) return;
     const blob = (await target.stat(key))?.large?.blob;

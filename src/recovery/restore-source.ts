@@ -1,5 +1,7 @@
 /** The entries that a backup or a restore copies. */
+
 import { inLanes, isThemisError, must } from '../base/index.js';
+import { chunksOfKey } from '../blob/index.js';
 import { nodeClock, nodeTimers } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
 import {
@@ -131,9 +133,12 @@ export async function checkSource(
   const reader = new EntryReader(dataOf(source.iterate(range)), async (entries, size) => {
     progress.entries += size.entries;
     await count(size.bytes);
-    const large = entries.flatMap(([, value]) => (value instanceof BlobReference ? [value] : []));
+    const large = entries.flatMap(([key, value]) =>
+      value instanceof BlobReference ? [{ key, value }] : [],
+    );
     await inLanes(large.length, largeAtOnce, async (index) => {
-      const chunks = source.readLarge(must(large[index], 'a large value'));
+      const { key, value } = must(large[index], 'a large value');
+      const chunks = chunksOfKey(key, source.readLarge(value));
       for await (const chunk of chunks) await count(chunk.length);
     });
   });

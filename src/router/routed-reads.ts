@@ -1,5 +1,7 @@
 /** Reads of keys over shards, all at one moment unless the caller has asked for near replicas. */
+
 import { isThemisError } from '../base/index.js';
+import { valueOfKey } from '../blob/index.js';
 import type { Cut } from '../shard/index.js';
 import { BlobReference } from '../state/index.js';
 import type { Transactions } from '../transaction/index.js';
@@ -93,7 +95,9 @@ export class RoutedReads {
       const cursor = cut.iterate({ gte: key, lte: key });
       try {
         const [, value] = (await cursor.nextv(1))[0] ?? [];
-        values.push(value instanceof BlobReference ? await this.#deps.whole(value) : value);
+        values.push(
+          value instanceof BlobReference ? await valueOfKey(key, this.#deps.whole(value)) : value,
+        );
       } finally {
         await cursor.close();
       }

@@ -5,7 +5,7 @@
  */
 
 import { isThemisError, must, ThemisError } from '../base/index.js';
-import type { ByteRange } from '../blob/index.js';
+import { type ByteRange, namingKey } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
@@ -284,7 +284,7 @@ export class RoutedStore implements Routed {
     } catch (error) {
       // An expired cursor no longer protects the value: report the expiry instead.
       if (isThemisError(error, 'THEMIS_BLOB_LOST')) await cursor.nextv(1);
-      throw error;
+      throw namingKey(key, error);
     } finally {
       await cursor.close();
     }

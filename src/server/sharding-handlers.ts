@@ -1,5 +1,7 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
+
 import { bufferOf, ThemisError } from '../base/index.js';
+import { valueOfKey } from '../blob/index.js';
 import type { NodeData } from '../cluster/index.js';
 import type { Clock } from '../io/index.js';
 import { peerText, type ShardingHandlers } from '../rpc/index.js';
@@ -49,7 +51,9 @@ export function dataHandlers(store: () => NodeData, clock: Clock): DataHandlers 
           let bytes = 0;
           for (const [key, value] of page) {
             const whole =
-              value instanceof Uint8Array ? value : await cursor.use(() => store().whole(value));
+              value instanceof Uint8Array
+                ? value
+                : await cursor.use(() => valueOfKey(key, store().whole(value)));
             entries.push({ key: bufferOf(key), value: bufferOf(whole) });
             bytes += key.length + whole.length;
             if (bytes < pageBytes) continue;

@@ -338,12 +338,13 @@ export class BlobLayer implements BlobSource, BlobSink {
 
   /** Deletes unreferenced blobs in batches. The next open retries a failed batch. */
   async #deleteUnreferenced(): Promise<void> {
-    const { blobs } = await this.#open();
+    const { blobs, repair } = await this.#open();
     while (this.#unreferenced.length > 0 && !this.#isClosed) {
       const batch = this.#unreferenced;
       this.#unreferenced = [];
       if (this.#deps.options.durability === 'buffered') await this.#deps.syncLog();
       blobs.unreferenced(batch);
+      repair.unreferenced(batch);
     }
   }
 

@@ -7,7 +7,7 @@
  */
 
 import { inLanes, must, type ThemisError } from '../base/index.js';
-import type { ByteRange } from '../blob/index.js';
+import { type ByteRange, namingKey } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
 import { LeaseArbiter } from '../fencing/index.js';
@@ -222,7 +222,12 @@ export class Store {
   getSync(key: Uint8Array, version = this.#deps.log.committedIndex): Buffer | undefined {
     this.#count.get.inc();
     const value = this.#deps.reader.getSync(key, version);
-    return value instanceof BlobReference ? this.#deps.blobs.readSync(value) : value;
+    if (!(value instanceof BlobReference)) return value;
+    try {
+      return this.#deps.blobs.readSync(value);
+    } catch (error) {
+      throw namingKey(key, error);
+    }
   }
 
   async get(

@@ -3,7 +3,7 @@
  * its version, or retries at a newer one.
  */
 import { isThemisError } from '../base/index.js';
-import type { ByteRange } from '../blob/index.js';
+import { type ByteRange, chunksOfKey, namingKey } from '../blob/index.js';
 import { HoldingCursor, notFound, WaitingCursor } from '../shard/index.js';
 import {
   BlobReference,
@@ -59,7 +59,7 @@ export class VersionReads {
     try {
       const value = await reader.get(key, version);
       if (value === undefined) throw notFound(key);
-      if (value instanceof BlobReference) yield* blobs.readStream(value, range);
+      if (value instanceof BlobReference) yield* chunksOfKey(key, blobs.readStream(value, range));
       else yield value.subarray(range.start, range.end);
     } catch (error) {
       throw this.#counted(error);
@@ -87,7 +87,9 @@ export class VersionReads {
         const now = liveSnapshots.holds(version) ? version : log.committedIndex;
         const { blob } = value;
         value = await reader.get(key, now);
-        if (value instanceof BlobReference && value.blob === blob) throw this.#counted(error);
+        if (value instanceof BlobReference && value.blob === blob) {
+          throw this.#counted(namingKey(key, error));
+        }
       }
     }
     return value;

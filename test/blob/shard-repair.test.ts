@@ -10,6 +10,7 @@ import {
 } from '../../src/blob/index.js';
 import { allBlobs } from '../../src/blob/repair-watch.js';
 import { limits } from '../../src/config/index.js';
+import { EventLog } from '../../src/events/index.js';
 import { seededRandom } from '../../src/io/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
@@ -60,6 +61,7 @@ function shardOf(count: number) {
     },
   };
   const clock = new ManualClock();
+  const events = new EventLog(clock);
   const arena = new MetricsArena();
   const repair = new ShardRepair({
     shardId: '3',
@@ -72,6 +74,7 @@ function shardOf(count: number) {
     metrics: defineRepairMetrics(arena, '3'),
     isBusy: () => false,
     listener: {},
+    events,
   });
   repair.start();
   const run = async (): Promise<number[]> => {
@@ -79,7 +82,7 @@ function shardOf(count: number) {
     return [repaired, failures.size];
   };
   const metric = (name: string) => arena.read(`themis_shard_repair_${name}_total`).series[0]?.value;
-  return { world, repair, run, clock, metric };
+  return { world, repair, run, clock, metric, events };
 }
 
 /** Everything here runs in microtasks. */
@@ -100,6 +103,34 @@ test('a survey covers every page; a lost value comes last and stops no other', a
   world.blobs.shift();
   assert.equal(await run(), [0, 0]);
   assert.equal([repair.report.status, repair.report.lastError], ['HEALTHY', null]);
+});
+
+test('a lost value is forgotten, with its error, as soon as it is deleted', async () => {
+  const { world, repair, run, events } = shardOf(3);
+  world.missing = new Set(['1/0', '1/1', '2/0', '2/1']);
+  assert.equal(await run(), [0, 2]);
+  await idle();
+  const named = events.all.filter(({ event }) => event === 'value unreadable');
+  assert.equal(
+    named.map(({ message }) => /key "k" /.test(message)),
+    [true, true],
+  );
+  world.blobs = [1, 3];
+  repair.unreferenced([{ blob: 2 }]);
+  assert.equal([repair.report.documentsUnrecoverable, repair.report.lastError], [1, null]);
+  world.blobs = [3];
+  repair.unreferenced([{ blob: 1 }]);
+  assert.is(repair.report.status, 'HEALTHY');
+});
+
+test('a value whose fragments return is no longer said to be lost', async () => {
+  const { world, repair, run } = shardOf(1);
+  world.missing = new Set(['1/0', '1/1']);
+  await run();
+  await idle();
+  world.missing.delete('1/0');
+  await repair.survey();
+  assert.equal([repair.report.documentsDegraded, repair.report.lastError], [1, null]);
 });
 
 test('a value that is deleted during a survey is never reported as lost', async () => {

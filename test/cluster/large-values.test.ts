@@ -4,7 +4,7 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB, must } from '../../src/base/index.js';
+import { MiB, messageOf, must } from '../../src/base/index.js';
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
@@ -66,7 +66,7 @@ test('a value that a lone node took outlives that node after others have joined'
   }
 });
 
-test('a split keeps the large values whose fragments are away', async () => {
+test('a split keeps lost large values; errors name them, and writes heal', async () => {
   const world = new NodeWorld(1);
   const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film${at}`));
   try {
@@ -85,6 +85,12 @@ test('a split keeps the large values whose fragments are away', async () => {
       await reader.put(key, key);
     }
     for (const one of keys) assert.is((await reader.stat(one))?.bytes, 2 * MiB);
+    const failure = await reader.get(must(keys[0], 'the first')).catch(messageOf);
+    assert.match(String(failure), 'The value of the key "film0" cannot be read.');
+    while ((await again.health()).verdict !== 'failed') await reader.put(key, key);
+    assert.not.match(JSON.stringify(await again.health()), 'film');
+    for (const one of keys) await reader.put(one, key);
+    while ((await again.health()).verdict === 'failed') await new Promise(setImmediate);
     await reader.close();
   } finally {
     await world.close();

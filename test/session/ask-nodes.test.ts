@@ -10,7 +10,7 @@ function answerOf(node: number, kernel: string): NodeAnswer {
   return { node, report: { kernel, findings: [], groups: [] } };
 }
 
-test('nodes that answered are asked again after a round that took long, and only then', async () => {
+test('nodes that answered are asked again after a long round, and only then', async () => {
   for (const isLong of [false, true]) {
     const clock = new ManualClock();
     const silent = { node: 2, report: null, why: 'stopped' };

@@ -170,8 +170,11 @@ export class ShardReplica {
         reportedBytes = takenBytes;
       },
       failed: (error) => this.stateFailed(error),
-      // After a slot move another shard may refer to them; nodes then ask all shards first.
-      unreferenced: (blobs) => this.territory.isWhole && listener.unreferenced(blobs),
+      unreferenced: (blobs) => {
+        this.#values.upkeep.repair?.unreferenced(blobs);
+        // After a slot move another shard may refer to them; nodes then ask all shards first.
+        if (this.territory.isWhole) listener.unreferenced(blobs);
+      },
     };
   }
 

@@ -83,14 +83,14 @@ class Gathering {
 
   /** Chooses the `data` fragments to reconstruct from, wanted ones first. */
   #sourcesFor(wanted: readonly number[]): number[] {
-    const { blob, data } = this.#manifest;
+    const { data } = this.#manifest;
     const available = [...this.#sources.keys()].filter((number) => this.#isAvailable(number));
     const first = available.filter((number) => wanted.includes(number));
     const rest = available.filter((number) => !wanted.includes(number));
     if (available.length >= data) return [...first, ...rest].slice(0, Math.max(data, first.length));
     const message =
-      `Stripe ${this.#stripe} of value ${blob} needs ${data} fragments, and nodes that answer ` +
-      `have ${available.length}. Bring nodes back that are away, or restore the value.`;
+      `Stripe ${this.#stripe} of a large value needs ${data} of its fragments, and nodes that ` +
+      `answer have ${available.length}. Bring nodes back that are away, or restore the value.`;
     throw new ThemisError('THEMIS_BLOB_LOST', message);
   }
 

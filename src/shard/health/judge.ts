@@ -28,6 +28,9 @@ export const verdictCodes = { healthy: 0, degraded: 1, failed: 2 } as const;
 /** Replicas that a shard gets once there are as many nodes. */
 const replicasWanted = 3;
 
+/** The verdict of a cluster is shown to callers without a role, and its events are not. */
+const whichKeys = 'The events name the keys: themis cluster events --level error.';
+
 export function judge(report: HealthReport): Health {
   return report.kind === 'single' ? judgeSingle(report) : judgeCluster(withNewestDirectory(report));
 }
@@ -68,7 +71,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     ...missingReplicas(used, cluster),
   ];
   const notes = embedded?.notes ?? [];
-  const ofValues = blobFindings([], [sum]);
+  const ofValues = [...blobFindings([], [sum]), ...(sum.status === 'FAILED' ? [whichKeys] : [])];
   const whys = silent.map(({ why }) => why);
   const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
@@ -77,7 +80,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
   const silence = numbers.length === 0 ? [] : [`${named('Node', numbers)} ${verb}.`];
   const causes = [...new Set([...silence, ...problems, ...ofValues, ...notes])];
-  const lost = sum.status === 'FAILED' ? ofValues.slice(0, 1) : [];
+  const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
   const sentences = {

@@ -74,7 +74,7 @@ for (const way of ['in its process', 'through its nodes']) {
     await lose(store, key, [1, 2, 3]);
     const lost = await run(asked, { kind: 'key', key });
     assert.equal(outcome(lost), [1, 0, 1, false]);
-    assert.match(must(lost.job.errorMessage, 'it says why'), /needs 1 fragments.*have 0/);
+    assert.match(must(lost.job.errorMessage, 'it says why'), /needs 1 of its fragments.*have 0/);
     assert.equal(outcome(await run(asked, { kind: 'survey' })), [5, 0, 1, false]);
     assert.equal(outcome(await run(asked, { kind: 'key', key: bytes('a') })), [1, 0, 0, true]);
     assert.equal(outcome(await run(asked, { kind: 'key', key: bytes('none') })), [0, 0, 0, true]);

@@ -1,5 +1,7 @@
 /** themis export */
+
 import { ThemisError } from '../../../base/index.js';
+import { chunksOfKey } from '../../../blob/index.js';
 import { readStoppedNode, storeOf } from '../../../engine/index.js';
 import {
   type CopiedStore,
@@ -89,7 +91,7 @@ class Exporter {
       for (const [key, value, expiresMs] of entries) {
         throwIfAborted(signal);
         if (value instanceof BlobReference) {
-          await this.#writeLarge(key, source.readLarge(value), expiresMs);
+          await this.#writeLarge(key, chunksOfKey(key, source.readLarge(value)), expiresMs);
         } else await terminal.write(entryText(key, value, { expiresMs }));
         this.#entries++;
         this.#range = restOf(this.#range, key);
