@@ -27,7 +27,8 @@ export interface Collected {
   readonly name: string;
   readonly help: string;
   readonly type: 'counter' | 'gauge' | 'histogram' | 'summary';
-  readonly values: readonly SampleValue[];
+  /** Read once; the lines of histograms are made as they are read. */
+  readonly values: Iterable<SampleValue>;
 }
 
 /** Families by name. Each is read when its turn comes, so that no tick reads them all. */

@@ -17,6 +17,10 @@ import type {
 
 /** Lines that are written in one tick: about half a millisecond. */
 const linesAtOnce = 150;
+/** A family costs as much as so many lines. */
+const familyLines = 4;
+/** For a line without it, prom-client adds a new object to a WeakMap, which slows the collector. */
+const sharedLabels = {};
 
 export function nextTick(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
@@ -33,26 +37,40 @@ export function scrapeOf(arena: MetricsArena, others: readonly MetricFamily[] = 
 export async function scrapeText(scrape: Scrape): Promise<string> {
   const { Registry } = await import('prom-client');
   const registry = new Registry();
-  let [text, lines] = ['', linesAtOnce];
+  let [text, lines] = ['', 0];
+  await nextTick();
   for (const [name, collect] of scrape) {
     const { values, ...family } = collect();
-    for (let at = 0; at === 0 || at < values.length; at += linesAtOnce) {
-      const slice = { ...family, values: values.slice(at, at + linesAtOnce) };
-      lines += 2 + slice.values.length;
-      if (lines > linesAtOnce) {
-        lines = slice.values.length;
-        await nextTick();
-      }
-      const metric: object = { name, get: async () => slice };
+    let isFirst = true;
+    for (const slice of slicesOf(values)) {
+      const metric: object = { name, get: async () => ({ ...family, values: slice }) };
       registry.removeSingleMetric(name);
       registry.registerMetric(metric as Metric);
       const part = await registry.getSingleMetricAsString(name);
       // Only the first slice keeps the lines HELP and TYPE.
-      text += at === 0 ? part : part.slice(part.indexOf('\n', part.indexOf('\n') + 1));
+      text += isFirst ? part : part.slice(part.indexOf('\n', part.indexOf('\n') + 1));
+      isFirst = false;
+      lines += familyLines + slice.length;
+      if (lines < linesAtOnce) continue;
+      lines = 0;
+      await nextTick();
     }
     text += '\n\n';
   }
   return text.slice(0, -1);
+}
+
+/** At least one slice, which may be empty. */
+function* slicesOf(values: Iterable<SampleValue>): Generator<object[]> {
+  let slice: object[] = [];
+  for (const { metricName, labels, value } of values) {
+    if (slice.length === linesAtOnce) {
+      yield slice;
+      slice = [];
+    }
+    slice.push({ metricName, labels, value, sharedLabels });
+  }
+  yield slice;
 }
 
 /** The series of an arena alone. */
@@ -83,7 +101,7 @@ class SharedMetric {
   async get(): Promise<Collected & { readonly aggregator: string }> {
     const ofStores = [...this.stores].map(async ({ store, scrape }) => {
       const values = (await scrape()).get(this.#family)?.().values ?? [];
-      return values.map((value) => ({ ...value, labels: { ...value.labels, store } }));
+      return Array.from(values, (value) => ({ ...value, labels: { ...value.labels, store } }));
     });
     const values = (await Promise.all(ofStores)).flat();
     const { name, help, type, aggregator } = this;
@@ -146,7 +164,7 @@ function shared(scrape: () => Promise<Scrape>): () => Promise<Scrape> {
 
 function collectedOf({ name, help, kind, series }: MetricFamily): Collected {
   if (kind !== 'histogram') return { name, help, type: kind, values: series.map(plain) };
-  return { name, help, type: kind, values: series.flatMap((one) => buckets(name, one)) };
+  return { name, help, type: kind, values: buckets(name, series) };
 }
 
 function plain({ labels, value }: MetricSeries): SampleValue {
@@ -154,14 +172,15 @@ function plain({ labels, value }: MetricSeries): SampleValue {
 }
 
 /** Counts become cumulative here; the count is the last bucket, so the two always agree. */
-function buckets(name: string, { labels, bounds, counts, value }: MetricSeries): SampleValue[] {
-  let total = 0;
-  const values: SampleValue[] = counts.map((count, bucket) => {
-    total += count;
-    const le = bounds[bucket] ?? '+Inf';
-    return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: total };
-  });
-  values.push({ metricName: `${name}_sum`, labels, value });
-  values.push({ metricName: `${name}_count`, labels, value: total });
-  return values;
+function* buckets(name: string, series: readonly MetricSeries[]): Generator<SampleValue> {
+  const metricName = `${name}_bucket`;
+  for (const { labels, bounds, counts, value } of series) {
+    let total = 0;
+    for (let bucket = 0; bucket < counts.length; bucket++) {
+      total += counts[bucket] as number;
+      yield { metricName, labels: { ...labels, le: bounds[bucket] ?? '+Inf' }, value: total };
+    }
+    yield { metricName: `${name}_sum`, labels, value };
+    yield { metricName: `${name}_count`, labels, value: total };
+  }
 }

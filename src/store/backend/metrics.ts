@@ -54,14 +54,16 @@ export class Metrics {
     this.#eventLoop ??= backend.eventLoopDelay();
     sample();
     const delay = this.#eventLoop.sample();
-    // At 64 shards, the steps before and after take milliseconds until they are optimized.
+    // At 64 shards, each of the steps takes milliseconds until it is optimized.
     await nextTick();
     const ofArchive = archive?.running?.metrics();
     const sampled = [
       ...(families?.() ?? []),
       ...(ofArchive?.names().map((name) => ofArchive.read(name)) ?? []),
     ];
+    await nextTick();
     const [measured, use] = await Promise.all([monitorFamilies(monitor), backend.host?.process()]);
+    await nextTick();
     const build = { kernel: backend.kernel.kernel.name, version: packageVersion() };
     const longest = 'Longest delay of the main event loop since the last scrape.';
     const scrape = scrapeOf(arena, [
