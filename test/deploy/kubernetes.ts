@@ -36,14 +36,12 @@ function whenHealthy(nodes: number): Promise<string> {
   });
 }
 
-test.before(async () => {
-  const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
-  plane.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop', labels } });
-  plane.apply(certificateKind);
-  for (const [at, zone] of [...'aabbc'].entries())
-    plane.addMachine(`machine-${at}`, `zone-${zone}`);
-  await eventually(() => plane.kubectl('get certificates'));
-});
+// Not in a hook: uvu ends with 0 when `before` throws.
+const labels = { 'pod-security.kubernetes.io/enforce': 'restricted' };
+plane.apply({ apiVersion: 'v1', kind: 'Namespace', metadata: { name: 'shop', labels } });
+plane.apply(certificateKind);
+for (const [at, zone] of [...'aabbc'].entries()) plane.addMachine(`machine-${at}`, `zone-${zone}`);
+await eventually(() => plane.kubectl('get certificates'));
 
 test.after(() => hosts.remove());
 

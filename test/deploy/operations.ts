@@ -38,7 +38,8 @@ async function restartAll(...flags: readonly string[]): Promise<void> {
   }
 }
 
-test.before(() => site.start());
+// Not in a hook: uvu ends with 0 when `before` throws.
+await site.start();
 test.before.each(() => site.whenHealthy());
 test.after(() => void setImmediate(() => process.exit()));
 
