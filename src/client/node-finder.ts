@@ -12,8 +12,8 @@ import {
   type ResolverDeps,
   resolverOf,
 } from '../discovery/index.js';
-import type { Clock, Random, Timers } from '../io/index.js';
-import { Deadline, type PeerCalls } from '../resilience/index.js';
+import { type Clock, type Random, type Timers, within } from '../io/index.js';
+import { CallAttempt, Deadline, type PeerCalls } from '../resilience/index.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 
 export interface NodeFinderDeps extends ResolverDeps {
@@ -73,12 +73,18 @@ export class NodeFinder {
   /** Rejects as PeerCalls does. */
   async describe(): Promise<ClusterDescription> {
     const { peers, clock } = this.#deps;
+    const asked = new Set<string>();
+    const deadline = Deadline.after(clock, limits.clientDescribeMs);
+    const usual = peers.run({
+      deadline,
+      peers: this.#balancer,
+      send: ({ peer, signal }) => {
+        asked.add(peer);
+        return this.#ask(peer, signal);
+      },
+    });
     try {
-      return await peers.run({
-        deadline: Deadline.after(clock, limits.clientDescribeMs),
-        peers: this.#balancer,
-        send: ({ peer, signal }) => this.#ask(peer, signal),
-      });
+      return await (this.#cluster === null ? this.#orAnyOther(usual, asked, deadline) : usual);
     } catch (error) {
       if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#discovery.refresh();
       throw error;
@@ -88,6 +94,40 @@ export class NodeFinder {
   close(): void {
     this.#isClosed = true;
     this.#discovery.stop();
+  }
+
+  /**
+   * A new client has no record of the addresses that fail, and its retries reach only a few. When
+   * those fail or are late, all others are asked at once.
+   */
+  async #orAnyOther(
+    usual: Promise<ClusterDescription>,
+    asked: ReadonlySet<string>,
+    deadline: Deadline,
+  ): Promise<ClusterDescription> {
+    const { timers } = this.#deps;
+    const early = await within(timers, 2 * limits.firstHedgeMs, usual, () => null).catch(
+      (error: unknown) => {
+        if (isThemisError(error, 'THEMIS_UNAVAILABLE')) return null;
+        throw error;
+      },
+    );
+    if (early !== null) return early;
+    const attempts = this.given
+      .filter((one) => !asked.has(one))
+      .map((one) => new CallAttempt(one, deadline));
+    const others = attempts.map((one) =>
+      one.run(timers, ({ peer, signal }) => this.#ask(peer, signal)),
+    );
+    try {
+      return await Promise.any([usual, ...others]);
+    } catch (error) {
+      // The refusal of a node says more than the silence of another address.
+      const { errors } = error as AggregateError;
+      throw errors.find((one) => !isThemisError(one, 'THEMIS_UNAVAILABLE')) ?? errors[0];
+    } finally {
+      for (const attempt of attempts) attempt.abort();
+    }
   }
 
   async #ask(address: string, signal: AbortSignal): Promise<ClusterDescription> {

@@ -1,8 +1,14 @@
 /** Endpoints from the DNS: all addresses of one host, or all hosts of a service. */
 import { codeOf, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Clock, type NameLookup, pause, type Timers } from '../io/index.js';
-import { addressOf, type Resolver } from './endpoint.js';
+import {
+  type BackgroundFiles,
+  type Clock,
+  type NameLookup,
+  pause,
+  type Timers,
+} from '../io/index.js';
+import { addressOf, isReachable, type Resolver } from './endpoint.js';
 
 /** One endpoint for each A and AAAA record, as a headless service of Kubernetes has them. */
 export function hostResolver(names: NameLookup, host: string, port: number): Resolver {
@@ -14,14 +20,57 @@ export function hostResolver(names: NameLookup, host: string, port: number): Res
   };
 }
 
-/** One endpoint for each SRV record. Priorities and weights are ignored: the balancer chooses. */
-export function serviceResolver(names: NameLookup, service: string): Resolver {
+/**
+ * One endpoint for each SRV record that names one: the target "." says that there is no service.
+ * Priorities and weights are ignored: the balancer chooses.
+ */
+export function serviceResolver(deps: ServiceDeps, service: string): Resolver {
   return {
     async resolve() {
-      const records = await names.services(service).catch(unresolved(service));
-      return records.map(({ host, port }) => ({ address: addressOf(host, port), zone: null }));
+      const records = await searchService(deps, service).catch(unresolved(service));
+      const addresses = records.map(({ host, port }) =>
+        host === '.' ? '' : addressOf(host, port),
+      );
+      return addresses.filter(isReachable).map((address) => ({ address, zone: null }));
     },
   };
+}
+
+interface ServiceDeps {
+  readonly names: NameLookup;
+  readonly files: BackgroundFiles;
+}
+
+/** Node applies the search domains of the system to the names of hosts only. */
+async function searchService({ names, files }: ServiceDeps, service: string) {
+  try {
+    return await names.services(service);
+  } catch (error) {
+    if (service.endsWith('.') || !isAbsent(error)) throw error;
+    for (const domain of await searchDomains(files)) {
+      try {
+        return await names.services(`${service}.${domain}`);
+      } catch (other) {
+        if (!isAbsent(other)) throw other;
+      }
+    }
+    throw error;
+  }
+}
+
+function isAbsent(error: unknown): boolean {
+  return codeOf(error) === 'ENOTFOUND' || codeOf(error) === 'ENODATA';
+}
+
+/** None if the file cannot be read. Its last `search` or `domain` counts. */
+async function searchDomains(files: BackgroundFiles): Promise<string[]> {
+  const bytes = await files
+    .read('/etc/resolv.conf', limits.endpointsFileBytesMax)
+    .catch(() => null);
+  const lines = Buffer.from(bytes ?? [])
+    .toString()
+    .matchAll(/^(?:search|domain)[ \t]([^#;\n]*)/gm);
+  return [...lines].at(-1)?.[1]?.match(/[^\s.]\S*/g) ?? [];
 }
 
 /**

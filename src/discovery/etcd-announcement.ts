@@ -55,14 +55,19 @@ export class EtcdAnnouncement {
   }
 
   async #renew(): Promise<void> {
-    if (this.#lease !== null && (await this.#isAlive(this.#lease))) return;
-    this.#lease = null;
-    const granted = await this.#call('/v3/lease/grant', { TTL: limits.announcementSeconds });
-    const lease = String(member(granted, 'ID'));
     const { address, zone } = this.#endpoint;
     const key = base64(`${this.#prefix}/${address}`);
-    await this.#call('/v3/kv/put', { key, value: base64(zone ?? ''), lease });
-    this.#lease = lease;
+    if (this.#lease === null || !(await this.#isAlive(this.#lease))) {
+      const granted = await this.#call('/v3/lease/grant', { TTL: limits.announcementSeconds });
+      this.#lease = String(member(granted, 'ID'));
+    } else if (await this.#isListed(key)) return;
+    await this.#call('/v3/kv/put', { key, value: base64(zone ?? ''), lease: this.#lease });
+  }
+
+  /** A lease outlives the deletion of its key. A put at each renewal would wake all clients. */
+  async #isListed(key: string): Promise<boolean> {
+    const entries = member(await this.#call('/v3/kv/range', { key }), 'kvs');
+    return Array.isArray(entries) && member(entries[0], 'lease') === this.#lease;
   }
 
   async #isAlive(lease: string): Promise<boolean> {

@@ -12,12 +12,23 @@ export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
   let revision = 0;
   return {
     async resolve(signal) {
-      const body = { ...range, limit: limits.endpointsMax };
-      const answer = await gateway.call('/v3/kv/range', body, signal);
-      revision = Number(member(member(answer, 'header'), 'revision'));
-      const entries = member(answer, 'kvs') ?? [];
-      if (!Number.isSafeInteger(revision) || !Array.isArray(entries)) throw unexpected();
-      return entries.map((entry) => endpointOf(entry, prefix));
+      const endpoints: Endpoint[] = [];
+      for (let key = range.key; endpoints.length < limits.endpointsMax; ) {
+        const body = { ...range, key, limit: limits.endpointsMax };
+        const answer = await gateway.call('/v3/kv/range', body, signal);
+        const at = Number(member(member(answer, 'header'), 'revision'));
+        const entries = member(answer, 'kvs') ?? [];
+        if (!Number.isSafeInteger(at) || !Array.isArray(entries)) throw unexpected();
+        if (key === range.key) revision = at;
+        const page = entries.map((entry) => entryOf(entry, prefix));
+        // Other keys may lie below the prefix, such as those of a cluster with a longer one.
+        for (const { address, zone } of page)
+          if (isReachable(address)) endpoints.push({ address, zone });
+        const last = page.at(-1);
+        if (member(answer, 'more') !== true || last === undefined) break;
+        key = Buffer.concat([last.key, Buffer.of(0)]).toString('base64');
+      }
+      return endpoints;
     },
     /** Also resolves without a change, when the watch ends or its revision is compacted. */
     async changed(signal) {
@@ -36,16 +47,12 @@ export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
   };
 }
 
-function endpointOf(entry: unknown, prefix: string): Endpoint {
-  const [key, value = ''] = [member(entry, 'key'), member(entry, 'value')];
-  if (typeof key !== 'string' || typeof value !== 'string') throw unexpected();
-  const address = Buffer.from(key, 'base64')
-    .toString()
-    .slice(prefix.length + 1);
+function entryOf(entry: unknown, prefix: string): Endpoint & { readonly key: Buffer } {
+  const [name, value = ''] = [member(entry, 'key'), member(entry, 'value')];
+  if (typeof name !== 'string' || typeof value !== 'string') throw unexpected();
+  const key = Buffer.from(name, 'base64');
   const zone = Buffer.from(value, 'base64').toString();
-  if (isReachable(address)) return { address, zone: zone === '' ? null : zone };
-  const message = `etcd lists ${JSON.stringify(address)} below ${prefix}, which is no host:port.`;
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+  return { key, address: key.toString().slice(prefix.length + 1), zone: zone === '' ? null : zone };
 }
 
 function unexpected(): ThemisError {

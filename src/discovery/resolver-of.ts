@@ -34,18 +34,27 @@ function resolverOfSource(source: string, deps: ResolverDeps): Resolver {
   const { files, names } = deps;
   const [, scheme, rest = ''] = /^(file|dns|srv|etcds?):(.+)$/.exec(source) ?? [];
   if (scheme === 'file') return fileResolver(files, rest);
-  if (scheme === 'srv') return serviceResolver(names, rest);
+  if (scheme === 'srv') return serviceResolver(deps, rest);
   if (scheme === 'dns') {
     const address = hostPortOf(rest);
-    if (address !== null) return hostResolver(names, address.host, address.port);
+    if (address !== null && address.port > 0)
+      return hostResolver(names, address.host, address.port);
   }
   const etcd = etcdAddressOf(source);
   if (etcd !== null) return etcdResolver(deps, etcd);
   throw invalid(source);
 }
 
+const etcdForm = 'HOST:PORT,HOST:PORT/PREFIX, without // before the hosts or / after the prefix';
+const formsByScheme: ReadonlyMap<string, string> = new Map([
+  ['dns', 'dns:NAME:PORT, as the only place'],
+  ['etcd', `etcd:${etcdForm}`],
+  ['etcds', `etcds:${etcdForm}`],
+]);
+
 function invalid(place: string): ThemisError {
-  const forms = 'host:port, or one of file:, dns:, srv: and etcd:';
+  const [scheme = ''] = place.split(':');
+  const forms = formsByScheme.get(scheme) ?? 'host:port, or one of file:, dns:, srv: and etcd:';
   const message = `${JSON.stringify(place)} names no node; write ${forms} (docs/CLIENT.md).`;
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

@@ -8,10 +8,19 @@ export interface NameLookup {
   services(name: string): Promise<readonly { readonly host: string; readonly port: number }[]>;
 }
 
+/**
+ * Running lookups of the process, by host. One cannot be cancelled, and Node runs two at a time:
+ * retries of a name without an answer would queue up before all other names.
+ */
+const lookups = new Map<string, Promise<readonly { readonly address: string }[]>>();
+
 export function systemNames(): NameLookup {
   return {
     async addresses(host) {
-      const found = await dns.lookup(host, { all: true });
+      const lookup =
+        lookups.get(host) ?? dns.lookup(host, { all: true }).finally(() => lookups.delete(host));
+      lookups.set(host, lookup);
+      const found = await lookup;
       return found.map(({ address }) => address);
     },
     async services(name) {

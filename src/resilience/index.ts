@@ -15,6 +15,7 @@
  *
  * May import: base, config, io, telemetry.
  */
+export { CallAttempt } from './attempt.js';
 export { retryDelayMs } from './backoff.js';
 export type { CallOutcome } from './breaker.js';
 export { CallPolicy } from './call-policy.js';

@@ -10,6 +10,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
 import { freePorts } from '../../src/chaos/index.js';
+import { limits } from '../../src/config/index.js';
+import { EtcdGateway } from '../../src/discovery/etcd-gateway.js';
 import {
   Discovery,
   EtcdAnnouncement,
@@ -24,6 +26,7 @@ import {
   pause,
   seededRandom,
   systemNames,
+  type Timers,
 } from '../../src/io/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { authority, issueFor, node } from '../security/certificates.js';
@@ -161,9 +164,25 @@ if (spawnSync('etcd', ['--version']).status === 0) {
         );
       }
       const address = must(etcdAddressOf(place), 'an address');
+      let renew = (): void => undefined;
+      const renewals: Timers = Object.assign(Object.create(timers), {
+        after: timers.after.bind(timers),
+        every: (delayMs: number, task: () => void) => {
+          renew = task;
+          return timers.every(delayMs, task);
+        },
+      });
       const announce = (node: string, zone: string | null): EtcdAnnouncement =>
-        new EtcdAnnouncement(deps, address, { address: node, zone });
+        new EtcdAnnouncement({ ...deps, timers: renewals }, address, { address: node, zone });
       const first = announce('10.0.0.1:7101', 'a');
+      // More than a page of other keys comes before those of the nodes.
+      const gateway = new EtcdGateway(deps, address);
+      const call = (path: string, body: object) =>
+        gateway.call(path, body, new AbortController().signal);
+      const puts = Array.from({ length: limits.endpointsMax + 1 }, (_, at) => {
+        return { request_put: { key: btoa(`/shop/0/10.0.0.9:${at + 1}`) } };
+      });
+      await call('/v3/kv/txn', { success: puts });
       const resolver = resolverOf([place], deps);
       while ((await resolver.resolve(new AbortController().signal)).length === 0) {
         assert.is(first.failure, null);
@@ -172,6 +191,10 @@ if (spawnSync('etcd', ['--version']).status === 0) {
       await lists.start;
       assert.is(await lists.next(), '10.0.0.1:7101=a');
       const second = announce('10.0.0.2:7101', null);
+      assert.is(await lists.next(), '10.0.0.1:7101=a,10.0.0.2:7101=null');
+      await call('/v3/kv/deleterange', { key: btoa('/shop/10.0.0.2:7101') });
+      assert.is(await lists.next(), '10.0.0.1:7101=a');
+      renew();
       assert.is(await lists.next(), '10.0.0.1:7101=a,10.0.0.2:7101=null');
       await first.end();
       assert.is(await lists.next(), '10.0.0.2:7101=null');

@@ -60,11 +60,36 @@ test('every form gives its endpoints', async () => {
   }
 });
 
+test('a service is searched in the domains, and records without a node are left out', async () => {
+  const asked: string[] = [];
+  const services = async (name: string) => {
+    asked.push(name);
+    if (name !== '_t._tcp.b.test') throw Object.assign(new TypeError('no'), { code: 'ENOTFOUND' });
+    const hosts = ['', '.', 'a b', 'n1'].map((host) => ({ host, port: 7101 }));
+    return [...hosts, { host: 'n2', port: 0 }];
+  };
+  const files = { read: async () => Buffer.from('domain old\nsearch . a.test b.test # c.test\n') };
+  const names = { ...deps().names, services };
+  const resolver = resolverOf(['srv:_t._tcp'], { ...deps(), files, names });
+  assert.equal(await resolver.resolve(signal), [{ address: 'n1:7101', zone: null }]);
+  assert.equal(asked, ['_t._tcp', '_t._tcp.a.test', '_t._tcp.b.test']);
+});
+
 test('anything else is refused, with what to write', () => {
-  const wrong = ['', 'db', 'db:0', 'http://db:7101', 'dns:db', 'dns:', 'etcd:e1/x', 'etcd:e1:2379'];
+  const wrong = ['', 'db', 'db:0', 'http://db:7101'];
   const lists = [[], ['a:1', 'b'], ['file:/nodes', 'a:1'], ...wrong.map((place) => [place])];
   for (const places of lists) {
     assert.throws(() => resolverOf(places, deps()), /names no node; write host:port/, `${places}`);
+  }
+  for (const place of ['dns:db', 'dns:', 'dns:db:0']) {
+    assert.throws(() => resolverOf([place], deps()), /write dns:NAME:PORT/, place);
+  }
+  for (const place of ['etcd:e1/x', 'etcd:e1:2379', 'etcds://e1:2379/x', 'etcds:e1:2379/x/']) {
+    assert.throws(
+      () => resolverOf([place], deps()),
+      /write etcds?:HOST:PORT.* without \/\//,
+      place,
+    );
   }
 });
 
@@ -133,7 +158,6 @@ test('answers of etcd in another form are refused', async () => {
     { header: { revision: '1' }, kvs: {} },
     { header: { revision: '1' }, kvs: [null] },
     { header: { revision: '1' }, kvs: [{ key: 5 }] },
-    { header: { revision: '1' }, kvs: [{ key: btoa('/shop/no address') }] },
   ];
   for (const answer of answers) {
     const post = async function* () {
@@ -141,7 +165,7 @@ test('answers of etcd in another form are refused', async () => {
     };
     const resolver = resolverOf(['etcd:e1:2379/shop'], { ...deps(), calls: { post } });
     const code = await resolver.resolve(signal).then(() => 'accepted', codeOf);
-    assert.match(String(code), /THEMIS_(MESSAGE|CONFIG)_INVALID/, JSON.stringify(answer));
+    assert.match(String(code), /THEMIS_MESSAGE_INVALID/, JSON.stringify(answer));
   }
 });
 

@@ -42,11 +42,12 @@ export class Connector implements ConnectionOwner {
     this.#options = options;
     this.#tls = tls;
     this.#listener = listener;
+    const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
+    this.#socket = socket;
+    // After the dial, which may throw.
     this.#timer = timers.after(limits.rpcConnectMs, () => {
       this.giveUp(silentFor(limits.rpcConnectMs));
     });
-    const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
-    this.#socket = socket;
     socket.on('error', (error) => this.#phase === 'asking' && this.giveUp(error));
     socket.on('close', () => this.#phase === 'asking' && this.giveUp(null));
     if (!(socket instanceof TLSSocket)) this.#greet();

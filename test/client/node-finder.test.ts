@@ -1,0 +1,48 @@
+/** A new client finds the one address that answers among many, in virtual time. */
+import { test } from 'uvu';
+import * as assert from 'uvu/assert';
+import { codeOf, ThemisError } from '../../src/base/index.js';
+import type { ClusterDescription } from '../../src/client/cluster-tracker.js';
+import { NodeFinder } from '../../src/client/node-finder.js';
+import { thisMachine } from '../../src/client/open-client-store.js';
+import { limits } from '../../src/config/index.js';
+import { seededRandom } from '../../src/io/index.js';
+import { CallPolicy, PeerCalls } from '../../src/resilience/index.js';
+import { MetricsArena } from '../../src/telemetry/index.js';
+import { VirtualTime } from '../resilience/virtual-time.js';
+
+type Answer = () => Promise<ClusterDescription>;
+
+const places = Array.from({ length: limits.endpointsMax }, (_, at) => `127.0.0.1:${at + 1}`);
+const described: Answer = async () => ({ revision: 1, clusterId: 'a', nodes: [], shards: [] });
+const refused: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'refused'));
+const silent: Answer = () => new Promise(() => undefined);
+
+/** The cluster's id, or the code of the failure. */
+async function find(last: Answer, others: Answer): Promise<string | undefined> {
+  const time = new VirtualTime();
+  const deps = { clock: time.clock, timers: time.timers, random: seededRandom(1) };
+  const finder = new NodeFinder({
+    ...thisMachine(),
+    ...deps,
+    ...{ places, balancer: 'round-robin', zone: null, isEncrypted: false },
+    peers: new PeerCalls(new CallPolicy({ ...deps, arena: new MetricsArena() }), () => () => null),
+    ask: (address) => (address === places.at(-1) ? last() : others()),
+  });
+  await finder.start();
+  const found = finder.describe().then(({ clusterId }) => clusterId, codeOf);
+  return time.until(found).finally(() => finder.close());
+}
+
+test('one node is enough, whether the other addresses refuse or are silent', async () => {
+  assert.is(await find(described, refused), 'a');
+  assert.is(await find(described, silent), 'a');
+  assert.is(await find(refused, refused), 'THEMIS_UNAVAILABLE');
+});
+
+test('the reason of the one node that answers is reported', async () => {
+  const denied = () => Promise.reject(new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked'));
+  assert.is(await find(denied, refused), 'THEMIS_UNAUTHENTICATED');
+});
+
+test.run();
