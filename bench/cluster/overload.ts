@@ -19,7 +19,9 @@ const { values } = parseArgs({
   },
 });
 const value = 'v'.repeat(Number(values['value-bytes']));
-const measuredMs = 2_000;
+const measuredMs = 4_000;
+/** New nodes reach their capacity after about 8 s. */
+const warmupRuns = 3;
 /** The queue that has formed when the overload is noticed takes seconds to drain. */
 const settleMs = 12_000;
 const keys = 10_000;
@@ -77,12 +79,12 @@ try {
   const db = await connect(nodes.addresses, { insecure: true });
   let next = 0;
   const put = () => db.put(`key:${next++ % keys}`, value);
-  await capacityOf(put);
+  for (let run = 0; run < warmupRuns; run++) await capacityOf(put);
   const rows = [];
   for (let round = 0; round < Number(values.rounds); round++) {
     const capacity = await capacityOf(put);
     const [half, thrice] = [
-      await offer(put, capacity / 2, 0),
+      await offer(put, capacity / 2, 1_000),
       await offer(put, 3 * capacity, settleMs),
     ];
     rows.push(...[half, thrice].map((row) => ({ 'capacity/s': Math.round(capacity), ...row })));

@@ -54,6 +54,8 @@ export const overloadWaitMs = 250;
 export const overloadAfterMs = 500;
 /** An overloaded queue is then kept to this wait, plus two usual answers. */
 export const overloadedWaitMs = 10;
+/** The same where calls waited long under ordinary load. */
+export const overloadedWaitMsMax = 45;
 /** Calls that an overloaded queue always takes. */
 export const overloadedCallsMin = 32;
 /** A node refuses calls only while so many clients wait at the shard: fewer judge by themselves. */

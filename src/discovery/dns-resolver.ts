@@ -66,7 +66,7 @@ function isAbsent(error: unknown): boolean {
 async function searchDomains(files: BackgroundFiles): Promise<string[]> {
   const bytes = await files
     .read('/etc/resolv.conf', limits.endpointsFileBytesMax)
-    .catch(() => null);
+    .catch(() => null); // The caller reports that the name does not resolve.
   const lines = Buffer.from(bytes ?? [])
     .toString()
     .matchAll(/^(?:search|domain)[ \t]([^#;\n]*)/gm);

@@ -39,6 +39,10 @@ const riseShare = 1 / 16;
  * rate, which must not lower the limit again at once.
  */
 const capacityShares = { higher: 1 / 8, lower: 1 / 64 };
+/** The step by which the ordinary wait follows that of an interval: it settles at their median. */
+const ordinaryStep = 1.05;
+/** An overloaded queue may wait so many ordinary waits: longer batches cost a peer less per call. */
+const ordinaryWaits = 3.5;
 
 export class LoadLimit {
   readonly #deps: LoadLimitDeps;
@@ -49,6 +53,8 @@ export class LoadLimit {
   /** When a call entered the empty queue; null after the next answer. */
   #busyMs: number | null = null;
   #usualMs: number | null = null;
+  /** The wait under the load before an overload. */
+  #ordinaryMs: number | null = null;
 
   constructor(deps: LoadLimitDeps) {
     this.#deps = deps;
@@ -109,6 +115,20 @@ export class LoadLimit {
     this.#busyMs = null;
   }
 
+  get #allowedMs(): number {
+    const extraMs = ordinaryWaits * (this.#ordinaryMs ?? 0) - 2 * this.usualMs;
+    const { overloadedWaitMs, overloadedWaitMsMax } = limits;
+    return 2 * this.usualMs + Math.min(Math.max(extraMs, overloadedWaitMs), overloadedWaitMsMax);
+  }
+
+  #followOrdinary(): void {
+    const { waitMs } = this.#own;
+    if (waitMs === null) return;
+    const before = this.#ordinaryMs ?? waitMs;
+    const next = waitMs > before ? before * ordinaryStep : before / ordinaryStep;
+    this.#ordinaryMs = Math.max(this.usualMs, next);
+  }
+
   #adjust(nowMs: number): void {
     const { isGrowing, rate } = this.#own;
     const { all, name } = this.#deps;
@@ -116,11 +136,11 @@ export class LoadLimit {
     const lasts = this.#overload !== null && nowMs - this.#refusedMs < limits.overloadEndsMs;
     if (!isSaturated && !lasts) {
       this.#overload = null;
+      this.#followOrdinary();
       return;
     }
     const before = this.#overload?.capacity ?? rate;
     const capacity = before + (rate - before) * capacityShares[rate > before ? 'higher' : 'lower'];
-    const waitMs = limits.overloadedWaitMs + 2 * this.usualMs;
     const message =
       `${name} arrive faster than the ${Math.round(capacity * 1000)} a second that are answered. ` +
       'Nothing was done; await earlier calls, or retry later.';
@@ -129,7 +149,7 @@ export class LoadLimit {
     refusal.catch(() => undefined); // Refused callers get it.
     this.#overload = {
       capacity,
-      callsMax: Math.max(limits.overloadedCallsMin, capacity * waitMs),
+      callsMax: Math.max(limits.overloadedCallsMin, capacity * this.#allowedMs),
       refusal,
     };
   }

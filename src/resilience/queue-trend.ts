@@ -23,12 +23,17 @@ export class QueueTrend {
   answers = 0;
   /** Answers per millisecond in the last interval. */
   rate = 0;
+  /** The mean wait in the last interval, by Little's law, in milliseconds; null if it was long. */
+  waitMs: number | null = null;
   #long: LongQueue | null = null;
   #beganMs = Number.NEGATIVE_INFINITY;
   #answersBefore = 0;
   /** In the current interval. */
   #wasEmpty = true;
   #most = 0;
+  #calls = 0;
+  /** Open calls that those calls found, summed. */
+  #ahead = 0;
 
   get isGrowing(): boolean {
     const long = this.#long;
@@ -37,6 +42,8 @@ export class QueueTrend {
   }
 
   began(): void {
+    this.#calls++;
+    this.#ahead += this.open;
     if (++this.open > this.#most) this.#most = this.open;
   }
 
@@ -55,6 +62,10 @@ export class QueueTrend {
     if (tookMs < limits.loadIntervalMs || (answers === 0 && this.open > 0)) return false;
     this.rate = answers / tookMs;
     this.#judge(nowMs, longMs);
+    const isKnown = this.#long === null && this.#calls > 0 && answers > 0;
+    this.waitMs = isKnown ? this.#ahead / this.#calls / this.rate : null;
+    this.#calls = 0;
+    this.#ahead = 0;
     this.#wasEmpty = this.open === 0;
     this.#most = this.open;
     this.#beganMs = nowMs;

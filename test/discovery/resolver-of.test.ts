@@ -68,7 +68,10 @@ test('a service is searched in the domains, and records without a node are left 
     const hosts = ['', '.', 'a b', 'n1'].map((host) => ({ host, port: 7101 }));
     return [...hosts, { host: 'n2', port: 0 }];
   };
-  const files = { read: async () => Buffer.from('domain old\nsearch . a.test b.test # c.test\n') };
+  const files = {
+    ...deps().files,
+    read: async () => Buffer.from('domain old\nsearch . a.test b.test # c.test\n'),
+  };
   const names = { ...deps().names, services };
   const resolver = resolverOf(['srv:_t._tcp'], { ...deps(), files, names });
   assert.equal(await resolver.resolve(signal), [{ address: 'n1:7101', zone: null }]);
