@@ -4,7 +4,14 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+
+
 import { MiB, messageOf, must } from '../../src/base/index.js';
+
+
+import { ClusterValues } from '../../src/node/values/cluster-values.js';
+
+
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 
@@ -69,6 +76,8 @@ test('a value that a lone node took outlives that node after others have joined'
 test('a split keeps lost large values; errors name them, and writes heal', async () => {
   const world = new NodeWorld(1);
   const keys = Array.from({ length: 6 }, (_, at) => Buffer.from(`film${at}`));
+  const { keep } = ClusterValues.prototype;
+  let refusals = 0;
   try {
     await world.startAll([1], { shards: 1, peers: undefined });
     const client = await clientOf(world);
@@ -78,9 +87,20 @@ test('a split keeps lost large values; errors name them, and writes heal', async
     const device = join(world.folder(1), 'device-0');
     renameSync(device, join(world.root, 'away'));
     const [again] = await world.startAll([1], { shards: undefined, peers: undefined });
+    // As a node of the earlier release, which does not know that the values are moved.
+    ClusterValues.prototype.keep = function (manifests) {
+      refusals++;
+      return keep.call(this, manifests, false);
+    };
     await world.change({ kind: 'split', shard: 1 });
-    await world.until(() => again.status().shards.length === 3);
+    await world.until(() => refusals > 0);
     const reader = await clientOf(world);
+    while (!JSON.stringify((await again.health()).activities).includes('were lost before')) {
+      await reader.put(key, key);
+    }
+    for (const one of keys) assert.is((await reader.stat(one))?.bytes, 2 * MiB);
+    ClusterValues.prototype.keep = keep;
+    await world.until(() => again.status().shards.length === 3);
     while ((await again.health()).activities.some(({ kind }) => kind === 'split')) {
       await reader.put(key, key);
     }
