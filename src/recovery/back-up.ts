@@ -23,11 +23,11 @@ import {
   unfinishedRestore,
   writeVersionFloor,
 } from '../shard/index.js';
-import { floorAbove, versionFloorKey } from '../state/index.js';
+import { type BlobReference, floorAbove, versionFloorKey } from '../state/index.js';
 import { BackupPlace, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
-import { digestOf, Mirror } from './mirror.js';
+import { digestOf, isCopyOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import {
   type BeforeFinish,
@@ -103,9 +103,10 @@ async function backUpOnce(
   const held = new HeldSource(store);
   try {
     refuseHalfRestored(await unfinishedRestore(store, held.version));
-    const whole = sourceOfStore(store, location, held.version);
-    const source = onLost === undefined ? whole : withoutLost(whole, onLost);
-    return await copyTo(ports, { source, target, pace, isBackup: true }, () => held.release());
+    const source = sourceOfStore(store, location, held.version);
+    return await copyTo(ports, { source, target, pace, onLost, isBackup: true }, () =>
+      held.release(),
+    );
   } finally {
     held.release();
     pace.end();
@@ -127,6 +128,7 @@ interface CopyPlan {
   readonly source: RestoreSource;
   readonly target: BackupTarget;
   readonly pace: Pace;
+  readonly onLost?: BackupOptions['onLost'];
   /** A restored store replaces nothing, and is no backup. */
   readonly isBackup: boolean;
 }
@@ -144,7 +146,7 @@ async function copyTo(
   try {
     place = await BackupPlace.take({ fileSystem, source: source.location, folder, replaces });
     const copy = new Copy(ports, place.store, target, plan.pace);
-    const progress = await copy.write(source);
+    const progress = await copy.write(source, plan.onLost);
     copied();
     await copy.verify(progress);
     if (!plan.isBackup) fileSystem.unlink(`${place.store}/${backupName}`);
@@ -191,8 +193,14 @@ class Copy {
     this.#pace = pace;
   }
 
-  write(source: RestoreSource): Promise<MirrorProgress> {
+  write(whole: RestoreSource, onLost: BackupOptions['onLost']): Promise<MirrorProgress> {
     return this.#opened(async (target, copied) => {
+      const isCopied = async (key: Uint8Array, value: BlobReference): Promise<boolean> => {
+        const cursor = target.iterate({ gte: key, lte: key });
+        const [entry] = await cursor.nextv(1).finally(() => cursor.close());
+        return isCopyOf(value, entry?.[1], { target, copied });
+      };
+      const source = onLost === undefined ? whole : withoutLost(whole, onLost, isCopied);
       await this.#refuseOthersWrites(target, copied);
       copied.complete(null);
       const own = { record: await target.get(versionFloorKey), splits: false };
@@ -278,5 +286,7 @@ async function scrubLarge(store: PublicStore): Promise<void> {
 function unfinished(error: unknown, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
   const next = `The next call goes on from here; to give up, remove ${workFolderOf(folder)}.`;
-  return new ThemisError(error.code, `${error.message} ${next}`, error);
+  const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
+  const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
+  return new ThemisError(error.code, `${message} ${next}`, error);
 }

@@ -12,7 +12,7 @@ import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
 import { type BackupEntry, EntryReader, type PageSize, wholeValues } from './entry-reader.js';
 import type { MirrorProgress } from './pace.js';
-import { dataOf, dataRange, type RestoreSource } from './restore-source.js';
+import { dataOf, dataRange, type RestoreSource, readsWhole, unlessLost } from './restore-source.js';
 
 export type MirrorCounts = { -readonly [Name in keyof MirrorProgress]: number };
 
@@ -51,12 +51,12 @@ export class Mirror {
 
   /** Writes the differences, and resolves once they are durable. */
   async run(): Promise<void> {
-    const { source, target, range, readsWhole, copy } = this.#options;
+    const { source, target, range, copy } = this.#options;
     const to = new EntryReader(dataOf(target.iterate(range)), async () => undefined);
     try {
       const cursor = dataOf(source.iterate(range));
       const from = new EntryReader(
-        readsWhole ? wholeValues(cursor, (value) => source.readLarge(value)) : cursor,
+        this.#options.readsWhole ? wholeValues(cursor, (value) => source.readLarge(value)) : cursor,
         (entries, size) => this.#read(entries, size),
       );
       await this.#merge(from, to).finally(() => from.close());
@@ -97,18 +97,21 @@ export class Mirror {
     await pace(size.bytes);
   }
 
-  /** A value that a cluster stores whole may be a large value in the copy. */
+  /** A value that a cluster stores whole may be a large value in the copy. A lost one differs. */
   async #isSame([, here, ends]: BackupEntry, [, there, endsThere]: BackupEntry): Promise<boolean> {
-    const { copy, source, target } = this.#options;
+    const { copy, source, target, pace } = this.#options;
     if (ends !== endsThere) return false;
     if (!(there instanceof BlobReference)) return here instanceof Uint8Array && here.equals(there);
     const isLarge = here instanceof BlobReference;
-    if (isLarge && copy !== null) return copy.copied.sourceOf(there) === identityOf(here);
+    if (isLarge && copy !== null) {
+      await pace(0);
+      return isCopyOf(here, there, { target, copied: copy.copied });
+    }
     if (lengthOf(there.manifest) !== (isLarge ? lengthOf(here.manifest) : here.length))
       return false;
-    if (!isLarge) return here.equals(await target.whole(there));
-    const stored = await hashOf(target.blobs.readStream(there, {}));
-    return stored === (await hashOf(this.#counted(source.readLarge(here))));
+    if (!isLarge) return (await unlessLost(target.whole(there)))?.equals(here) === true;
+    const stored = await unlessLost(hashOf(target.blobs.readStream(there, {})));
+    return stored !== null && stored === (await hashOf(this.#counted(source.readLarge(here))));
   }
 
   #put([key, value, expiresMs]: BackupEntry): Promise<void> | null {
@@ -141,6 +144,17 @@ export class Mirror {
     if (!isReserved(key)) this.#options.counts.deleted++;
     return this.#writer.add({ type: 'del', key });
   }
+}
+
+/** Whether a folder's value was copied from this one, and can still be read. */
+export async function isCopyOf(
+  original: BlobReference,
+  own: BackupEntry[1] | undefined,
+  { target, copied }: { readonly target: PublicStore; readonly copied: CopiedValues },
+): Promise<boolean> {
+  if (!(own instanceof BlobReference) || copied.sourceOf(own) !== identityOf(original))
+    return false;
+  return readsWhole(target.blobs.readStream(own, {}));
 }
 
 async function hashOf(chunks: AsyncIterable<Buffer>): Promise<string> {

@@ -72,14 +72,19 @@ export function dataOf(cursor: StoreCursor): StoreCursor {
   return filtered(cursor, ([key]) => belongsToData(key));
 }
 
-/** Leaves out the large values that cannot be read, and reports each once. */
-export function withoutLost(source: RestoreSource, onLost: (key: Buffer) => void): RestoreSource {
+/** Leaves out the large values that cannot be read and have no copy yet, and reports each once. */
+export function withoutLost(
+  source: RestoreSource,
+  onLost: (key: Buffer) => void,
+  isCopied?: (key: Uint8Array, value: BlobReference) => Promise<boolean>,
+): RestoreSource {
   const known = new Map<string, boolean>();
   const isReadable = async ([key, value]: StoreEntry): Promise<boolean> => {
     if (!(value instanceof BlobReference)) return true;
     const identity = identityOf(value);
     if (!known.has(identity)) {
-      known.set(identity, await readsWhole(source.readLarge(value)));
+      const isWhole = await readsWhole(source.readLarge(value));
+      known.set(identity, isWhole || (await isCopied?.(key, value)) === true);
       if (!known.get(identity)) onLost(Buffer.from(key));
     }
     return known.get(identity) === true;
@@ -104,14 +109,19 @@ export function withoutLost(source: RestoreSource, onLost: (key: Buffer) => void
 }
 
 /** False for a large value that has too few fragments. */
-async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
-  try {
+export async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boolean> {
+  const read = async (): Promise<void> => {
     for await (const _ of chunks);
-    return true;
-  } catch (error) {
-    if (isThemisError(error, 'THEMIS_BLOB_LOST')) return false;
+  };
+  return (await unlessLost(read())) !== null;
+}
+
+/** Null for a read of a large value that has too few fragments. */
+export function unlessLost<T>(read: Promise<T>): Promise<T | null> {
+  return read.catch((error: unknown) => {
+    if (isThemisError(error, 'THEMIS_BLOB_LOST')) return null;
     throw error;
-  }
+  });
 }
 
 /**

@@ -4,14 +4,8 @@ import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-
-
 import { MiB, messageOf, must } from '../../src/base/index.js';
-
-
 import { ClusterValues } from '../../src/node/values/cluster-values.js';
-
-
 import { clientOf } from '../server/client-of.js';
 import { NodeWorld } from './node-world.js';
 

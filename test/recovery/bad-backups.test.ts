@@ -5,10 +5,13 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import * as fs from 'node:fs';
 import * as path from 'node:path';
+import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB } from '../../src/base/index.js';
-import { open, restore } from '../../src/engine/index.js';
+import { open, restore, storeOf } from '../../src/engine/index.js';
+import { restoreFrom } from '../../src/engine/restore.js';
+import { sourceOfStore } from '../../src/recovery/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const root = temporaryFolder();
@@ -125,5 +128,42 @@ async function assertWhole(folder: string): Promise<void> {
   );
   await db.close();
 }
+
+/** Damages every fragment of a closed store that has this text. */
+function rot(folder: string, text: string): void {
+  for (const name of fs.readdirSync(folder, { recursive: true }).map(String)) {
+    if (!name.endsWith('.volume')) continue;
+    const descriptor = fs.openSync(path.join(folder, name), 'r+');
+    const bytes = Buffer.alloc(32 * MiB);
+    fs.readSync(descriptor, bytes, 0, bytes.length, 0);
+    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 50_000)) {
+      fs.writeSync(descriptor, 'rot', at);
+    }
+    fs.closeSync(descriptor);
+  }
+}
+
+test('a value that only one of store and copy has lost ends up in both', async () => {
+  const [folder, backup] = [path.join(root, 'rotting'), path.join(root, 'rotting-backup')];
+  const options = { redundancy: { copies: 2 } };
+  const values = { lost: 'lost'.repeat(50_000), long: 'long'.repeat(4.25 * MiB), film };
+  let db = await open(folder, options);
+  for (const [key, value] of Object.entries(values))
+    await db.putStream(key, Readable.from([value]));
+  await db.backup(backup);
+  await db.close();
+  for (const text of ['lostlost', 'longlong']) rot(folder, text);
+  rot(backup, 'film film');
+  db = await open(folder, options);
+  assert.is(await db.get('lost').catch(codeOf), 'THEMIS_BLOB_LOST');
+  const { written, deleted } = await db.backup(backup, { onLost: () => assert.unreachable() });
+  assert.equal({ written, deleted }, { written: 1, deleted: 0 });
+  const copy = await open(backup, { readOnly: true });
+  assert.ok((await copy.get('film')) === film);
+  const source = sourceOfStore(storeOf(copy), backup);
+  assert.is((await restoreFrom(source, db, { range: {} })).written, 2);
+  for (const [key, value] of Object.entries(values)) assert.ok((await db.get(key)) === value, key);
+  await Promise.all([copy.close(), db.close()]);
+});
 
 test.run();

@@ -82,7 +82,9 @@ export class ArchiveWriter {
         throw error;
       }
       this.#brokenChain = chain;
-      this.#deps.gap('the log was truncated before it was shipped (see snapshotLogBytes)');
+      this.#deps.gap(
+        'the log was truncated before it was shipped (snapshotLogBytes, or a full disk)',
+      );
       return this.round(isLast);
     }
   }

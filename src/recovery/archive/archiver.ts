@@ -202,7 +202,9 @@ export class Archiver implements RunningArchive {
   }
 
   #whyLagging(): string {
-    if (this.#writer === null) return 'Check that every node has --archive.';
+    if (this.#writer === null) {
+      return 'The leader of the metadata shard writes it: see its health, and that it has --archive.';
+    }
     return this.#writer.hasBase ? 'It is slow or does not answer.' : 'It has no base yet.';
   }
 
