@@ -5,7 +5,8 @@
  * kept.
  *
  * Order matters: the snapshot is verified and renamed, then the state is synced, then the log is
- * truncated. A crash at any point leaves more data than needed, never less.
+ * truncated. A crash at any point leaves more data than needed, never less. `shed` is the
+ * last resort of a full disk.
  */
 import { isThemisError, MiB, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -48,6 +49,10 @@ export class Checkpoint {
   #running: Promise<void> | null = null;
   #failure: ThemisError | null = null;
   #closed = false;
+  #shedding: Promise<void> | null = null;
+  /** The log was shed up to here, so earlier snapshots rebuild no state. */
+  #shedIndex = 0;
+  #isReplacementQueued = false;
   /** Bytes of log when the last snapshot was taken. */
   #takenAtBytes: number;
 
@@ -107,6 +112,31 @@ export class Checkpoint {
     );
   }
 
+  /**
+   * Truncates the log up to the synced state, if that `isSound`. A delete takes a block of the log
+   * and may free less, and a snapshot may not fit beside the log that it replaces. Until the next
+   * snapshot, which begins at once, a damaged state cannot be rebuilt.
+   */
+  shed(isSound: () => boolean): void {
+    if (this.#closed) return;
+    this.#shedding ??= this.#shed(isSound)
+      .catch((error: unknown) => this.#failed(error))
+      .finally(() => {
+        this.#shedding = null;
+      });
+  }
+
+  async #shed(isSound: () => boolean): Promise<void> {
+    const applied = await this.#options.syncState();
+    if (applied <= this.#shedIndex || !isSound()) return;
+    this.#shedIndex = applied;
+    this.#failure = unprotected();
+    await this.#options.truncateLog(applied);
+    if (this.#isReplacementQueued) return;
+    this.#isReplacementQueued = true;
+    this.begin();
+  }
+
   /** Runs `work` while no snapshot is written: a snapshot keeps old values from being compacted. */
   async alone(work: () => Promise<void>): Promise<void> {
     while (this.#running !== null)
@@ -123,6 +153,7 @@ export class Checkpoint {
   /** Waits for a running snapshot; its error goes to `failure`. */
   async close(): Promise<void> {
     this.#closed = true;
+    await this.#shedding;
     await this.#running?.catch((error: unknown) => this.#failed(error));
   }
 
@@ -138,6 +169,11 @@ export class Checkpoint {
 
   async #run(): Promise<void> {
     const options = this.#options;
+    this.#isReplacementQueued = false;
+    if (this.index < this.#shedIndex && this.#snapshots.length > 0) {
+      this.#snapshots = [];
+      await options.prune(0);
+    }
     await options.whenApplied();
     const written = await options.write();
     const older = this.#snapshots.filter((snapshot) => snapshot.index < written.index);
@@ -148,13 +184,21 @@ export class Checkpoint {
     const oldest = this.#snapshots[kept - 1]?.index ?? 0;
     const needless = Math.min(oldest, applied);
     if (needless > 0) await options.truncateLog(needless);
-    this.#failure = null;
+    this.#failure = written.index < this.#shedIndex ? unprotected() : null;
     options.taken(written);
   }
 
   #failed(error: unknown): void {
+    if (this.index < this.#shedIndex && isThemisError(error, 'THEMIS_DISK_FULL')) return;
     this.#failure = isThemisError(error)
       ? error
       : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);
   }
+}
+
+function unprotected(): ThemisError {
+  const message =
+    'Deletes on a full disk needed the space of the log. Until a snapshot fits, a damaged state ' +
+    'cannot be rebuilt; delete more, or free space.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
 }

@@ -315,11 +315,11 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
 
 async function settleDamage(
   { options, backend }: StoreOpening,
-  { verdict, state }: Recovered,
+  { verdict, state, report }: Recovered,
   store: Store,
   checkpoint: Checkpoint,
 ): Promise<void> {
-  if (verdict.snapshotWanted) {
+  if (verdict.snapshotWanted || report.firstIndex > checkpoint.index + 1) {
     // Until the snapshot is written, only the state has the records that the log lacks.
     await state.sync();
     checkpoint.want();
@@ -440,7 +440,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
 /** Frees space when the disk is full. */
 function relieveDisk(
   { backend, metrics, undo }: StoreOpening,
-  { log, replicated, state, readHandle, renewal, setting }: Recovered,
+  { log, replicated, state, readHandle, renewal, setting, marker }: Recovered,
   checkpoint: Checkpoint,
 ): void {
   const relief = new SpaceRelief({
@@ -461,7 +461,10 @@ function relieveDisk(
       }),
     failed: metrics.countFailure,
   });
-  log.onFull = () => relief.start();
+  log.onFull = () => {
+    relief.start();
+    if (log.isOverdrawn) checkpoint.shed(() => !marker.isMarked);
+  };
   undo.add(() => relief.close());
 }
 

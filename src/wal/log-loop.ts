@@ -118,6 +118,7 @@ export class LogLoop {
     const sealed = this.#monotonicMs();
     const records = isRetry ? writer.retry() : writer.commit();
     this.#unwrittenEnd = null;
+    Atomics.store(this.#control, logWords.overdrawn, Number(writer.isOverdrawn));
     this.#publish(end);
     const bytes = unitsBetween(start, end) * unitBytes;
     const written = this.#monotonicMs();

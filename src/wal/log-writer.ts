@@ -246,6 +246,11 @@ export class LogWriter {
     return this.#attempt(() => this.#store.prepare(), 'prepare');
   }
 
+  /** See SegmentStore. */
+  get isOverdrawn(): boolean {
+    return this.#store.isOverdrawn;
+  }
+
   /** See SegmentStore.makeRoom. */
   makeRoom(): void {
     this.#attempt(() => this.#store.makeRoom());

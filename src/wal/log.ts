@@ -132,6 +132,11 @@ export class Log {
     return isRefused || this.isStateFull();
   }
 
+  /** The log must be truncated soon, or the disk has no space left to apply its deletes. */
+  get isOverdrawn(): boolean {
+    return Atomics.load(this.#control, logWords.overdrawn) === 1;
+  }
+
   /** Keeps the ring's memory within `bytes`, except for long records. */
   limitMemory(bytes: number, discard: RingWriter['discard']): void {
     this.#ring.discard = discard;

@@ -45,6 +45,8 @@ export const logWords = {
   refusal: 81,
   /** KiB that may be written before only deletes are accepted, plus 1; 0 until measured. */
   spaceLeft: 83,
+  /** 1 while SegmentStore.isOverdrawn. */
+  overdrawn: 85,
   /** 1 when the log may soon need the file that is prepared for it. */
   hurry: 84,
   /** 1 where several nodes share few cores: the log thread sleeps instead of spinning. */

@@ -114,6 +114,10 @@ export class SegmentStore {
   /** Sequence of the newest segment, 0 before the first. */
   #newest: number;
   #isSpaceLow = false;
+  /** Bytes of segments that were begun, less those retired, while space has been low. */
+  #borrowedBytes = 0;
+  /** Set by `measureSpace`: deletes have taken a large part of the space that the state needs. */
+  isOverdrawn = false;
   #ballast: 'kept' | 'released' = 'released';
   /** While another thread creates the ballast: whether to release it as soon as it is complete. */
   #lentBallast: 'none' | 'wanted' | 'unwanted' = 'none';
@@ -172,6 +176,8 @@ export class SegmentStore {
     const left = this.#isBallastDue ? 0 : space.freeBytes - kept;
     if (left < 2 * this.#segmentBytes && this.#history.shorten()) return this.measureSpace();
     this.#isSpaceLow = left <= 0;
+    if (left > 0) this.#borrowedBytes = 0;
+    this.isOverdrawn = this.#borrowedBytes > Math.min(needed / 4, space.freeBytes);
     if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
     if (this.#spares.discard()) return this.measureSpace();
     if (2 * space.freeBytes < needed) this.releaseBallast();
@@ -231,6 +237,7 @@ export class SegmentStore {
     this.#fileSystem.rename(spare, this.path(header.sequence));
     this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
+    if (this.#isSpaceLow) this.#borrowedBytes += fileBytes;
   }
 
   /** `begin` for a caller that gives up when anything fails; durable when it returns. */
@@ -257,6 +264,7 @@ export class SegmentStore {
    */
   retire(sequence: number): void {
     this.#history.add(sequence, (path, bytes) => {
+      this.#borrowedBytes = Math.max(0, this.#borrowedBytes - bytes);
       const waiting = this.spares() + this.#spares.numbers('raw').length;
       const isLong = bytes === this.#segmentBytes;
       const isWanted = waiting < this.#sparesWanted && isLong && !this.#isSpaceLow;

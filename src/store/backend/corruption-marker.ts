@@ -68,6 +68,11 @@ export class CorruptionMarker {
     this.#write = write;
   }
 
+  /** From a failed read until the state is rebuilt. */
+  get isMarked(): boolean {
+    return this.#writing !== null;
+  }
+
   /** Called with the error of every failed read. */
   readFailed(error: unknown): void {
     if (this.#writing !== null || !isThemisError(error, 'THEMIS_STATE_CORRUPT')) return;
