@@ -179,8 +179,9 @@ export class Coordinator<Tx> {
         if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
         const before = record.effects[step];
         if (before?.kind === kind) return before.result as T | undefined;
-        // Nothing took effect that has to be undone.
-        if (kind === 'undone' && before === undefined) return undefined;
+        // A step that failed before its transaction has left nothing to undo.
+        const hasSucceeded = record.steps.indexOf(step) < (record.failedStep ?? 0);
+        if (kind === 'undone' && before === undefined && !hasSucceeded) return undefined;
         const result = await work(tx);
         const effect = { kind, result: jsonOf(`The result of ${step}`, result) };
         const effects = { ...record.effects, [step]: effect };

@@ -88,11 +88,12 @@ function changeOf(
       return { state: { kind: 'parked', direction, step, error }, isPastPivot: true };
     }
     case 'released':
-      return { state: { ...state, lost: 0 }, runner: noRunner };
+      return { state: { ...state, lost: 0 }, runner: noRunner, ...doubtOf(state, plan) };
     case 'claimed': {
       if (record.runner === noRunner) return {};
-      if (state.lost < limits.sagaCallsLostMax)
-        return { state: { ...state, lost: state.lost + 1 } };
+      if (state.lost < limits.sagaCallsLostMax) {
+        return { state: { ...state, lost: state.lost + 1 }, ...doubtOf(state, plan) };
+      }
       const { name } = must(plan[step], 'a step');
       const error = `${name}: the process ended ${state.lost} times during its call`;
       return failed(record, state, plan, { kind: 'failed', error, isInDoubt: true });
@@ -127,15 +128,20 @@ function failed(
 ): Partial<SagaRecord> {
   const { kind: direction, step } = state;
   const failures = state.failures + 1;
-  const { name, attemptsMax, isPivot, isCompensated } = must(plan[step], 'a step');
-  const mayHaveEffect = isInDoubt || Object.hasOwn(effects, name);
-  const isForwardOnly =
-    isPastPivot || hasPivot(plan, step) || (isPivot && !isCompensated && mayHaveEffect);
+  const { name, attemptsMax } = must(plan[step], 'a step');
+  const doubt = isInDoubt || Object.hasOwn(effects, name) ? doubtOf(state, plan) : {};
+  const isForwardOnly = isPastPivot || hasPivot(plan, step) || doubt.isPastPivot === true;
   const mustSucceed = direction === 'compensating' || isForwardOnly;
   const most = mustSucceed ? Math.max(attemptsMax, limits.sagaAttemptsMax) : attemptsMax;
-  if (failures < most) return { state: { kind: direction, step, failures, lost: 0 } };
-  if (mustSucceed) return { state: { kind: 'parked', direction, step, error, thrown } };
-  return { state: compensatingFrom(step, plan), error, thrown };
+  if (failures < most) return { state: { kind: direction, step, failures, lost: 0 }, ...doubt };
+  if (mustSucceed) return { state: { kind: 'parked', direction, step, error, thrown }, ...doubt };
+  return { state: compensatingFrom(step, plan), error, thrown, failedStep: step };
+}
+
+/** A call may have taken effect. If nothing can undo that, no later failure turns the saga back. */
+function doubtOf({ kind, step }: CalledState, plan: readonly StepPlan[]): Partial<SagaRecord> {
+  const isFinal = plan[step]?.isPivot === true && !plan[step].isCompensated;
+  return kind === 'running' && isFinal ? { isPastPivot: true } : {};
 }
 
 function hasPivot(plan: readonly StepPlan[], steps: number): boolean {

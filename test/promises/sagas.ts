@@ -217,6 +217,26 @@ export const sagas: Topic = {
     }
   },
 
+  'a pivot that timed out once is never turned back': async ({ db, prefix }) => {
+    const calls = [() => gate().opened, fail, () => 'charged'];
+    const pivot = { isPivot: true, timeoutMs: 50, run: () => calls.shift()?.() };
+    const run = saga(db, prefix, { compensate: () => calls.splice(0) }, pivot);
+    assert.equal(await run(), { s0: 0, s1: 'charged' });
+  },
+
+  'a step that succeeded without a transaction is compensated with one': async (trial) => {
+    const { db, prefix, keys } = trial;
+    const undo = (key: string): Partial<Step> => ({
+      compensate: ({ transaction }) => transaction((tx) => tx.put(key, 'undone')),
+    });
+    const steps = [
+      { run: () => undefined, ...undo(keys[0]) },
+      { run: fail, ...undo(keys[1]) },
+    ];
+    await refused(compensated, saga(db, prefix, ...steps)());
+    assert.equal(await db.getMany([keys[0], keys[1]]), ['undone', undefined]);
+  },
+
   'the result of a compensation is ignored': async ({ db, prefix }) => {
     await refused(compensated, saga(db, prefix, { run: fail, compensate: () => 1n })());
   },

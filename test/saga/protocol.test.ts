@@ -67,7 +67,9 @@ const ways: readonly (readonly [string, readonly StepPlan[], readonly SagaEvent[
   ['and otherwise called again', final, [ok, late], 'running 1'],
   ['also after crashes', final, [ok, ...times(6, claimed)], 'running 1'],
   ['until it is parked', final, [ok, ...times(10, late)], 'parked 1'],
-  ['or fails for certain', final, [ok, late, bad], 'compensating 0'],
+  ['whatever its later calls say', final, [ok, late, bad], 'running 1'],
+  ['also after one crash', final, [ok, claimed, bad], 'running 1'],
+  ['or a close', final, [ok, released, claimed, bad], 'running 1'],
   ['an end is an end', plain, [ok, ok, ok, claimed, resumed, bad], 'completed'],
 ];
 
