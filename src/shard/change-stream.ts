@@ -8,12 +8,14 @@
 import { ThemisError, Waiters } from '../base/index.js';
 import { generationOf, groupOf, shownVersion } from '../metadata/index.js';
 import type { KeyRange } from '../state/index.js';
-import { nameOf } from '../transaction/index.js';
+import { isInRange, nameOf } from '../transaction/index.js';
 import type { ChangeHub } from './change-hub.js';
 import { type RawChange, Subscription } from './subscription.js';
 import {
   type GivenPosition,
   indexesOf,
+  markOf,
+  marksText,
   positionInvalid,
   positionOf,
   type Versions,
@@ -72,8 +74,10 @@ export class ChangeStream {
   #floor: number | null = null;
   #legs: StreamLeg[] = [];
   #turn = 0;
-  /** Keys whose next change is left out, because the snapshot of the start has it. */
-  readonly #shown = new Set<string>();
+  /** Marks of keys whose next change is left out, because the snapshot of the start has it. */
+  readonly #shown = new Set<number>();
+  /** Null while it has to be written again. */
+  #shownText: string | null = null;
   #state: StreamState = { kind: 'reading', mapVersion: null };
   #isClosed = false;
   #resume: (() => void) | null = null;
@@ -86,11 +90,14 @@ export class ChangeStream {
     this.#deps = deps;
     if (start.kind === 'position') {
       this.#given = start.given;
+      for (const mark of start.given.marks) this.#shown.add(mark);
       this.#state = { kind: 'unchecked', given: start.given };
       return;
     }
     const { logs, range } = deps;
-    const shown = (key: Uint8Array): void => void this.#shown.add(nameOf(key));
+    const shown = (key: Uint8Array): void => {
+      if (isInRange(nameOf(key), range)) this.#shown.add(markOf(key));
+    };
     this.#begin(logs.start({ range, snapshot: start.snapshot, isWanted: this.#isWanted, shown }));
   }
 
@@ -136,8 +143,10 @@ export class ChangeStream {
   }
 
   #position(): string {
+    if (this.#given !== null) return this.#given.text;
     const versions = this.#legs.map((leg) => [leg.shard, leg.subscription.takenUpTo] as const);
-    return this.#given?.text ?? positionOf(new Map(versions), this.#deps.logs.storeId);
+    this.#shownText ??= marksText(this.#shown);
+    return positionOf(new Map(versions), this.#deps.logs.storeId) + this.#shownText;
   }
 
   #begin(versions: StartVersions): void {
@@ -279,8 +288,9 @@ export class ChangeStream {
     for (;;) {
       const commit = subscription.take();
       if (commit === undefined || this.#shown.size === 0) return commit;
-      const changes = commit.changes.filter(({ key }) => !this.#shown.has(nameOf(key)));
-      for (const { key } of commit.changes) this.#shown.delete(nameOf(key));
+      const marks = commit.changes.map(({ key }) => markOf(key));
+      const changes = commit.changes.filter((_, at) => !this.#shown.has(marks[at] as number));
+      for (const mark of marks) if (this.#shown.delete(mark)) this.#shownText = null;
       if (changes.length > 0) return { ...commit, changes };
     }
   }

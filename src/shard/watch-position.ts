@@ -6,8 +6,10 @@
  *   "1:52,2:17"                  the same without a tag
  *   "52"                         the only shard of the range, without a tag
  *
- * The tag has the form of a shard, so that releases without tags accept the position.
+ * Parts from 900000000 on have the marks of keys whose next change is left out, because the snapshot
+ * of the start had it. Tag and marks have the form of a shard, so that earlier releases accept them.
  */
+import { createHash } from 'node:crypto';
 import { ThemisError } from '../base/index.js';
 
 /** By the number of the shard. */
@@ -17,6 +19,7 @@ export type Versions = ReadonlyMap<number, number>;
 export const soleShard = 0;
 
 const tagShard = 999_999_999;
+const firstMarkShard = 900_000_000;
 const versionPattern = /^[0-9]{1,16}$/;
 const partPattern = /^([0-9]{1,9}):([0-9]{1,16})$/;
 
@@ -27,10 +30,21 @@ export function positionOf(versions: Versions, storeId: string | null): string {
   return parts.join(',');
 }
 
+/** 48 bits that stand for a key. */
+export function markOf(key: Uint8Array): number {
+  return createHash('sha256').update(key).digest().readUIntBE(0, 6);
+}
+
+/** The end of a position with these marks. */
+export function marksText(marks: Iterable<number>): string {
+  return Array.from(marks, (mark, at) => `,${firstMarkShard + at}:${mark}`).join('');
+}
+
 /** A caller's position. */
 export interface GivenPosition {
   readonly text: string;
   readonly versions: Versions;
+  readonly marks: readonly number[];
   /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: of an earlier release. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
 }
@@ -46,8 +60,10 @@ export function readPosition(position: string, storeId: string | null): GivenPos
   }
   const tag = versions.get(tagShard);
   versions.delete(tagShard);
+  const marked = [...versions].filter(([shard]) => shard >= firstMarkShard);
+  for (const [shard] of marked) versions.delete(shard);
   if (versions.size === 0) return null;
-  const given = { text: position, versions };
+  const given = { text: position, versions, marks: marked.map(([, mark]) => mark) };
   if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
   return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
 }

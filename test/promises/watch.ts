@@ -223,6 +223,28 @@ export const watch: Topic = {
     }
   },
 
+  'the start of a watch since a snapshot is a position after all that it shows': async (trial) => {
+    const { db, keys, range, takeSnapshot, own } = trial;
+    let count = 0;
+    await fill(db, keys, '0');
+    const check = async () => {
+      for (let round = 0; round < 10; round++) {
+        const snapshot = await takeSnapshot();
+        const shown = new Map(await db.iterator({ ...range, snapshot }).all());
+        const since = await own(db.watch({ ...range, since: snapshot })).started();
+        await snapshot.close();
+        for await (const { changes } of db.watch({ ...range, since })) {
+          for (const { key, value } of changes.filter(({ key }) => shown.has(key))) {
+            assert.is(Number(value), Number(shown.get(key)) + 1);
+            shown.delete(key);
+          }
+          if (shown.size === 0) break;
+        }
+      }
+    };
+    await beside([() => fill(db, keys, `${++count}`)], check);
+  },
+
   'a watch begins at its call': async ({ db, keys: [a], range, own }) => {
     const feed = own(db.watch(range));
     await db.put(a, 'first');
