@@ -5,10 +5,10 @@ import type { Caller } from '../frames/index.js';
 import {
   callOwner,
   type FramePort,
+  heldPause,
   holdProcess,
   nodeClock,
   nodeTimers,
-  pause,
   socketFramePort,
 } from '../io/index.js';
 import { ask, callerOver, RemoteStore } from '../session/index.js';
@@ -88,7 +88,7 @@ async function connectTo(folder: string): Promise<FramePort | null> {
       connection.unref();
       return socketFramePort(connection);
     }
-    await pause(timers, retryMs);
+    await heldPause({ timers, hold: holdProcess }, retryMs);
   } while (clock.monotonicMs() < deadline);
   return null;
 }

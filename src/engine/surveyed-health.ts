@@ -1,6 +1,6 @@
 /** A new leader of a shard needs about a second to count the missing fragments. */
 import { limits } from '../config/index.js';
-import { holdProcess, nodeTimers, pause } from '../io/index.js';
+import { heldPause, holdProcess, nodeTimers } from '../io/index.js';
 import type { Health, PublicStore } from '../shard/index.js';
 
 const askAgainMs = 100;
@@ -14,9 +14,7 @@ export async function surveyedHealth(store: Pick<PublicStore, 'health'>): Promis
         'Large values are still being surveyed: more may lack fragments than is shown.';
       return { ...health, caveats: [...health.caveats, caveat] };
     }
-    const release = holdProcess();
-    await pause(nodeTimers(), askAgainMs);
-    release();
+    await heldPause({ timers: nodeTimers(), hold: holdProcess }, askAgainMs);
     health = await store.health();
   }
   return health;

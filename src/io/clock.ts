@@ -24,6 +24,15 @@ export function pause(timers: Pick<Timers, 'after'>, ms: number): Promise<void> 
   });
 }
 
+/** A pause within a call that a user awaits: `hold` keeps the process alive, as no timer does. */
+export function heldPause(
+  { timers, hold }: { readonly timers: Pick<Timers, 'after'>; readonly hold: () => () => void },
+  ms: number,
+): Promise<void> {
+  const release = hold();
+  return pause(timers, ms).then(release);
+}
+
 /** Waits for `work`, which goes on, for `ms` at most. After that it settles as `late` does. */
 export function within<T, Late = undefined>(
   timers: Pick<Timers, 'after'>,

@@ -25,7 +25,7 @@ export type { BackgroundFiles } from './background-files.js';
 export { backgroundFilesOver } from './background-files-memory.js';
 export { nodeBackgroundFiles } from './background-files-node.js';
 export { type ByteServer, type ByteSocket, type ServeBytes, serveSockets } from './byte-socket.js';
-export { type Clock, pause, type TimerHandle, type Timers, within } from './clock.js';
+export { type Clock, heldPause, pause, type TimerHandle, type Timers, within } from './clock.js';
 export { machineMs, nodeClock } from './clock-node.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
 export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';

@@ -8,8 +8,8 @@ import { type ThemisOptions, validateOptions } from '../config/index.js';
 import {
   type Clock,
   type FileSystem,
+  heldPause,
   holdProcess,
-  pause,
   systemFailure,
   type Timers,
 } from '../io/index.js';
@@ -85,9 +85,7 @@ export async function backUp(
       return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
     } catch (error) {
       if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-      const release = holdProcess();
-      await pause(timers, retryMs);
-      release();
+      await heldPause({ timers, hold: holdProcess }, retryMs);
     }
   }
 }

@@ -1,6 +1,6 @@
 /** Retries of long copies while a cluster elects leaders, splits shards or is overloaded. */
 import { type ErrorCode, isThemisError, type ThemisError } from '../base/index.js';
-import { holdProcess, pause } from '../io/index.js';
+import { heldPause, holdProcess } from '../io/index.js';
 import type { PacePorts } from './pace.js';
 
 /** How long a copy retries without progress, and its pause between attempts, in milliseconds. */
@@ -43,9 +43,7 @@ export async function repeated<T>(deps: OutageDeps, work: () => Promise<T>): Pro
       if (hasAdvanced?.() === true || failedMs === null) failedMs = clock.monotonicMs();
       if (clock.monotonicMs() - failedMs > outageMsMax) throw error;
     }
-    const release = holdProcess();
-    await pause(timers, retryMs);
-    release();
+    await heldPause({ timers, hold: holdProcess }, retryMs);
     await check();
   }
 }

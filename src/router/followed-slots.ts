@@ -7,7 +7,7 @@
  */
 import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { pause, RunDeadline, type Timers } from '../io/index.js';
+import { heldPause, RunDeadline, type Timers } from '../io/index.js';
 import type { SlotMap } from '../metadata/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import type { WriteOperation } from '../shard/index.js';
@@ -22,6 +22,7 @@ export interface SlotSource {
 export interface FollowedSlotsDeps {
   readonly source: SlotSource;
   readonly timers: Timers;
+  readonly hold: () => () => void;
   /** See ShardLeaderDeps. */
   readonly policy?: CallPolicy | undefined;
   /** Resolves when the shard's leader is found; some calls do not wait for that. */
@@ -133,7 +134,7 @@ export class FollowedSlots {
         const { slots } = source;
         if (slots.version > former.version) return slots;
         if (deadline.isPassed) throw stillMoving();
-        await pause(timers, policy?.leaderPauseMs(retry, false) ?? pollMs);
+        await heldPause(this.#deps, policy?.leaderPauseMs(retry, false) ?? pollMs);
       }
     } finally {
       deadline.cancel();

@@ -145,6 +145,7 @@ export class RoutedStore implements Routed {
     this.#followed = new FollowedSlots({
       source,
       timers,
+      hold: deps.hold,
       policy: deps.policy,
       found: (shard) => this.routeTo(shard).leader.whenFound(),
       writerOf: (shard) => this.#routes.get(shard)?.writer,

@@ -13,7 +13,7 @@
 
 import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { EventLoopHold, pause, RunDeadline, type Timers } from '../io/index.js';
+import { EventLoopHold, heldPause, RunDeadline, type Timers } from '../io/index.js';
 import { groupOf, shardTitle } from '../metadata/index.js';
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
 import { foreignCause, type ShardService } from '../shard/index.js';
@@ -227,16 +227,15 @@ export class ShardLeader {
 
   /** Waits before the leader is asked again: `pauseMs`, or with a policy at least half of it. */
   pause(pauseMs: number): Promise<void> {
-    const { timers, policy } = this.#deps;
-    return pause(timers, policy?.jittered(pauseMs) ?? pauseMs);
+    return heldPause(this.#deps, this.#deps.policy?.jittered(pauseMs) ?? pauseMs);
   }
 
   /** Waits as the policy asks after `failures` in a row of one call, the last with `error`. */
   async backOff(failures: number, error: unknown): Promise<void> {
-    const { timers, policy } = this.#deps;
+    const { policy } = this.#deps;
     if (policy === undefined || failures < 2) return;
     const hasNodeFailed = isThemisError(error) && nodeFailures.has(error.code);
-    await pause(timers, policy.leaderPauseMs(failures - 2, hasNodeFailed));
+    await heldPause(this.#deps, policy.leaderPauseMs(failures - 2, hasNodeFailed));
   }
 
   countRetries(methods: 'read' | 'write'): void {

@@ -82,4 +82,14 @@ test('closing answers whoever waits', async () => {
   assert.is(await failed, 'THEMIS_CLOSED');
 });
 
+test('a pause between two attempts keeps the process alive', async () => {
+  const nodes = new PlayedNodes();
+  const paused = nodes.route.pause(100);
+  await nodes.pass(99);
+  assert.equal(nodes.held, ['held']);
+  await nodes.pass(1);
+  await paused;
+  assert.equal(nodes.held, ['held', 'let go']);
+});
+
 test.run();

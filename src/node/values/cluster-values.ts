@@ -29,7 +29,7 @@ import {
   stripeLength,
 } from '../../blob/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
-import { pause } from '../../io/index.js';
+import { heldPause } from '../../io/index.js';
 import type { FragmentNode, RepairFence, ValueChunks, ValueService } from '../../shard/index.js';
 import type { Backend } from '../../store/index.js';
 import { codeOfBegun, codeOfCluster } from './cluster-code.js';
@@ -203,7 +203,7 @@ export class ClusterValues implements ValueService {
             if (!isLost || attempt === limits.blobReadAttempts) throw error;
           }
           // Nodes return and fragments move. Concurrent chunks share the new search.
-          await pause(this.#deps.backend.timers, limits.findFragmentsMs / 2);
+          await heldPause(this.#deps.backend, limits.findFragmentsMs / 2);
           if (holders === known) holders = this.#holdersOf(bytes, this.#deps.nodes());
         }
       });
