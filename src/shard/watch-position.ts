@@ -6,8 +6,9 @@
  *   "1:52,2:17"                  the same without a tag
  *   "52"                         the only shard of the range, without a tag
  *
- * Parts from 900000000 on have the marks of keys whose next change is left out, because the snapshot
- * of the start had it. Tag and marks have the form of a shard, so that earlier releases accept them.
+ * Parts from 900000000 on have the marks of keys whose next change is left out, because the
+ * snapshot of the start had it. Tag and marks have the form of a shard, so that earlier releases
+ * accept them.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../base/index.js';
