@@ -259,13 +259,15 @@ export function newestStarts(
   known: readonly NodeStart[],
   received: readonly NodeStart[],
 ): readonly NodeStart[] {
-  let starts = known;
+  const newest = new Map(known.map((start) => [start.node, start]));
+  let isChanged = false;
   for (const start of received) {
-    const own = starts.find(({ node }) => node === start.node);
+    const own = newest.get(start.node);
     if (start.boot === 0 || (own !== undefined && !replaces(start, own))) continue;
-    starts = [...starts.filter(({ node }) => node !== start.node), start];
+    newest.set(start.node, start);
+    isChanged = true;
   }
-  return starts === known ? known : starts.toSorted((a, b) => a.node - b.node);
+  return isChanged ? [...newest.values()].sort((a, b) => a.node - b.node) : known;
 }
 
 function replaces(start: NodeStart, own: NodeStart): boolean {

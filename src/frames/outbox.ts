@@ -23,7 +23,8 @@ interface LongAnswer {
 export class FrameOutbox {
   readonly #port: FramePort;
   readonly #defer: (task: () => void) => void;
-  #open = new BodyWriter(frameBytes);
+  /** Small at first: many connections carry one short call. */
+  #open = new BodyWriter(2 * roomBytesMin);
   #messageAt = 0;
   /** A message is being written. */
   #isOpen = false;

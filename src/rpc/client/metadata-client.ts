@@ -9,11 +9,8 @@ import type {
   NodeMembership,
 } from '../../metadata/index.js';
 import { MetadataServiceDefinition } from '../generated/themis/v1/metadata.js';
-import {
-  introductionMessage,
-  introductionOf,
-  membershipOf,
-} from '../services/membership-messages.js';
+import { introduceMethod } from '../services/introduce-method.js';
+import { membershipOf } from '../services/membership-messages.js';
 import type { RpcChannel } from './rpc-channel.js';
 
 const service = MetadataServiceDefinition;
@@ -27,10 +24,8 @@ export class MetadataClient implements MetadataCalls {
     this.#channel = channel;
   }
 
-  async introduce(own: Introduction): Promise<Introduction> {
-    const request = { introduction: introductionMessage(own) };
-    const answer = await this.#channel.call(service, methods.introduce, request, inTime);
-    return introductionOf(answer.introduction);
+  introduce(own: Introduction): Promise<Introduction> {
+    return this.#channel.call(service, introduceMethod, own, inTime);
   }
 
   async join({ address, zone, former }: JoinRequest): Promise<NodeMembership> {

@@ -9,6 +9,7 @@ import {
   nodeMarks,
   type ShardRecord,
   SlotMap,
+  type Topology,
 } from '../../metadata/index.js';
 import {
   type Introduction as IntroductionMessage,
@@ -34,13 +35,14 @@ const states: Readonly<Record<NodeState, Node_State>> = {
   LEFT: Node_State.STATE_LEFT,
 };
 
+/** Without the membership: see introduce-method.ts. */
 export function introductionMessage(introduction: Introduction): IntroductionMessage {
-  const { address, zone, membership, plan, heard, led, fragments } = introduction;
+  const { address, zone, plan, heard, led, fragments } = introduction;
   const { splitsShards = false, journals = [], vitals } = introduction;
   return {
     address,
     zone,
-    membership: membership === null ? undefined : membershipMessage(membership),
+    membership: undefined,
     plan: plan === null ? undefined : { peers: [...plan.peers], shards: plan.shards ?? 0 },
     heard: [...heard],
     led: led.map(({ group, epoch, voters, learners }) => {
@@ -57,14 +59,14 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
   };
 }
 
-/** Throws THEMIS_MESSAGE_INVALID. */
+/** Without the membership. Throws THEMIS_MESSAGE_INVALID. */
 export function introductionOf(message: IntroductionMessage | undefined): Introduction {
   const told = present(message, 'introduction');
-  const { address, zone, membership, plan, heard, led, fragments, splitsShards, journals } = told;
+  const { address, zone, plan, heard, led, fragments, splitsShards, journals } = told;
   return {
     address,
     zone,
-    membership: membership === undefined ? null : membershipOf(membership),
+    membership: null,
     plan: plan === undefined ? null : { peers: plan.peers, shards: plan.shards || null },
     heard,
     led,
@@ -96,8 +98,8 @@ export function membershipMessage(membership: NodeMembership): Membership {
 
 /** Throws THEMIS_MESSAGE_INVALID. */
 export function membershipOf(message: Membership | undefined): NodeMembership {
-  const { clusterId, phase, self, groups, founders, revision, nodes, shards, slotMap, starts } =
-    present(message, 'membership');
+  const told = present(message, 'membership');
+  const { clusterId, phase, self, groups, founders, revision, starts } = told;
   if (clusterId.length !== 16) throw invalid('The id of a cluster has 16 bytes.');
   return {
     clusterId: clusterId.toString('hex'),
@@ -106,10 +108,16 @@ export function membershipOf(message: Membership | undefined): NodeMembership {
     groups,
     founders,
     revision,
+    ...topologyOf(told),
+    starts,
+  };
+}
+
+export function topologyOf({ nodes, shards, slotMap }: Membership): Topology {
+  return {
     nodes: nodes.map(nodeOf),
     shards: shards.map(shardOf),
     slots: slotMap.length === 0 ? null : SlotMap.decode(slotMap),
-    starts,
   };
 }
 

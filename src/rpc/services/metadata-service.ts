@@ -8,12 +8,8 @@ import {
   type WatchClusterResponse,
 } from '../generated/themis/v1/metadata.js';
 import { feed, type Method, unary } from '../server/method.js';
-import {
-  introductionMessage,
-  introductionOf,
-  membershipMessage,
-  nodeMessage,
-} from './membership-messages.js';
+import { introduceMethod } from './introduce-method.js';
+import { membershipMessage, nodeMessage } from './membership-messages.js';
 
 const service = MetadataServiceDefinition;
 const { methods } = service;
@@ -25,10 +21,7 @@ export function metadataService(handlers: MetadataHandlers): Method[] {
         if (topology.revision > knownRevision) yield clusterMessage(topology);
       }
     }),
-    unary(service, methods.introduce, async ({ introduction }) => {
-      const answer = await handlers.introduce(introductionOf(introduction));
-      return { introduction: introductionMessage(answer) };
-    }),
+    unary(service, introduceMethod, (other) => handlers.introduce(other)),
     unary(service, methods.join, async ({ address, zone, former = null }) => {
       return { membership: membershipMessage(await handlers.join({ address, zone, former })) };
     }),
