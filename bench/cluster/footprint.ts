@@ -17,8 +17,8 @@ import { startNodes } from './themis-members.js';
 
 const dataBytes = 10_000_000;
 const inFlight = 256;
-/** The threads of the start end after ten seconds without a task. */
-const settleMsMax = 12_000;
+/** Until the nodes have spread their leaders and are calm, and the threads of the start have ended. */
+const settleMsMax = 30_000;
 
 /** `rssMiB` is the node's peak. */
 export async function measureMemory(options: ClusterOptions, result: SuiteResult): Promise<void> {
@@ -40,7 +40,7 @@ export async function measureMemory(options: ClusterOptions, result: SuiteResult
   }
 }
 
-/** An operation is one second of one node. */
+/** An operation is one second of one node. The work of a calm node repeats every 30 s. */
 export async function measureIdle(options: ClusterOptions, result: SuiteResult): Promise<void> {
   if (!hasProc('idle', result)) return;
   options.progress('cluster: three idle nodes');

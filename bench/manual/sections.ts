@@ -54,7 +54,7 @@ const sections = {
   ],
   footprint: [
     { suite: 'cluster', workloads: ['memory'], warmupMs: 0, windows: 20 },
-    { suite: 'cluster', workloads: ['idle'], windows: 5 },
+    { suite: 'cluster', workloads: ['idle'], windows: 60 },
   ],
   restarts: [
     { suite: 'recovery', workloads: ['cluster', 'metadata', 'transactions'], isKilledOnly: true },
