@@ -36,9 +36,8 @@ export interface NodeObserverDeps {
   readonly gossip: Gossip;
   readonly slots: NodeSlots;
   readonly openSession: HealthWatchDeps['openSession'];
-  readonly node: { readonly address: string; readonly phase: NodePhase };
-  /** See NodeRounds. */
-  readonly isCalm: () => boolean;
+  /** `isCalm`: see NodeRounds. */
+  readonly node: { readonly address: string; readonly phase: NodePhase; readonly isCalm: boolean };
   readonly state: () => {
     /** Why the node does not serve yet. */
     readonly waitsFor: string;
@@ -119,7 +118,7 @@ export class NodeObserver {
   start(): void {
     if (this.#deps.environment.isObserved !== true) return;
     this.#watch.start(() => {
-      if (this.#deps.isCalm()) return null;
+      if (this.#deps.node.isCalm) return null;
       const isCatchingUp = this.#state.phase === 'ready' && this.#catchingUp() !== '';
       const isSpaced = this.#state.phase === 'ready' && this.#roundsOfCollection > 1;
       if (!isCatchingUp) return isSpaced ? null : limits.healthPollMs;

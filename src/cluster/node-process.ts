@@ -156,7 +156,6 @@ export class NodeProcess implements RunningNode {
     });
     this.observer = new NodeObserver({
       ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },
-      isCalm: () => this.#rounds.isCalm,
       state: () => ({ waitsFor: this.#waitsFor, engine: this.#engine }),
       openSession: (peer) => this.#openSession(peer),
     });
@@ -169,6 +168,10 @@ export class NodeProcess implements RunningNode {
 
   get phase(): NodePhase {
     return this.#phase;
+  }
+
+  get isCalm(): boolean {
+    return this.#rounds.isCalm;
   }
 
   /** Listens, then continues the start in the background. */

@@ -1,7 +1,8 @@
 /**
  * The probe of a node: it writes and reads one reserved key in each shard, through the router that
  * serves clients, so that an idle cluster that is down burns its error budget.
- * With many shards it probes the first, a few in rotation, and those in doubt.
+ * With many shards it probes the first, a few in rotation, and those in doubt. A calm node leaves
+ * out the rotation in most rounds.
  *
  * The value tells when the node was away. After a start, the time in which every node was away is
  * added as an outage: nobody was there to see it.
@@ -27,6 +28,8 @@ export interface ShardProbeDeps {
   readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives'>;
   readonly membership: () => NodeMembership;
   readonly phase: () => NodePhase;
+  /** See NodeRounds. */
+  readonly isCalm: () => boolean;
   /** The last verdict; null before the first. */
   readonly health: () => {
     readonly groups: readonly Pick<GroupHealth, 'group' | 'isWritable'>[];
@@ -44,7 +47,7 @@ interface ProbeRecord {
 /** Starts the rounds of a node's objectives, which end with its engine. */
 export function startProbe(
   { kernel, monitor, health }: NodeEngine,
-  node: { readonly phase: NodePhase },
+  node: { readonly phase: NodePhase; readonly isCalm: boolean },
   record: { readonly membership: NodeMembership },
   { clock, timers, owner }: NodeEnvironment,
   store: ShardProbeDeps['store'],
@@ -52,7 +55,8 @@ export function startProbe(
   // An embedded cluster measures its nodes together, and writes nothing while it is idle.
   if (owner !== undefined) return;
   const state = { membership: () => record.membership, phase: () => node.phase, health };
-  monitor.start(new ShardProbe({ kernel, clock, timers, monitor, store, ...state }).run);
+  const isCalm = () => node.isCalm;
+  monitor.start(new ShardProbe({ kernel, clock, timers, monitor, store, isCalm, ...state }).run);
 }
 
 export class ShardProbe {
@@ -63,7 +67,9 @@ export class ShardProbe {
   readonly #pending = new Set<number>();
   /** Groups whose last probe failed. */
   #failed: ReadonlySet<number> = new Set();
-  #rounds = 0;
+  #rotations = 0;
+  /** Rounds since the last rotation. */
+  #calmRounds = 0;
   #keys: { readonly slots: SlotMap; readonly byGroup: Map<number, Buffer> } | null = null;
   #absence: Promise<Omit<ProbeRecord, 'lastMs'>> | null = null;
 
@@ -115,9 +121,11 @@ export class ShardProbe {
   #choose(groups: readonly number[], writable: ShardStates, node: number): Set<number> {
     const doubted = new Set([...this.#failed, ...groups.filter((one) => !writable.get(one))]);
     const chosen = new Set([1, ...[...doubted].slice(0, limits.sloDoubtedShardsMax)]);
+    if (this.#deps.isCalm() && ++this.#calmRounds < limits.sloCalmRotationRounds) return chosen;
+    this.#calmRounds = 0;
     const others = groups.filter((group) => group !== 1);
     const count = Math.min(others.length, limits.sloRotatedShards);
-    const first = (node + this.#rounds++) * count;
+    const first = (node + this.#rotations++) * count;
     for (let at = first; at < first + count; at++) {
       chosen.add(must(others[at % others.length], 'an index is in range'));
     }

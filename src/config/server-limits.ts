@@ -68,6 +68,8 @@ export const rpcFinishMs = 3_000;
  * previous ping.
  */
 export const rpcKeepaliveMs = 2_000;
+/** The interval on a connection without a call; well below `callerIdleMs`. */
+export const rpcIdleBeatMs = 30_000;
 /** Timeout of an attempt to connect; the client then tries again. */
 export const rpcConnectMs = 4_000;
 /** Pause before a lost connection is made again, in milliseconds. */
@@ -98,6 +100,8 @@ export const sloWindowSecondsMax = 30 * 86_400;
 export const sloProbeMs = 3_000;
 /** Working shards that a round probes in rotation, beside the first. */
 export const sloRotatedShards = 3;
+/** A calm node probes them in one of so many rounds. */
+export const sloCalmRotationRounds = 6;
 /** Shards in doubt that it probes: more would add load to a cluster in trouble. */
 export const sloDoubtedShardsMax = 64;
 /** Interval of saving the windows and of measuring the folder: a crash loses so much history. */

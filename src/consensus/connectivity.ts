@@ -185,6 +185,7 @@ export class Connectivity implements ClusterView {
     }
     for (const node of heard) if (!before.has(node)) this.#change(node);
     for (const node of before) if (!heard.has(node)) this.#change(node);
+    if (heartbeat.pace === 'resting') this.#fallIn(nowMs);
   }
 
   /** Expires peers whose heartbeats have stopped. */
@@ -221,6 +222,12 @@ export class Connectivity implements ClusterView {
     const changed = [...this.#changed];
     this.#changed.clear();
     return changed;
+  }
+
+  /** A resting heartbeat that is due in half a period goes now: peers then share their wake-ups. */
+  #fallIn(nowMs: number): void {
+    const halfMs = (this.#timing.resting?.heartbeatMs ?? Number.POSITIVE_INFINITY) / 2;
+    if (nowMs >= this.#lastBeatMs + halfMs) this.#nextBeatMs = Math.min(this.#nextBeatMs, nowMs);
   }
 
   /** Called once a heartbeat. A single burst of work, such as a probe, does not end the rest. */

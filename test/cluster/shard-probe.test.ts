@@ -2,12 +2,12 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ShardProbe } from '../../src/cluster/shard-probe.js';
-import { defaultObjectives } from '../../src/config/index.js';
+import { defaultObjectives, limits } from '../../src/config/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
 import { foundingTopology, type NodeMembership, slotOf } from '../../src/metadata/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 
-function probeOf(count: number) {
+function probeOf(count: number, node = { isCalm: false }) {
   const clock = new ManualClock();
   const topology = foundingTopology(['a:1'], count);
   const self = { node: 1, incarnation: 1, boot: 1 };
@@ -28,6 +28,7 @@ function probeOf(count: number) {
     monitor: { objectives: defaultObjectives, addOutage: () => undefined },
     membership: () => membership,
     phase: () => 'ready',
+    isCalm: () => node.isCalm,
     health: () => ({ groups: topology.shards.map(({ shard }) => groupOf(shard)) }),
   });
   const round = async () => {
@@ -62,6 +63,20 @@ test('a shard that the verdict doubts is probed at once, and until it works', as
   assert.equal((await round()).down, [50]);
   broken.clear();
   assert.equal((await round()).down, []);
+  assert.is((await round()).written.length, 4);
+});
+
+test('a calm node probes the first shard and those in doubt, and seldom the others', async () => {
+  const node = { isCalm: true };
+  const { broken, round } = probeOf(4, node);
+  broken.add(3);
+  for (let rounds = 1; rounds < limits.sloCalmRotationRounds; rounds++) {
+    assert.equal(await round(), { written: [1], down: [] });
+  }
+  assert.equal((await round()).down, [3]);
+  const { written, down } = await round();
+  assert.equal([written.toSorted(), down], [[1, 3], [3]]);
+  node.isCalm = false;
   assert.is((await round()).written.length, 4);
 });
 

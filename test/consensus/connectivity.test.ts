@@ -213,6 +213,17 @@ test('idle nodes send a fifth of the heartbeats, and busy ones all', () => {
   assert.equal([first.version, second.version], versions, 'nobody was missed');
 });
 
+test('resting nodes come to send their heartbeats at one moment', () => {
+  const { first, second, state, run } = pair();
+  for (let shifts = 0; shifts < 5; shifts++) {
+    state.isWorking = true;
+    run(1_000 + shifts * limits.heartbeatMs);
+    state.isWorking = false;
+    run(2_000);
+    assert.ok(Math.abs(first.wakeAtMs - second.wakeAtMs) <= 1);
+  }
+});
+
 test('a resting node that fails is missed within the longer timeout, and reported soon', () => {
   const { first, state, run } = pair();
   state.isSecondUp = false;

@@ -1,11 +1,13 @@
 /** Servers that break the rules, go away or say nothing: how a call to them ends. */
 import { once } from 'node:events';
+import { Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { nodeTimers } from '../../src/io/index.js';
 import { greeting, recordKinds, statusBody } from '../../src/rpc/bare/records.js';
+import { BareClientConnection } from '../../src/rpc/client/bare-connection.js';
 import { statusOf } from '../../src/rpc/error-status.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
@@ -94,6 +96,48 @@ test('a server that says nothing is given up, before its greeting and after', as
     assert.is((errors[0] as ThemisError).hints.wasSent, greets ? undefined : false);
     await close();
   }
+});
+
+test('a connection without a call seldom asks for a sign of life, and ends without one', () => {
+  const clock = new ManualClock();
+  const seen = { beats: 0, isClosed: false };
+  const socket = Object.assign(new Socket(), { write: () => ++seen.beats > 0 });
+  const owner = { free: () => undefined, closed: () => Object.assign(seen, { isClosed: true }) };
+  const timers = { ...memoryTimers(clock), defer: (task: () => void) => task() };
+  const connection = new BareClientConnection(socket, 'a:1', timers, owner);
+  clock.advance(limits.rpcIdleBeatMs);
+  connection.push(record(beat));
+  clock.advance(limits.rpcIdleBeatMs);
+  assert.equal(seen, { beats: 2, isClosed: false });
+  clock.advance(limits.rpcKeepaliveMs);
+  assert.ok(seen.isClosed);
+});
+
+test('idle connections end with one whose server has gone silent', async () => {
+  const clock = new ManualClock();
+  let isSilent = false;
+  const { channel, sockets, close } = await serve(
+    (socket) => {
+      socket.once('data', () => {
+        socket.write(greeting);
+        socket.on('data', (bytes) => {
+          if (!isSilent && bytes[0] === open) socket.write(Buffer.concat([value, ended]));
+        });
+      });
+    },
+    { ...memoryTimers(clock), defer: setImmediate },
+  );
+  assert.equal(await Promise.all([outcome(channel), outcome(channel)]), ['a', 'a']);
+  isSilent = true;
+  const closed = sockets.map((socket) => once(socket, 'close'));
+  const lost = outcome(channel);
+  for (let looks = 0; looks < 2; looks++) {
+    clock.advance(limits.rpcKeepaliveMs);
+    await new Promise(setImmediate);
+  }
+  assert.is(await lost, unknown);
+  assert.is((await Promise.all(closed)).length, 2);
+  await close();
 });
 
 test('a call that its caller gives up ends at both ends, and its connection goes on', async () => {

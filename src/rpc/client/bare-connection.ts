@@ -23,6 +23,8 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   #call: ClientCall | null = null;
   /** Something came since the last beat. */
   #isAlive = true;
+  /** Consecutive looks that sent no beat, since no call waited. */
+  #restingLooks = 0;
   #isPaused = false;
   #isClosed = false;
 
@@ -125,6 +127,9 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
 
   #look(): void {
     if (this.#isClosed) return;
+    const isResting = this.#call === null && this.#isAlive;
+    if (isResting && ++this.#restingLooks < limits.rpcIdleBeatMs / limits.rpcKeepaliveMs) return;
+    this.#restingLooks = 0;
     if (!this.#isAlive && !this.#isPaused) this.close(silentFor(limits.rpcKeepaliveMs));
     else if (this.#writer.hasRoom) this.#writer.write(recordKinds.beat);
     this.#isAlive = false;

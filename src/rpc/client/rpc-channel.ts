@@ -164,7 +164,11 @@ export class RpcChannel {
         if (this.#current === current && idle.size < limits.rpcIdleMax) idle.add(connection);
         else connection.close();
       },
-      closed: (connection) => idle.delete(connection),
+      closed: (connection, cause) => {
+        idle.delete(connection);
+        // Idle connections seldom ask for a sign of life, and share the fate of one that fails.
+        if (cause !== null) for (const other of [...idle]) other.close();
+      },
       failed: (error) => call.finish(error),
     });
     call.abandoned = () => connector.giveUp(null);
