@@ -88,11 +88,6 @@ export class PaxosGroup implements GroupReplica {
     return this.#state.wholeCommit;
   }
 
-  /** Number of durable records in its journal. */
-  get journalled(): number {
-    return this.#state.journal.durableSequence;
-  }
-
   /** False while damage may hide entries after the last one. */
   get isEndKnown(): boolean {
     return this.#state.tailKnown;

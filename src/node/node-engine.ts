@@ -98,8 +98,6 @@ export class NodeEngine {
   readonly #machine: EngineMachine;
   /** Every group has its replica. */
   #isHosted = false;
-  /** The first record of every journal is durable. */
-  #isJournalled = false;
   #directory: { readonly ballot: number; readonly records: ClusterDirectory } | null = null;
 
   /** Opens the folder and sends nothing yet. `isDamage` classifies its errors. */
@@ -198,8 +196,8 @@ export class NodeEngine {
   journalled(groups: number): number {
     let records = 0;
     for (let group = 0; group < groups; group++) {
-      const replica = this.#isJournalled ? this.node.replicaNode?.replica(group) : undefined;
-      records += replica?.journalled ?? this.node.recovered(group)?.sequence ?? 0;
+      const durable = this.node.replicaNode?.durableRecords(group);
+      records += durable ?? this.node.recovered(group)?.sequence ?? 0;
     }
     return records;
   }
@@ -222,7 +220,6 @@ export class NodeEngine {
     await this.node.start((group) => this.#firstMembers(group), forced);
     this.#isHosted = true;
     await this.node.whenJournalled();
-    this.#isJournalled = true;
   }
 
   /** Whether a node's heartbeats arrive. True for this node once it participates. */

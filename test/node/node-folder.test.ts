@@ -1,7 +1,7 @@
 /** What a node keeps of its cluster in its folder, also while its disk is full. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf, must } from '../../src/base/index.js';
 import {
   backgroundFilesOver,
   type FileSystem,
@@ -15,6 +15,7 @@ import { foundingTopology, type NodeMembership } from '../../src/metadata/index.
 import { NodeEngine, NodeFolder, type NodeMachine } from '../../src/node/index.js';
 import type { Backend } from '../../src/store/backend/backend.js';
 import { createMemoryBackend } from '../../src/store/backend/backend-memory.js';
+import { firstRecord } from '../../src/store/backend/first-group.js';
 import {
   FaultyFileSystem,
   type FileOperation,
@@ -109,7 +110,7 @@ test('a disk that fails while a node starts is named by a typed error', async ()
   await folder.close();
 });
 
-test('records of a first start count when no power cut can take them', async () => {
+test('first records of new and emptied replicas count once they are durable', async () => {
   const engine = await openEngine(machineOn(new MemoryFileSystem()), {
     ...membership,
     clusterId: '00'.repeat(16),
@@ -124,7 +125,15 @@ test('records of a first start count when no power cut can take them', async () 
     await new Promise(setImmediate);
   }
   await started;
-  assert.ok(engine.journalled(2) >= 2);
+  const durable = engine.journalled(2);
+  assert.ok(durable >= 2);
+  const [node, listener] = [must(engine.node.replicaNode, 'it runs'), engine.node.hosts[1]];
+  const recovered = must(node.replica(1), 'it is hosted').emptied(9);
+  const records = [firstRecord(recovered)];
+  node.addGroup({ group: 1, recovered, records, listener: must(listener, 'it has a host') });
+  assert.is(engine.journalled(2), durable);
+  await node.whenJournalled(1);
+  assert.ok(engine.journalled(2) > durable);
   await engine.stop();
 });
 

@@ -44,6 +44,8 @@ export class ReplicaNode {
   readonly #pinnedCheck: TimerHandle;
   readonly fitness: Fitness;
   readonly #hosted = new Map<number, HostedReplica>();
+  /** By group. A replica that replaces another one counts its first records too early. */
+  readonly #durableRecords = new Map<number, number>();
   #events: NodeEvent[] = [];
   #stepping = false;
   #timer: { readonly atMs: number; readonly handle: TimerHandle } | null = null;
@@ -120,12 +122,18 @@ export class ReplicaNode {
     return this.#node.group(group);
   }
 
+  /** Number of durable records in a group's journal; undefined until the group is hosted. */
+  durableRecords(group: number): number | undefined {
+    return this.#durableRecords.get(group);
+  }
+
   /** Hosts a replica, replacing an existing one. A new journal begins with its membership. */
   addGroup({ group, recovered, listener, priority = 0, records = [] }: HostedGroup): PaxosGroup {
     assert(this.isRunning, 'a node that runs hosts groups');
     const { self, random, kernel, timing, keptBytesMax, blockBytesMax } = this.#options;
     this.#node.removeGroup(group);
     this.#hosted.get(group)?.requests.fail(stopped());
+    if (!this.#durableRecords.has(group)) this.#durableRecords.set(group, recovered.sequence);
     let started = recovered.sequence === 0 ? this.#begin(group, recovered) : recovered;
     for (const record of records) {
       started = { ...started, sequence: started.sequence + 1 };
@@ -343,6 +351,7 @@ export class ReplicaNode {
     const { log, clock } = this.#options;
     log.release(position);
     this.syncs++;
+    this.#durableRecords.set(group, sequence);
     if (!this.isRunning) return;
     this.#journal.flush();
     this.fitness.durable(clock.monotonicMs(), log.inFlight > 0 || this.#journal.isWaiting);
