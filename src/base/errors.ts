@@ -47,7 +47,7 @@ const registry = {
   THEMIS_ARCHIVE_SPAN: { retryable: false, status: 'OUT_OF_RANGE' }, // The archive cannot restore that time; the message names those that it can.
   THEMIS_ARCHIVE_UNAVAILABLE: { retryable: true, status: 'UNAVAILABLE' }, // The folder or the S3 server of the archive fails or refuses.
   THEMIS_ASSERTION: { retryable: false, status: 'INTERNAL' }, // A defect in Themis; please report it.
-  THEMIS_BATCH_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A slot move spread the keys of a batch over several shards during the write; write it again.
+  THEMIS_BATCH_ACROSS_SHARDS: { retryable: false, status: 'FAILED_PRECONDITION' }, // A slot move spread the keys of a batch with large values over several shards during the write; write it again.
   THEMIS_BATCH_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // A batch exceeds the bytes or operations of one command.
   THEMIS_BLOB_LOST: { retryable: false, status: 'DATA_LOSS' }, // Too few fragments of a large value are left; the message names the missing ones.
   THEMIS_CALL_UNKNOWN: { retryable: false, status: 'UNIMPLEMENTED' }, // The node does not implement the call; it runs another version of Themis.

@@ -192,18 +192,18 @@ export class RoutedStore implements Routed {
   write(operations: readonly WriteOperation[]): Promise<void> {
     if (operations.length === 0) return Promise.resolve();
     this.#order.writes++;
-    const shards = this.#shardsOf(operations);
-    if (shards.size < 2) return this.#writer.write(operations);
+    if (this.#shardsOf(operations).size < 2) return this.#writer.write(operations);
     const number = this.#batches.called();
-    return this.#writer.writeInTurn(operations, (own) => {
-      const writers = Array.from(shards, (shard) => this.routeTo(shard).writer);
-      const write = async (): Promise<void> => {
-        // Earlier writes must reach the logs first, because a commit bypasses the sessions.
-        const keys = own.map(({ key }) => key);
-        await Promise.all(writers.map((writer) => writer.whenEnded(keys)));
-        await this.#followed.call(() => writeBlind(this.#runner, own));
-      };
-      return this.#batches.run({ number, shards }, write);
+    return this.#writer.writeInTurn(operations, (own) => this.#writeAcross(own, number));
+  }
+
+  #writeAcross(operations: readonly WriteOperation[], number = this.#batches.called()) {
+    const shards = this.#shardsOf(operations);
+    return this.#batches.run({ number, shards }, async () => {
+      // Earlier writes must reach the logs first, because a commit bypasses the sessions.
+      const keys = operations.map(({ key }) => key);
+      await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
+      await this.#followed.call(() => writeBlind(this.#runner, operations));
     });
   }
 
@@ -394,6 +394,7 @@ export class RoutedStore implements Routed {
         openWriters: 0,
         allProposed: async () => undefined,
       },
+      writeIfSplit: (all) => (this.#shardsOf(all).size < 2 ? null : this.#writeAcross(all)),
       blobs: this.#values,
       timers: this.#deps.timers,
       inlineBytesMax: limits.clusterInlineBytesMax,

@@ -67,6 +67,8 @@ export interface WriteSink {
 
 export interface ValueWriterDeps {
   readonly committer: WriteSink;
+  /** Writes a batch whose keys a split has parted while it waited; null if they are together. */
+  readonly writeIfSplit?: (operations: readonly WriteOperation[]) => Promise<void> | null;
   readonly blobs: BlobSink;
   /** Absent where no value goes to devices: then no write waits for long. */
   readonly timers?: Timers;
@@ -266,7 +268,9 @@ export class ValueWriter {
     const keys = own.map(({ key }) => key);
     return this.#inOrder(keys, leave, async (before) => {
       await before;
-      return { operations: own, drafts: [], check };
+      const across = this.#deps.writeIfSplit?.(own) ?? null;
+      if (across !== null) await across;
+      return { operations: across === null ? own : [], drafts: [], check };
     });
   }
 
