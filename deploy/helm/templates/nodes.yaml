@@ -59,6 +59,7 @@ spec:
           args:
             - node
             - --dir=/data/node
+            - --forget-settings
             - --listen=0.0.0.0:7101
             - --advertise=$(POD_NAME).{{ include "themis.domain" . }}:7101
             - --peers={{ include "themis.founders" . }}

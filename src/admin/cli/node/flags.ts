@@ -64,6 +64,11 @@ export const nodeFlags: readonly Flag[] = [
     description: 'probes and metrics for everybody, and the admin API (host: 127.0.0.1)',
   },
   {
+    key: 'forgetSettings',
+    kind: 'switch',
+    description: 'use none of the settings that earlier starts have left in the folder',
+  },
+  {
     key: 'zone',
     kind: 'text',
     placeholder: 'name',

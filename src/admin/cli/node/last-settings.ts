@@ -18,7 +18,7 @@ export function lastSettings(
   given: Settings,
 ): SettingsFile | null {
   const path = join(directory, fileName);
-  if (fileSystem.stat(path)?.kind !== 'file') return null;
+  if (given.value('forgetSettings') === true || fileSystem.stat(path)?.kind !== 'file') return null;
   const { values } = readSettingsFile(fileSystem, path);
   const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
   // The advertised address leads to the one that the node listened on.

@@ -156,6 +156,18 @@ test('later starts need --dir alone, and may replace what was chosen', async () 
   assert.equal(settings.drainSeconds, { value: 20, from: null });
 });
 
+test('--forget-settings leaves only what is given again', async () => {
+  const machine = machineWithFolder();
+  await runOnce(machine, [...first, '--zone', 'rack-1', '--archive', 'old']);
+  for (const words of [
+    [...first, '--forget-settings'],
+    ['node', '--dir', 'd'],
+  ]) {
+    const { listen, zone, engine } = (await runOnce(machine, words)).options ?? {};
+    assert.equal([listen, zone, engine?.archive], ['127.0.0.1:7101', undefined, undefined]);
+  }
+});
+
 test('advertise is remembered until listen changes, and announce until emptied', async () => {
   const machine = machineWithFolder();
   const etcd = 'etcd:e1:2379,e2:2379/shop';
