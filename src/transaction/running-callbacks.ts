@@ -102,7 +102,8 @@ class RunningCallback<T> {
 
 function outOfTime(timeoutMs: number): ThemisError {
   const message =
-    `The transaction did not end within ${timeoutMs} ms; nothing was written. Await only the ` +
-    'database inside of it, or allow more time with `timeoutMs`.';
+    `The transaction did not end within ${timeoutMs} ms; nothing was written. It waited for ` +
+    'its callback, for a locked key, or for nodes that do not answer (see health()). Await only ' +
+    'the database inside of it, or allow more time with `timeoutMs`.';
   return new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
 }

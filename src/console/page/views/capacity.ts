@@ -80,26 +80,28 @@ function headline(report: CapacityReport): VNode {
 }
 
 function limits(report: CapacityReport): Markup {
-  const columns = Object.entries(limitNames).map(([name, title]) => {
-    const cell = ({ node }: MeasuredNode): Markup => {
-      const days =
-        report.limits.find((one) => one.limit === name && one.node === node)?.days ?? null;
-      if (days === null) return el('span.muted', '–');
-      if (days === 0) return badge('bad', 'reached');
-      const text = duration(days * 86_400_000);
-      return days < 30 ? badge('warn', text) : text;
-    };
-    return [title, cell, 'number'] as const;
-  });
+  const nameOf = ({ node }: { node: number }) => {
+    return el('strong', node === 0 ? 'This store' : `Node ${node}`);
+  };
+  const left = ({ days }: CapacityReport['limits'][number]): Markup => {
+    if (days === null) return el('span.muted', 'nothing grows towards it');
+    if (days === 0) return badge('bad', 'reached');
+    const text = duration(days * 86_400_000);
+    return days < 30 ? badge('warn', text) : text;
+  };
   return [
     table('Growth by node', report.nodes, [
-      ['Node', ({ node }) => el('strong', node === 0 ? 'This store' : `Node ${node}`)],
+      ['Node', nameOf],
       ['Disk used', diskMeter],
       ['Free', ({ diskFreeBytes }) => byteSize(diskFreeBytes), 'number'],
       ['Data', ({ dataBytes }) => byteSize(dataBytes), 'number'],
       ['A day', ({ dataBytesPerDay }) => byteSize(dataBytesPerDay), 'number'],
       ['Busy', ({ busy }) => percent(busy), 'number'],
-      ...columns,
+    ]),
+    table('Time until each limit', report.limits, [
+      ['Limit', ({ limit }) => limitNames[limit]],
+      ['Time left', left],
+      ['First at', (one) => (one.days === null ? el('span.muted', '–') : nameOf(one))],
     ]),
     report.notes.map((note) => el('p.notice.quiet', note)),
   ];
