@@ -103,7 +103,7 @@ export function voteKey(transaction: string): Uint8Array {
 
 /** The transaction that a record key belongs to. */
 export function transactionOf(key: Uint8Array): string {
-  const name = Buffer.from(key.subarray(transactionKeysStart.length)).toString();
+  const name = bufferOf(key).toString('utf8', transactionKeysStart.length);
   return name.endsWith(voteSuffix) ? name.slice(0, -voteSuffix.length) : name;
 }
 

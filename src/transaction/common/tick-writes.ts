@@ -61,8 +61,10 @@ export class TickWrites {
   }
 
   #hasRoom(command: readonly QueuedWrite[]): boolean {
+    const operations: CommandOperation[] = [];
+    for (const { write } of command) for (const one of write.operations) operations.push(one);
     try {
-      return this.#deps.hasRoom(command.flatMap(({ write }) => write.operations));
+      return this.#deps.hasRoom(operations);
     } catch {
       // Proposed alone, each write gets the error, unless the command's size caused it.
       return false;

@@ -26,17 +26,16 @@ const endedAtOnce = 1_024;
 export class OrphanQueue {
   readonly #deps: OrphanQueueDeps;
   #lines: OrphanLane[] = [];
-  #added = new Set<string>();
+  /** Rises when the queue is cleared. */
+  #term = 0;
 
   constructor(deps: OrphanQueueDeps) {
     this.#deps = deps;
   }
 
-  add(transaction: string): void {
-    if (this.#added.has(transaction)) return;
-    const part = this.#deps.partOf(transaction);
-    if (part === undefined) return;
-    this.#added.add(transaction);
+  add(transaction: string, part: Part): void {
+    if (part.isQueued) return;
+    part.isQueued = true;
     const line = this.#lineOf(part);
     const last = line.batches.at(-1);
     if (last === undefined || last.length === endedAtOnce) line.batches.push([transaction]);
@@ -53,7 +52,7 @@ export class OrphanQueue {
   clear(): void {
     for (const { batches } of this.#lines) batches.length = 0;
     this.#lines = [];
-    this.#added = new Set();
+    this.#term++;
   }
 
   #lineOf(part: Part): OrphanLane {
@@ -66,24 +65,25 @@ export class OrphanQueue {
 
   async #run(line: OrphanLane): Promise<void> {
     const { batches, sample } = line;
-    const added = this.#added;
+    const term = this.#term;
     assert(!line.isRunning, 'one batch of a kind runs at a time');
     line.isRunning = true;
     // Lets the first batch collect the additions of this tick.
     await Promise.resolve();
     for (let batch = batches.shift(); batch !== undefined; batch = batches.shift()) {
       const isDone = await this.#end(sample, batch);
-      if (added !== this.#added) return;
+      if (term !== this.#term) return;
       if (!isDone) {
         // The others need the same shards, and wait for `retry` with it.
         batches.push(batch);
         break;
       }
       for (const transaction of batch) {
-        added.delete(transaction);
-        // Some end in several steps; a part that has not advanced waits for the next sweep.
         const part = this.#deps.partOf(transaction);
-        if (part !== undefined && !isAlike(sample, part)) this.add(transaction);
+        if (part === undefined) continue;
+        part.isQueued = false;
+        // Some end in several steps; a part that has not advanced waits for the next sweep.
+        if (!isAlike(sample, part)) this.add(transaction, part);
       }
     }
     line.isRunning = false;

@@ -32,8 +32,8 @@ export class Orphans {
   }
 
   /** Ends a transaction soon. */
-  add(transaction: string): void {
-    this.#queue.add(transaction);
+  add(transaction: string, part: Part): void {
+    this.#queue.add(transaction, part);
   }
 
   /** Retries the transactions whose shards did not answer. */

@@ -1,6 +1,7 @@
 /** States of a shard's part in a cross-shard transaction. See participant.ts for their order. */
 
 import type { CommandOperation } from '../common/command-operations.js';
+import type { DecidedRecord } from '../common/record.js';
 import type { TransactionPart } from '../common/unfinished-transactions.js';
 import type { LockedPart } from '../three-phase/voting-parts.js';
 
@@ -26,6 +27,8 @@ export interface Part {
   operations: readonly CommandOperation[];
   /** Its shards end it one by one, not in one tick. */
   isOrphan: boolean;
+  /** It waits in the queue of abandoned transactions. */
+  isQueued: boolean;
   /** Sweeps that have seen it. */
   sweeps: number;
   /** When it entered its state. */
@@ -43,6 +46,17 @@ export interface PartEnd {
 /** Whether this is home's staged part, which determines the outcome. */
 export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
+}
+
+/** Keeps as little as possible alive; most of a decoded list is room to grow, which a copy lacks. */
+export function partOfRecord(record: DecidedRecord): Pick<Part, 'state' | 'operations'> {
+  const { kind } = record;
+  if (kind === 'written') return { state: record, operations: [] };
+  const operations = record.operations.slice();
+  if (kind === 'prepared') return { state: { kind, home: record.home }, operations };
+  const others = record.others.slice();
+  const state = kind === 'committed' ? { kind, others } : { kind, home: record.home, others };
+  return { state, operations };
 }
 
 /** The state of a part after its end; null when it is deleted. */

@@ -45,6 +45,7 @@ import {
   type Part,
   type PartEnd,
   type PartState,
+  partOfRecord,
   statusOfState,
 } from './part-state.js';
 import type { TransactionPeer } from './peer.js';
@@ -152,7 +153,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   start(reach: (shard: number) => TransactionPeer): void {
     this.#reach = (shard) => reach(shard);
     this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
-    for (const transaction of this.#parts.keys()) this.#orphans.add(transaction);
+    for (const [transaction, part] of this.#parts) this.#orphans.add(transaction, part);
     if (this.#parts.size > 0) this.#keepSweeping();
   }
 
@@ -426,6 +427,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       state,
       operations,
       isOrphan: false,
+      isQueued: false,
       sweeps: 0,
       sinceMs: nowMs,
       isCommitted: state.kind === 'committed' || state.kind === 'written' ? true : null,
@@ -465,11 +467,11 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   #restore(transaction: string, record: DecidedRecord): void {
-    const operations = record.kind === 'written' ? [] : record.operations;
+    const { state, operations } = partOfRecord(record);
     const writes = operations.map(({ key }) => nameOf(key));
     const reads = record.kind === 'prepared' ? record.reads : { keys: [], spans: [] };
     this.#deps.locks.restore(transaction, { writes, reads });
-    this.#add(transaction, record, operations).isOrphan = true;
+    this.#add(transaction, state, operations).isOrphan = true;
     if (record.kind === 'staged') this.#deps.meter.percolator.intents(operations.length);
   }
 
@@ -491,7 +493,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       this.#sweeps = null;
     }
     for (const [transaction, part] of this.#parts) {
-      if (++part.sweeps > sweepsMax) this.#orphans.add(transaction);
+      if (++part.sweeps > sweepsMax) this.#orphans.add(transaction, part);
     }
     this.#orphans.retry();
   }
