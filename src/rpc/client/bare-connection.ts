@@ -35,7 +35,9 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
     this.#owner = owner;
     this.#writer = new RecordWriter(socket, timers);
     // Deferred: a process that was suspended first reads what came meanwhile.
-    const looks = timers.every(limits.rpcKeepaliveMs, () => timers.defer(() => this.#look()));
+    const looks = timers.every(limits.rpcKeepaliveMs, () => {
+      if (!this.#skipsLook()) timers.defer(() => this.#look());
+    });
     socket.on('data', (chunk) => this.push(chunk));
     socket.on('drain', () => this.#call?.drained());
     socket.on('error', (error) => this.close(error));
@@ -125,10 +127,13 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
     this.#socket.unref();
   }
 
+  #skipsLook(): boolean {
+    const isResting = this.#call === null && this.#isAlive;
+    return isResting && ++this.#restingLooks < limits.rpcIdleBeatMs / limits.rpcKeepaliveMs;
+  }
+
   #look(): void {
     if (this.#isClosed) return;
-    const isResting = this.#call === null && this.#isAlive;
-    if (isResting && ++this.#restingLooks < limits.rpcIdleBeatMs / limits.rpcKeepaliveMs) return;
     this.#restingLooks = 0;
     if (!this.#isAlive && !this.#isPaused) this.close(silentFor(limits.rpcKeepaliveMs));
     else if (this.#writer.hasRoom) this.#writer.write(recordKinds.beat);
