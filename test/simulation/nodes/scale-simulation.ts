@@ -1,5 +1,6 @@
 /** Healthy clusters of any size: the cost of a put, and that of an idle second. */
 import { KiB, must } from '../../../src/base/index.js';
+import { NodeProcess } from '../../../src/cluster/node-process.js';
 import { limits } from '../../../src/config/index.js';
 import type { LoadedKernel } from '../../../src/kernel/index.js';
 import { location } from '../engine/engine-disk.js';
@@ -31,11 +32,11 @@ export interface ScaleResult {
 const healthy = {
   ...{ delayMaxMs: 1, syncMaxMs: 1, computeMaxMs: 0.5, computeDeath: 0, drift: 0 },
   ...{ bufferBytes: 1024 * KiB, snapshotLogBytes: 1024 * KiB, nodeLostMs: 600_000 },
+  // The journals of 256 groups fill several small segments, and would be written again forever.
+  segmentBytes: 4096 * KiB,
 };
 const livenessMs = 120_000;
-/** Until the nodes have spread the leaders among them, and are calm. */
-const settleMs = 16_000;
-/** A whole cycle of a calm node. */
+/** A whole cycle of a calm node's duties. */
 const idleMs = limits.calmDutyRounds * limits.gossipMs;
 const loadMs = 1_000;
 
@@ -78,7 +79,13 @@ export class ScaleSimulation {
     this.#until('a cluster is founded', () => {
       return this.#machines.every(({ isUsed }) => isUsed) ? whyNotVoters(this.#machines) : 'starts';
     });
-    this.#pass(settleMs);
+    // They first spread the leaders among them, one a second.
+    this.#until('the nodes are calm', () => {
+      const restless = this.#machines.find(
+        ({ node }) => !(node instanceof NodeProcess && node.isCalm),
+      );
+      return restless === undefined ? null : `machine ${restless.number} is not`;
+    });
     const idle = this.#cost((nodes * idleMs) / 1000, () => this.#pass(idleMs));
     // Opens the sessions.
     this.#put(8 * this.#shards);
