@@ -17,8 +17,8 @@ import { startNodes } from './themis-members.js';
 
 const dataBytes = 10_000_000;
 const inFlight = 256;
-/** Until the nodes have spread their leaders and are calm, and the threads of the start have ended. */
-const settleMsMax = 30_000;
+/** The nodes are calm after some 20 s. V8 compiles code that runs this seldom for minutes. */
+const settleMsMax = 120_000;
 
 /** `rssMiB` is the node's peak. */
 export async function measureMemory(options: ClusterOptions, result: SuiteResult): Promise<void> {
