@@ -1,7 +1,7 @@
 /** Waits for a lease by one request after another. */
-import { isThemisError } from '../base/index.js';
+import { type ErrorCode, isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { Clock } from '../io/index.js';
+import { type Clock, pause, type Timers } from '../io/index.js';
 import {
   type AcquireRequest,
   grantedLate,
@@ -18,9 +18,17 @@ export interface LeaseGrant {
 interface AcquireDeps {
   readonly arbitration: LeaseArbitration;
   readonly clock: Clock;
+  readonly timers: Timers;
   /** The caller may repeat the id after an error: a late withdrawal would end its lease. */
   readonly keepsPlace?: boolean;
 }
+
+const outages: ReadonlySet<ErrorCode> = new Set([
+  'THEMIS_UNAVAILABLE',
+  'THEMIS_OUTCOME_UNKNOWN',
+  'THEMIS_DEADLINE_EXCEEDED',
+  'THEMIS_OVERLOADED',
+] as const);
 
 /** How long a holder relies on a grant or a renewal. */
 export function validMsOf(ttlMs: number): number {
@@ -29,15 +37,14 @@ export function validMsOf(ttlMs: number): number {
 
 /** Throws THEMIS_LEASE_HELD, THEMIS_FENCED, and the reason of the signal. */
 export async function acquire(
-  { arbitration, clock, keepsPlace = false }: AcquireDeps,
+  deps: AcquireDeps,
   request: AcquireRequest,
   signal: AbortSignal,
 ): Promise<LeaseGrant> {
-  const { name, id } = request;
+  const { arbitration, clock, keepsPlace = false } = deps;
   const endMs = clock.monotonicMs() + request.waitMs;
   const withdraw = (): void => {
-    // A place that is not withdrawn expires.
-    if (!keepsPlace) arbitration.ask({ kind: 'withdraw', name, id }).catch(() => null);
+    if (!keepsPlace) void withdrawThroughOutage(deps, request);
   };
   signal.throwIfAborted();
   signal.addEventListener('abort', withdraw);
@@ -62,5 +69,24 @@ export async function acquire(
     throw error;
   } finally {
     signal.removeEventListener('abort', withdraw);
+  }
+}
+
+/** Pause between two withdrawals, in milliseconds. It keeps no process alive. */
+const withdrawPauseMs = 200;
+
+/** A request that failed may be granted when the leader is back. After `ttlMs` that expires. */
+async function withdrawThroughOutage(
+  { arbitration, clock, timers }: AcquireDeps,
+  { name, id, ttlMs }: AcquireRequest,
+): Promise<void> {
+  for (const endMs = clock.monotonicMs() + ttlMs; clock.monotonicMs() < endMs; ) {
+    try {
+      await arbitration.ask({ kind: 'withdraw', name, id });
+      return;
+    } catch (error) {
+      if (!isThemisError(error) || !outages.has(error.code)) return;
+    }
+    await pause(timers, withdrawPauseMs);
   }
 }

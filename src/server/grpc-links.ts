@@ -131,7 +131,7 @@ export class GrpcLinks implements NodeLinks {
         },
       }),
       ...transactionService(transactionHandlers(handlers.store, clock)),
-      ...leaseService(leaseHandlers(handlers.store, clock)),
+      ...leaseService(leaseHandlers(handlers.store, clock, timers)),
       ...this.#network.methods,
     ];
     methods.push(...healthService(this.#health, methods));

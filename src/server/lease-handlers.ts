@@ -9,14 +9,18 @@ import {
   fenced,
   uniqueId,
 } from '../fencing/index.js';
-import type { Clock } from '../io/index.js';
+import type { Clock, Timers } from '../io/index.js';
 import type { RoutedStore } from '../router/index.js';
 import { type LeaseHandlers, peerText } from '../rpc/index.js';
 import { invalid } from './requested-writes.js';
 import { writeRequested } from './transaction-handlers.js';
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
-export function leaseHandlers(store: () => RoutedStore, clock: Clock): LeaseHandlers {
+export function leaseHandlers(
+  store: () => RoutedStore,
+  clock: Clock,
+  timers: Timers,
+): LeaseHandlers {
   return {
     acquire: async (given, { signal, peer }) => {
       const arrivedMs = clock.monotonicMs();
@@ -26,7 +30,12 @@ export function leaseHandlers(store: () => RoutedStore, clock: Clock): LeaseHand
       const id = given.requestId || uniqueId();
       const request = { kind: 'acquire', name, id, holder, ttlMs, waitMs } as const;
       checkRequest(request);
-      const deps = { arbitration: store().arbitration, clock, keepsPlace: given.requestId !== '' };
+      const deps = {
+        arbitration: store().arbitration,
+        clock,
+        timers,
+        keepsPlace: given.requestId !== '',
+      };
       const { token, sinceMs } = await acquire(deps, request, signal);
       return { lease: { name, token }, ttlMs, waitedMs: Math.floor(sinceMs - arrivedMs) };
     },

@@ -2,7 +2,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf, ThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import {
   type AcquireRequest,
@@ -143,17 +143,21 @@ test('a waiter whose grant expired on its way waits for the next holder', async 
     granted.push(next.kind === 'held' ? next.token : Number.NaN);
     return answer;
   };
-  const deps = { arbitration: { ask, statusOf: async () => null }, clock: world.clock };
+  const deps = {
+    arbitration: { ask, statusOf: async () => null },
+    clock: world.clock,
+    timers: world.timers,
+  };
   const grant = acquire(deps, acquisition('stopped', 9_000), new AbortController().signal);
   await world.pass(2 * ttlMs);
   assert.ok((await grant).token > Math.max(...granted));
 });
 
 test('a waiter gives up, and frees the lease, if every grant arrives too late', async () => {
-  const { arbiter, clock } = new World();
+  const { arbiter, clock, timers } = new World();
   const ask: LeaseArbitration['ask'] = (request) =>
     arbiter.ask(request).finally(() => request.kind === 'acquire' && clock.advance(ttlMs - 1));
-  const deps = { arbitration: { ask, statusOf: async () => null }, clock };
+  const deps = { arbitration: { ask, statusOf: async () => null }, clock, timers };
   const grant = acquire(deps, acquisition('far'), new AbortController().signal);
   assert.is(await grant.catch(codeOf), 'THEMIS_FENCED');
   assert.is((await arbiter.ask(acquisition('next'))).kind, 'held');
@@ -161,10 +165,14 @@ test('a waiter gives up, and frees the lease, if every grant arrives too late', 
 
 test('a slow step of the arbiter ends no wait before its time', async () => {
   const world = new World();
-  const { arbiter, clock } = world;
+  const { arbiter, clock, timers } = world;
   await arbiter.ask({ ...acquisition('holder'), ttlMs: 60_000 });
   const request = acquisition('waiter', 4 * limits.leaseRequestMs);
-  const wait = acquire({ arbitration: arbiter, clock }, request, new AbortController().signal);
+  const wait = acquire(
+    { arbitration: arbiter, clock, timers },
+    request,
+    new AbortController().signal,
+  );
   const ended = wait.catch((error) => [codeOf(error), clock.monotonicMs() >= endMs]);
   const endMs = clock.monotonicMs() + request.waitMs;
   clock.advance(3 * limits.leaseRequestMs);
@@ -180,6 +188,24 @@ test('a full queue refuses one more waiter', async () => {
   });
   assert.equal(await waits.at(-1), { kind: 'crowded' });
   world.arbiter.close();
+});
+
+test('a grant whose answer an outage took is given back when that ends', async () => {
+  const world = new World();
+  let isDown = true;
+  const ask: LeaseArbitration['ask'] = async (request) => {
+    if (!isDown) return world.arbiter.ask(request);
+    if (request.kind === 'acquire') await world.arbiter.ask(request);
+    throw new ThemisError('THEMIS_UNAVAILABLE', 'No leader answers.');
+  };
+  const { clock, timers } = world;
+  const deps = { arbitration: { ask, statusOf: async () => null }, clock, timers };
+  const grant = acquire(deps, acquisition('failed'), new AbortController().signal);
+  assert.is(await grant.catch(codeOf), 'THEMIS_UNAVAILABLE');
+  await world.pass(ttlMs / 4);
+  isDown = false;
+  await world.pass(ttlMs / 4);
+  assert.is((await world.arbiter.ask(acquisition('next'))).kind, 'held');
 });
 
 test.run();
