@@ -47,5 +47,4 @@ export {
 export { greetingOf } from './connection.js';
 export { readError, writeError } from './message.js';
 export { RefusedCalls } from './refused-calls.js';
-export { RelayedCalls } from './relayed-calls.js';
 export { type Resource, Resources } from './resources.js';

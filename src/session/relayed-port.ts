@@ -1,7 +1,7 @@
 /** A connection to a node, relayed by another node. */
 import { assert, bufferOf, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Caller, RefusedCalls } from '../frames/index.js';
+import { type BodyReader, type Caller, RefusedCalls } from '../frames/index.js';
 import { type FramePort, noListener, queueMicrotask } from '../io/index.js';
 import { closeResource, methods } from './calls.js';
 
@@ -114,7 +114,7 @@ export class RelayedPort implements FramePort {
     this.listener.ended(error === null ? null : this.#failureOf(error));
   }
 
-  /** Another route may work, unless the caller has no right to the call. */
+  /** Another route may work, unless a relay of version 0.1 ends at a call that it denies. */
   #failureOf(error: unknown): ThemisError {
     if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
@@ -122,7 +122,8 @@ export class RelayedPort implements FramePort {
   }
 }
 
-function refusalByFirstRelay(method: number): ThemisError | null {
+function refusalByFirstRelay(body: BodyReader): ThemisError | null {
+  const method = body.u8();
   if (method <= methods.clearSlots) return null;
   return new ThemisError('THEMIS_CALL_UNKNOWN', `The relaying node has no call ${method}.`);
 }

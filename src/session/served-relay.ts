@@ -2,9 +2,9 @@
  * Passes the frames of a client on to another node, which the client cannot reach. That node treats
  * the calls as this node's, so the rights of the client are checked here.
  */
-import { assert, ThemisError, Waiters } from '../base/index.js';
+import { assert, bufferOf, isThemisError, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Handlers, RelayedCalls, type Resource } from '../frames/index.js';
+import { type Handlers, RefusedCalls, type Resource } from '../frames/index.js';
 import type { FramePort } from '../io/index.js';
 import { methods } from './calls.js';
 import type { ServedCalls } from './served-calls.js';
@@ -22,7 +22,7 @@ export function relayHandlers(
     },
     [methods.sendRelayed]: (body) => {
       const relay = resources.get(body.varint(), Relay);
-      return relay.send(Buffer.from(body.rest()));
+      return relay.send(bufferOf(body.rest()));
     },
     [methods.nextRelayed]: (body) => resources.get(body.varint(), Relay).next(),
   };
@@ -30,7 +30,7 @@ export function relayHandlers(
 
 class Relay implements Resource {
   readonly #port: FramePort;
-  readonly #calls: RelayedCalls;
+  readonly #calls: RefusedCalls;
   readonly #frames: Uint8Array[] = [];
   #bytes = 0;
   #isPaused = false;
@@ -41,7 +41,15 @@ class Relay implements Resource {
   constructor(port: FramePort, guard: SessionGuard) {
     const check = new CallCheck(guard);
     this.#port = port;
-    this.#calls = new RelayedCalls((body) => check.relay(body));
+    this.#calls = new RefusedCalls((body) => {
+      try {
+        check.relay(body);
+        return null;
+      } catch (error) {
+        if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
+        throw error;
+      }
+    });
     port.listener = {
       received: (frame) => this.#received(Uint8Array.from(frame)),
       drained: () => {
@@ -54,8 +62,13 @@ class Relay implements Resource {
 
   /** Resolves when there is room for another frame. */
   async send(frame: Buffer): Promise<void> {
-    this.#calls.check(frame);
-    this.#hasRoom = this.#port.send(frame);
+    const { passed, failures } = this.#calls.split(frame);
+    if (failures.length > 0) {
+      // A client that reads no answers must not gather refusals here.
+      if (this.#bytes >= 2 * limits.frameBytesMax) throw tooManyRefusals();
+      this.#received(failures);
+    }
+    if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
     while (!this.#hasRoom && this.#ended === null) await this.#changes.wait();
   }
 
@@ -97,4 +110,8 @@ class Relay implements Resource {
     this.#ended ??= new ThemisError('THEMIS_UNAVAILABLE', message);
     this.#changes.wake();
   }
+}
+
+function tooManyRefusals(): ThemisError {
+  return new ThemisError('THEMIS_OVERLOADED', 'Too many answers of the relay are unread.');
 }

@@ -4,7 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB, must, ThemisError } from '../../src/base/index.js';
 import { Answerer, type Serve } from '../../src/frames/answerer.js';
-import { RelayedCalls } from '../../src/frames/index.js';
+import { RefusedCalls } from '../../src/frames/index.js';
 import { type FramePort, holdProcess, memoryFramePorts, nodeTimers } from '../../src/io/index.js';
 import { methods } from '../../src/session/calls.js';
 import { RelayedPort, RemoteNode, RemoteShard } from '../../src/session/index.js';
@@ -63,8 +63,11 @@ for (const [whom, distance] of [
     const connect = () => new RelayedPort(between.caller(), leader);
     const relayed = new RemoteNode({ ...options, number: leader, connect });
     const [shard, metadata] = [new RemoteShard(relayed, 1), new RemoteShard(relayed, 0)];
-    assert.ok((await shard.confirm()) >= 0);
-    assert.is(await shard.mark().catch(codeOf), 'THEMIS_PERMISSION_DENIED');
+    const beside = await Promise.all([
+      shard.mark().catch(codeOf),
+      shard.confirm().then(() => 'ok'),
+    ]);
+    assert.equal(beside, ['THEMIS_PERMISSION_DENIED', 'ok']);
     assert.is(await relayed.takeSnapshot().catch(codeOf), 'THEMIS_PERMISSION_DENIED');
     assert.is(await metadata.attachSession(null).catch(codeOf), 'THEMIS_PERMISSION_DENIED');
     assert.ok(asked.includes('changeMetadata'));
@@ -80,10 +83,13 @@ test('a relay of version 0.1 is spared the calls that it lacks', async () => {
   const answer = (port: FramePort, serve: Serve) =>
     new Answerer(port, { timers, serve, ended() {} });
   const [near, far] = memoryFramePorts({ defer: setImmediate });
-  const relayed = new RelayedCalls((body) => sent.push(body.u8()));
+  const relayed = new RefusedCalls((body) => {
+    sent.push(body.u8());
+    return null;
+  });
   answer(far, (method, body) => {
     body.varint();
-    if (method === methods.sendRelayed) relayed.check(Buffer.from(body.rest()));
+    if (method === methods.sendRelayed) relayed.split(Buffer.from(body.rest()));
     if (method !== methods.nextRelayed) return Promise.resolve();
     return hello.length > 0 ? Promise.resolve(hello.pop()) : new Promise<never>(() => undefined);
   });
