@@ -35,6 +35,7 @@ class Relay implements Resource {
   #bytes = 0;
   #isPaused = false;
   #hasRoom = true;
+  #hasGreeted = false;
   #ended: ThemisError | null = null;
   readonly #changes = new Waiters();
 
@@ -63,12 +64,14 @@ class Relay implements Resource {
   /** Resolves when there is room for another frame. */
   async send(frame: Buffer): Promise<void> {
     const { passed, failures } = this.#calls.split(frame);
+    if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
     if (failures.length > 0) {
-      // A client that reads no answers must not gather refusals here.
-      if (this.#bytes >= 2 * limits.frameBytesMax) throw tooManyRefusals();
+      // They follow the other node's greeting, and wait for a client that reads slowly.
+      while ((!this.#hasGreeted || this.#isPaused) && this.#ended === null) {
+        await this.#changes.wait();
+      }
       this.#received(failures);
     }
-    if (passed.length > 0) this.#hasRoom = this.#port.send(passed);
     while (!this.#hasRoom && this.#ended === null) await this.#changes.wait();
   }
 
@@ -86,6 +89,7 @@ class Relay implements Resource {
       if (this.#isPaused && this.#bytes < limits.frameBytesMax) {
         this.#isPaused = false;
         this.#port.resume();
+        this.#changes.wake();
       }
       return frame;
     }
@@ -97,6 +101,7 @@ class Relay implements Resource {
   }
 
   #received(frame: Uint8Array): void {
+    this.#hasGreeted = true;
     this.#frames.push(frame);
     this.#bytes += frame.length;
     this.#changes.wake();
@@ -110,8 +115,4 @@ class Relay implements Resource {
     this.#ended ??= new ThemisError('THEMIS_UNAVAILABLE', message);
     this.#changes.wake();
   }
-}
-
-function tooManyRefusals(): ThemisError {
-  return new ThemisError('THEMIS_OVERLOADED', 'Too many answers of the relay are unread.');
 }
