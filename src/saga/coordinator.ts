@@ -153,14 +153,16 @@ export class Coordinator<Tx> {
       key: isRun ? runKey : `${runKey}/compensate`,
       runKey,
       signal,
-      transaction: async (work) => {
+      transaction: (work) => {
         if (hasTransaction) {
-          throw invalid(`Step ${step.name} makes two transactions; make a step for each.`);
+          const message = `Step ${step.name} makes two transactions; make a step for each.`;
+          return Promise.reject(invalid(message));
         }
         hasTransaction = true;
-        const effect = this.#effect(record, step.name, isRun ? 'done' : 'undone', work);
-        running.add(effect);
-        return effect.finally(() => running.delete(effect));
+        return keptUntilSeen(
+          this.#effect(record, step.name, isRun ? 'done' : 'undone', work),
+          running,
+        );
       },
     };
   }
@@ -179,9 +181,8 @@ export class Coordinator<Tx> {
         if (record === null || !isTurnOf(called, record)) throw lateError(called, step);
         const before = record.effects[step];
         if (before?.kind === kind) return before.result as T | undefined;
-        // A step that failed before its transaction has left nothing to undo.
-        const hasSucceeded = record.steps.indexOf(step) < (record.failedStep ?? 0);
-        if (kind === 'undone' && before === undefined && !hasSucceeded) return undefined;
+        // Nothing took effect that has to be undone.
+        if (kind === 'undone' && before === undefined) return undefined;
         const result = await work(tx);
         const effect = { kind, result: jsonOf(`The result of ${step}`, result) };
         const effects = { ...record.effects, [step]: effect };
@@ -217,6 +218,22 @@ export class Coordinator<Tx> {
       return next;
     });
   }
+}
+
+/**
+ * Keeps a transaction in the set until it has ended and the function has used its promise. So a
+ * failure that the function ignores fails its step, and is no unhandled rejection.
+ */
+function keptUntilSeen<T>(effect: Promise<T>, unseen: Set<Promise<unknown>>): Promise<T> {
+  unseen.add(effect);
+  effect.catch(() => undefined); // The function or its step gets it.
+  // `await` calls `then` only of what is no native promise.
+  const seen: Promise<T> = Object.create(Promise.prototype);
+  // biome-ignore lint/suspicious/noThenProperty: it is meant to be awaited
+  seen.then = (fulfilled, rejected) => {
+    return effect.finally(() => unseen.delete(effect)).then(fulfilled, rejected);
+  };
+  return seen;
 }
 
 function answerOf(step: string, result: unknown): SagaEvent {

@@ -135,7 +135,7 @@ function failed(
   const most = mustSucceed ? Math.max(attemptsMax, limits.sagaAttemptsMax) : attemptsMax;
   if (failures < most) return { state: { kind: direction, step, failures, lost: 0 }, ...doubt };
   if (mustSucceed) return { state: { kind: 'parked', direction, step, error, thrown }, ...doubt };
-  return { state: compensatingFrom(step, plan), error, thrown, failedStep: step };
+  return { state: compensatingFrom(step, plan), error, thrown };
 }
 
 /** A call may have taken effect. If nothing can undo that, no later failure turns the saga back. */

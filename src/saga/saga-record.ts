@@ -51,8 +51,6 @@ export interface SagaRecord {
   readonly error: string | null;
   /** Absent if no function threw, and in records of earlier releases. */
   readonly thrown?: ThrownError | undefined;
-  /** Position of the step that made it compensate; absent in records of earlier releases. */
-  readonly failedStep?: number;
   /** Set when the pivot has or may have taken effect, and has to be called again. */
   readonly isPastPivot?: boolean;
   /** By the names of the steps. */

@@ -224,17 +224,27 @@ export const sagas: Topic = {
     assert.equal(await run(), { s0: 0, s1: 'charged' });
   },
 
-  'a step that succeeded without a transaction is compensated with one': async (trial) => {
+  'the transaction of a compensation runs only after that of its step': async (trial) => {
     const { db, prefix, keys } = trial;
     const undo = (key: string): Partial<Step> => ({
       compensate: ({ transaction }) => transaction((tx) => tx.put(key, 'undone')),
     });
-    const steps = [
-      { run: () => undefined, ...undo(keys[0]) },
-      { run: fail, ...undo(keys[1]) },
-    ];
+    const empty: Step['run'] = ({ transaction }) => transaction(() => undefined);
+    const steps = [undo(keys[0]), { run: empty, ...undo(keys[1]) }, { run: fail }];
     await refused(compensated, saga(db, prefix, ...steps)());
-    assert.equal(await db.getMany([keys[0], keys[1]]), ['undone', undefined]);
+    assert.equal(await db.getMany([keys[0], keys[1]]), [undefined, 'undone']);
+  },
+
+  'a failed transaction fails its step, unless that catches the error': async ({ db, prefix }) => {
+    const ignoring: Step['run'] = async ({ transaction }) => {
+      const ended = gate();
+      void transaction(() => fail().finally(ended.open));
+      await ended.opened;
+      await db.put(prefix, 'later');
+    };
+    await refused(compensated, saga(db, prefix, { run: ignoring })());
+    const catching: Step['run'] = ({ transaction }) => transaction(fail).catch(codeOf);
+    assert.equal(await saga(db, `${prefix}2`, { run: catching })(), { s0: 'DECLINED' });
   },
 
   'the result of a compensation is ignored': async ({ db, prefix }) => {
