@@ -63,7 +63,12 @@ class ChainedBatch extends Batch {
   }
 
   _add(operation: EncodedOperation): void {
-    this.#operations.push(operation);
+    // The caller may reuse its buffers before the write.
+    const key = Buffer.from(operation.key);
+    const isPut = operation.type === 'put';
+    this.#operations.push(
+      isPut ? { ...operation, key, value: Buffer.from(operation.value) } : { ...operation, key },
+    );
   }
 
   _clear(): void {

@@ -144,6 +144,10 @@ export const durability: Topic = {
       (key, value) => db.put(key, value, raw),
       (key, value) => db.put(key, value, { ...raw, ifAbsent: true }),
       (key, value) => db.batch([{ type: 'put', key, value }], raw),
+      (key, value) => {
+        const batch = db.batch().put(key, value, raw);
+        return Promise.resolve().then(() => batch.write());
+      },
     ];
     for (const [at, write] of writes.entries()) {
       for (const text of ['small', large]) {
