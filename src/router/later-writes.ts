@@ -64,6 +64,6 @@ export class LaterWrites {
       .flatMap(([name, entry]) => (entry !== null && isInRange(name, range) ? [entry] : []))
       .sort(([a], [b]) => (isReverse ? compareBytes(b, a) : compareBytes(a, b)));
     const rest = filtered(cursor, ([key]) => !this.#entries.has(nameOf(key)));
-    return new MergedCursor([rest, new ListCursor(own, isReverse)], isReverse);
+    return new MergedCursor([rest, new ListCursor(own, range)], isReverse);
   }
 }

@@ -52,7 +52,7 @@ export function openRemoteRange(
     if (state === cursorStates.refused) return { ...opened, cursor: null };
     const first = entries.read(answer);
     if (state === cursorStates.whole) {
-      return { ...opened, cursor: new ListCursor(first, request.range.reverse === true) };
+      return { ...opened, cursor: new ListCursor(first, request.range) };
     }
     return { ...opened, cursor: new RemoteCursor(caller, number, Promise.resolve()).from(first) };
   });

@@ -1,6 +1,7 @@
 /** Cursors that hold a version, that open later, or that read a list. */
 import { compareBytes, isThemisError } from '../base/index.js';
-import type { StoreCursor, StoreEntry } from '../state/index.js';
+import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
+import { isInRange, nameOf } from '../transaction/index.js';
 
 /** A cursor whose version is held until it is closed. */
 export class HoldingCursor implements StoreCursor {
@@ -62,15 +63,15 @@ export class WaitingCursor implements StoreCursor {
   }
 }
 
-/** A cursor over entries that are in its order. */
+/** A cursor over the entries of a range, which are in its order. */
 export class ListCursor implements StoreCursor {
   readonly #entries: readonly StoreEntry[];
-  readonly #isReverse: boolean;
+  readonly #range: KeyRange;
   #at = 0;
 
-  constructor(entries: readonly StoreEntry[], isReverse: boolean) {
+  constructor(entries: readonly StoreEntry[], range: KeyRange) {
     this.#entries = entries;
-    this.#isReverse = isReverse;
+    this.#range = range;
   }
 
   async nextv(count: number): Promise<StoreEntry[]> {
@@ -89,9 +90,11 @@ export class ListCursor implements StoreCursor {
   seek(target: Uint8Array): void {
     const from = this.#entries.findIndex(([key]) => {
       const order = compareBytes(key, target);
-      return this.#isReverse ? order <= 0 : order >= 0;
+      return this.#range.reverse === true ? order <= 0 : order >= 0;
     });
-    this.#at = from < 0 ? this.#entries.length : from;
+    // As in Level, a target outside of the range ends the cursor.
+    const isEnd = from < 0 || !isInRange(nameOf(target), this.#range);
+    this.#at = isEnd ? this.#entries.length : from;
   }
 
   async close(): Promise<void> {

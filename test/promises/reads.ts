@@ -116,6 +116,19 @@ export const reads: Topic = {
     }
   },
 
+  'a seek outside of the range ends an iterator': async ({ db, prefix, own }) => {
+    const keys = numbered(prefix, 12);
+    await fill(db, keys);
+    for (const reverse of [false, true, false, true]) {
+      for (const target of [prefix, `${prefix}~`]) {
+        const iterator = own(db.keys({ gte: `${keys[2]}`, lte: `${keys[9]}`, reverse }));
+        await iterator.next();
+        iterator.seek(target);
+        assert.equal(await iterator.all(), []);
+      }
+    }
+  },
+
   'an iterator does not show writes after its first entry': async ({ db, prefix, range, own }) => {
     const keys = numbered(prefix, 1_500);
     await fill(db, keys, 'old');

@@ -23,7 +23,7 @@ async function scanOf(nodes: number, promised: () => Promise<ReplicaPromise>): P
     const services = voters.map(({ node }) => {
       const openRange = async ({ confirms }: RangeRequest) => {
         if (confirms) await deposed();
-        return { point: { ballot, version: 1 }, voters, cursor: new ListCursor([], false) };
+        return { point: { ballot, version: 1 }, voters, cursor: new ListCursor([], {}) };
       };
       const commits: Partial<ShardCommits> = { checkReads: deposed };
       const played: Partial<ShardService> = { group, node, openRange, promised };
