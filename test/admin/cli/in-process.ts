@@ -7,7 +7,7 @@ import { runProgram } from '../../../src/admin/cli/program.js';
 import { MiB, ThemisError } from '../../../src/base/index.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
 import { Themis } from '../../../src/engine/index.js';
-import { nodeClock, nodeTimers, seededRandom } from '../../../src/io/index.js';
+import { type Clock, nodeClock, nodeTimers, seededRandom } from '../../../src/io/index.js';
 import { loadKernel } from '../../../src/kernel/index.js';
 import { createMemoryBackend } from '../../../src/store/backend/backend-memory.js';
 import { openStoreOn } from '../../../src/store/open-store.js';
@@ -52,6 +52,7 @@ export interface RunOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: readonly string[];
   readonly tty?: number;
+  readonly clock?: Clock;
   readonly commands?: readonly Command[];
   readonly signal?: AbortSignal;
   readonly startNode?: CommandEnvironment['startNode'];
@@ -107,7 +108,7 @@ export class Machine {
       signal: options.signal ?? new AbortController().signal,
       streams: { stdout, stderr, env },
       environment: {
-        clock: nodeClock(),
+        clock: options.clock ?? nodeClock(),
         timers: nodeTimers(),
         fileSystem: this.files,
         random: seededRandom,

@@ -125,7 +125,8 @@ async function changeAt(
   const deadline = Deadline.after(clock, limits.leaderWaitMs);
   for (;;) {
     try {
-      return await firstAnswer(addresses, (address) => changeOnce(channelTo(address), change));
+      const ask = (address: string) => changeOnce(channelTo(address), change);
+      return await firstAnswer(addresses, ask, isRefusal);
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_UNAVAILABLE') || deadline.isPassed) throw error;
     }
@@ -148,6 +149,11 @@ async function changeOnce(channel: RpcChannel, change: ClusterChange): Promise<v
   }
 }
 
+/** The node's own answer; errors of the connection have a cause, or were not sent. */
+function isRefusal({ code, cause, hints }: ThemisError): boolean {
+  return code === 'THEMIS_UNAVAILABLE' && cause === undefined && hints.wasSent !== false;
+}
+
 /** The node answers when it has transferred all its leaderships. */
 export function drainNode(context: CommandContext, node: number): Promise<void> {
   return withCluster(context, async ({ cluster, channelTo }) => {
@@ -167,20 +173,26 @@ const finalCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_PERMISSION_DENIED',
 ]);
 
+/** Without an answer, throws the first error that `explains` why, or else lists all. */
 async function firstAnswer<T>(
   endpoints: readonly string[],
   question: (address: string) => Promise<T>,
+  explains?: (error: ThemisError) => boolean,
 ): Promise<T> {
   const failures: string[] = [];
+  let reason: ThemisError | null = null;
   for (const address of endpoints) {
     try {
       return await question(address);
     } catch (error) {
       if (isThemisError(error) && finalCodes.has(error.code)) throw error;
+      if (isThemisError(error) && explains?.(error) === true) reason ??= error;
       failures.push(`${address}: ${messageOf(error)}`);
     }
   }
-  throw new ThemisError('THEMIS_UNAVAILABLE', `No node could answer. ${failures.join(' ')}`);
+  throw (
+    reason ?? new ThemisError('THEMIS_UNAVAILABLE', `No node could answer. ${failures.join(' ')}`)
+  );
 }
 
 function endpointsOf({ settings }: CommandContext): string[] {

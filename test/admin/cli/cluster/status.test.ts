@@ -153,6 +153,18 @@ test('a change waits for a leader, and is not repeated when it may have been mad
   for (const server of servers) await server.stop();
 });
 
+test("a change that the leader refuses until the end prints the leader's reason", async () => {
+  const { nodes, servers } = await startServers(3);
+  await servers[0]?.stop();
+  const words = ['shard', 'split', '1', '--insecure', '--endpoints', nodes[1]?.address ?? ''];
+  refusals.push(new ThemisError('THEMIS_UNAVAILABLE', 'A split needs all nodes.'));
+  // The deadline passes with the refusal.
+  const clock = { ...nodeClock(), monotonicMs: () => (refusals.length > 0 ? 0 : 1e6) };
+  const { exit, err } = await new Machine().run(words, { clock });
+  assert.equal([exit, err], [1, 'themis: THEMIS_UNAVAILABLE: A split needs all nodes.\n']);
+  for (const server of servers) await server.stop();
+});
+
 test('a node is drained by itself, whichever of them is named', async () => {
   const { nodes, servers } = await startServers(3);
   const flags = ['--insecure', '--endpoints', nodes[0]?.address ?? ''];
