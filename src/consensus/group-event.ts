@@ -22,7 +22,7 @@ export type GroupEvent =
   | { readonly type: 'transfer'; readonly to: number }
   | { readonly type: 'changeMembership'; readonly change: MembershipChange }
   /**
-   * The state has a durable snapshot up to here: the log may be shortened. `sessions` are those of
+   * The state or a snapshot is durable to here: the log may be shortened. `sessions` are those of
    * that index. Its entry may not be kept any more: `nameAt` had its ballot and chain value when
    * the snapshot was begun.
    */

@@ -376,7 +376,12 @@ export class GroupState {
     }
   }
 
-  /** The state has a durable snapshot up to an entry that may not be kept any more. */
+  /** The journal has the entries after this index; memory may have more or fewer. */
+  get journalBase(): number {
+    return this.#journalBase.index;
+  }
+
+  /** The state, or its snapshot, is durable up to an entry that may not be kept any more. */
   compact(name: EntryName, sessions: Uint8Array): void {
     const { index, chain } = name;
     if (index <= this.#journalBase.index) return;

@@ -75,6 +75,11 @@ export class PaxosGroup implements GroupReplica {
     return this.#state.log.firstIndex;
   }
 
+  /** See GroupState. */
+  get journalBase(): number {
+    return this.#state.journalBase;
+  }
+
   get nextIndex(): number {
     return this.#state.log.lastIndex + 1;
   }

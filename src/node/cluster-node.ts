@@ -384,6 +384,9 @@ export class ClusterNode {
       membersOf: (group) => this.#replicaNode?.replica(group)?.membership.members ?? [],
       hears: (node) => this.#replicaNode?.hears(node) === true,
       relieve: () => relief.start(),
+      shed: () => {
+        for (const host of this.hosts) host.shedJournal();
+      },
     });
   }
 }

@@ -33,6 +33,8 @@ export interface CheckpointOptions {
   readonly logBytes: () => number;
   /** Bytes of log that were there at open. */
   readonly loggedBytes: number;
+  /** At open, the log has the records after this index. Default: 0. */
+  readonly logStart?: number;
   readonly taken: (snapshot: CheckpointResult) => void;
   /** Bytes that may be written before the log accepts only deletes. Default: unlimited. */
   readonly spaceLeft?: () => number;
@@ -51,15 +53,18 @@ export class Checkpoint {
   #closed = false;
   #shedding: Promise<void> | null = null;
   /** The log was shed up to here, so earlier snapshots rebuild no state. */
-  #shedIndex = 0;
+  #shedIndex: number;
   #isReplacementQueued = false;
   /** Bytes of log when the last snapshot was taken. */
   #takenAtBytes: number;
+  /** Space that was left when a snapshot was last tried. */
+  #triedAtSpace = 0;
 
   constructor(options: CheckpointOptions) {
     this.#options = options;
     this.#snapshots = options.snapshots;
     this.#takenAtBytes = -options.loggedBytes;
+    this.#shedIndex = options.logStart ?? 0;
   }
 
   /** Takes a snapshot at the next commit. */
@@ -68,7 +73,7 @@ export class Checkpoint {
   }
 
   get failure(): ThemisError | null {
-    return this.#failure;
+    return this.#failure ?? (this.#isUnprotected && this.#spaceLeft === 0 ? unprotected() : null);
   }
 
   /** Index of the newest snapshot, 0 when there is none. */
@@ -85,9 +90,13 @@ export class Checkpoint {
     return this.#running !== null;
   }
 
-  /** Whether the log has grown by `intervals` snapshot intervals since the last snapshot. */
+  /**
+   * Whether the log has grown by `intervals` snapshot intervals since the last snapshot. After a
+   * `shed`, also when the space has doubled since the last try.
+   */
   isDue(intervals = 1): boolean {
     if (this.#running !== null) return false;
+    if (this.#isUnprotected && this.#spaceLeft > 2 * this.#triedAtSpace) return true;
     return this.#options.logBytes() - this.#takenAtBytes >= intervals * this.#interval();
   }
 
@@ -108,30 +117,32 @@ export class Checkpoint {
     return this.alone(() =>
       this.#run().finally(() => {
         this.#takenAtBytes = this.#options.logBytes();
+        this.#triedAtSpace = Math.max(this.#spaceLeft, spaceIntervalMin);
       }),
     );
   }
 
   /**
-   * Truncates the log up to the synced state, if that `isSound`. A delete takes a block of the log
-   * and may free less, and a snapshot may not fit beside the log that it replaces. Until the next
-   * snapshot, which begins at once, a damaged state cannot be rebuilt.
+   * Syncs the state up to a committed `index`, and has `truncate` drop the log up to there; that
+   * returns false to decline. A delete takes a block of the log and may free less, and a snapshot
+   * may not fit beside the log that it replaces. Until the next snapshot, which begins at once, a
+   * damaged state cannot be rebuilt here.
    */
-  shed(isSound: () => boolean): void {
-    if (this.#closed) return;
-    this.#shedding ??= this.#shed(isSound)
+  shed(index: number, truncate: () => boolean | Promise<boolean>): void {
+    if (this.#closed || index <= this.#shedIndex) return;
+    this.#shedding ??= this.#shed(index, truncate)
       .catch((error: unknown) => this.#failed(error))
       .finally(() => {
         this.#shedding = null;
       });
   }
 
-  async #shed(isSound: () => boolean): Promise<void> {
-    const applied = await this.#options.syncState();
-    if (applied <= this.#shedIndex || !isSound()) return;
-    this.#shedIndex = applied;
+  async #shed(index: number, truncate: () => boolean | Promise<boolean>): Promise<void> {
+    await this.#options.whenApplied();
+    if ((await this.#options.syncState()) < index || !(await truncate())) return;
+    this.#shedIndex = index;
+    if (this.#closed || !this.#isUnprotected) return;
     this.#failure = unprotected();
-    await this.#options.truncateLog(applied);
     if (this.#isReplacementQueued) return;
     this.#isReplacementQueued = true;
     this.begin();
@@ -163,6 +174,10 @@ export class Checkpoint {
     return Math.max(logBytes, this.#snapshots[0]?.bytes ?? 0);
   }
 
+  get #isUnprotected(): boolean {
+    return this.index < this.#shedIndex;
+  }
+
   get #spaceLeft(): number {
     return this.#options.spaceLeft?.() ?? Number.POSITIVE_INFINITY;
   }
@@ -170,7 +185,7 @@ export class Checkpoint {
   async #run(): Promise<void> {
     const options = this.#options;
     this.#isReplacementQueued = false;
-    if (this.index < this.#shedIndex && this.#snapshots.length > 0) {
+    if (this.#isUnprotected && this.failure !== null && this.#snapshots.length > 0) {
       this.#snapshots = [];
       await options.prune(0);
     }
@@ -184,15 +199,16 @@ export class Checkpoint {
     const oldest = this.#snapshots[kept - 1]?.index ?? 0;
     const needless = Math.min(oldest, applied);
     if (needless > 0) await options.truncateLog(needless);
-    this.#failure = written.index < this.#shedIndex ? unprotected() : null;
+    this.#failure = this.#isUnprotected ? unprotected() : null;
     options.taken(written);
   }
 
   #failed(error: unknown): void {
-    if (this.index < this.#shedIndex && isThemisError(error, 'THEMIS_DISK_FULL')) return;
-    this.#failure = isThemisError(error)
+    const failure = isThemisError(error)
       ? error
       : new ThemisError('THEMIS_TASK_FAILED', `A snapshot failed: ${messageOf(error)}`, error);
+    const isShort = this.#isUnprotected && failure.code === 'THEMIS_DISK_FULL';
+    this.#failure = isShort ? unprotected() : failure;
   }
 }
 

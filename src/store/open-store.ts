@@ -411,6 +411,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
     snapshotLogBytes: options.snapshotLogBytes,
     snapshots: survey.snapshots,
     loggedBytes: report.bytes,
+    logStart: report.firstIndex - 1,
     whenApplied: () => state.whenApplied(replicated.committedIndex),
     write: async () => {
       if (options.readOnly) throw readOnlyError();
@@ -463,7 +464,12 @@ function relieveDisk(
   });
   log.onFull = () => {
     relief.start();
-    if (log.isOverdrawn) checkpoint.shed(() => !marker.isMarked);
+    if (!log.isOverdrawn) return;
+    // One record stays: an empty log would not show the next open that it lacks any.
+    const index = replicated.committedIndex - 1;
+    checkpoint.shed(index, () => {
+      return !marker.isMarked && log.truncate(commandStream, index).then(() => true);
+    });
   };
   undo.add(() => relief.close());
 }

@@ -177,7 +177,8 @@ export class SegmentStore {
     if (left < 2 * this.#segmentBytes && this.#history.shorten()) return this.measureSpace();
     this.#isSpaceLow = left <= 0;
     if (left > 0) this.#borrowedBytes = 0;
-    this.isOverdrawn = this.#borrowedBytes > Math.min(needed / 4, space.freeBytes);
+    // Earlier opens may have borrowed most of the space.
+    this.isOverdrawn = this.#borrowedBytes > (space.freeBytes < needed / 4 ? 0 : needed / 4);
     if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
     if (this.#spares.discard()) return this.measureSpace();
     if (2 * space.freeBytes < needed) this.releaseBallast();

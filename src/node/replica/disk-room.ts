@@ -23,7 +23,7 @@ export interface PeerDisks {
 
 export interface DiskRoomDeps {
   readonly node: number;
-  readonly log: Pick<Log, 'isFull' | 'spaceLeft' | 'onFull' | 'makeRoom'>;
+  readonly log: Pick<Log, 'isFull' | 'isOverdrawn' | 'spaceLeft' | 'onFull' | 'makeRoom'>;
   readonly timers: Timers;
   readonly events: EventRecorder | undefined;
   readonly peers: PeerDisks | undefined;
@@ -32,6 +32,8 @@ export interface DiskRoomDeps {
   readonly hears: (node: number) => boolean;
   /** Called repeatedly while the disk is full. */
   readonly relieve: () => void;
+  /** Called repeatedly while the journals take too much of the reserve. */
+  readonly shed: () => void;
 }
 
 /** The directory is small, and adding nodes is a way out. */
@@ -45,7 +47,10 @@ export class DiskRoom {
 
   constructor(deps: DiskRoomDeps) {
     this.#deps = deps;
-    deps.log.onFull = () => this.#filled();
+    deps.log.onFull = () => {
+      this.#filled();
+      if (deps.log.isOverdrawn) deps.shed();
+    };
   }
 
   get isFull(): boolean {

@@ -209,6 +209,13 @@ export class ReplicaHost implements GroupListener {
     this.#replica?.checkpoint.committed();
   }
 
+  /** Deletes on a full disk need the space of the journal. */
+  shedJournal(): void {
+    const replica = this.#replica;
+    const isSound = () => replica !== null && replica === this.#replica && !this.#failure.isActive;
+    if (isSound()) this.#snapshots?.shed(isSound);
+  }
+
   /** The driver reports the error itself to the node's owner. */
   failed(): void {
     this.#replica?.leadershipLost();
@@ -285,6 +292,7 @@ export class ReplicaHost implements GroupListener {
           log: replica.log,
           state: state.client,
           found: prepared.survey.snapshots,
+          journalBase: this.#paxos?.journalBase ?? this.#committedIndex,
           sessions: () => this.#encodedSessions(),
           stateFailed: (error) => replica.stateFailed(error),
         });

@@ -213,7 +213,7 @@ export class ReplicaNode {
     });
   }
 
-  /** The state has a durable snapshot: the log may be truncated. */
+  /** The state, or its snapshot, is durable: the log may be truncated. */
   compact(group: number, snapshot: EntryName, sessions: Uint8Array): void {
     const { index, ballot: entryBallot, chain } = snapshot;
     this.#stepGroup(group, { type: 'compact', index, entryBallot, chain, sessions });

@@ -35,6 +35,8 @@ export interface ReplicaSnapshotsDeps {
   readonly setting: ComputeTarget;
   /** The snapshots on disk when the state was opened. */
   readonly found: SnapshotSurvey['snapshots'];
+  /** Index of the journal's base at that time. */
+  readonly journalBase: number;
   readonly snapshotLogBytes: number;
   readonly metrics: EngineMetrics;
   readonly memory: Pick<NodeMemory, 'snapshotTurns'>;
@@ -69,6 +71,8 @@ export class ReplicaSnapshots implements SnapshotTaker {
       snapshotLogBytes,
       snapshots: found,
       loggedBytes: 0,
+      // The journal on disk may begin before its base in memory; `shed` leaves no snapshot.
+      logStart: found.length === 0 ? deps.journalBase : 0,
       whenApplied: () => state.whenApplied(log.committedIndex),
       write: () => this.#write(),
       prune: async (kept) => {
@@ -107,6 +111,23 @@ export class ReplicaSnapshots implements SnapshotTaker {
       this.#reached(mark, before);
       if (later.length > 0) this.#feed(later, index);
     }
+  }
+
+  /**
+   * See Checkpoint.shed. The entries stay in memory for members that lag; one that needs more gets
+   * a snapshot once that fits.
+   */
+  shed(isSound: () => boolean): void {
+    const { node, group, log, sessions } = this.#deps;
+    const replica = node.isRunning ? node.replica(group) : undefined;
+    // Now, because the entry may be evicted while the state syncs.
+    const name = replica?.nameAt(Math.min(log.committedIndex, replica.wholeCommit)) ?? null;
+    if (name === null || name.index <= this.checkpoint.index) return;
+    this.checkpoint.shed(name.index, () => {
+      if (!node.isRunning || node.replica(group) !== replica || !isSound()) return false;
+      node.compact(group, name, sessions());
+      return true;
+    });
   }
 
   close(): void {

@@ -46,8 +46,9 @@ export class SnapshotTransfers {
     const replica = node.isRunning ? node.replica(this.#group) : undefined;
     const leader = replica?.leader ?? null;
     if (replica === undefined || leader === null || leader === node.self.node) return;
-    const { followedBallot: ballot, firstIndex } = replica;
-    this.#report(leader, { ballot, index: firstIndex - 1, receivedBytes: 0, installed: false });
+    const { followedBallot: ballot, firstIndex, journalBase } = replica;
+    const index = Math.max(firstIndex - 1, journalBase);
+    this.#report(leader, { ballot, index, receivedBytes: 0, installed: false });
   }
 
   close(): void {

@@ -86,6 +86,8 @@ export async function prepareState(start: StatePrepare, deps: StateDeps): Promis
     try {
       const opened = await openFrom(start, deps, snapshot, (reason) => {
         if (start.folder === 'open') throw new ThemisError('THEMIS_STATE_CORRUPT', reason);
+        // Without a source, this state or the one set aside before it is the last copy.
+        if (snapshot === null) noEntries(start);
         unusable ??= reason;
       });
       await opened.store.close();
