@@ -158,3 +158,174 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisSagaParked",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisUnavailable: all nodes are down'
+    interval: 1m
+    input_series:
+      - series: 'themis_health_verdict{job="bad",instance="a"}'
+        values: 0 stale
+      - series: 'up{job="bad",instance="a"}'
+        values: 1 0x90
+      - series: 'themis_health_verdict{job="ok",instance="b"}'
+        values: 0 stale
+      - series: 'up{job="ok",instance="b"}'
+        values: 1 0x90
+      - series: 'themis_health_verdict{job="ok",instance="c"}'
+        values: 1x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisUnavailable",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisUnavailable: all targets have vanished'
+    interval: 1m
+    input_series:
+      - series: 'themis_health_verdict{job="bad",instance="a"}'
+        values: 0x60 stale
+      - series: 'themis_health_verdict{job="ok",instance="b"}'
+        values: 0 stale
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisUnavailable",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisUnavailable: nodes of an older version wait without a verdict'
+    interval: 1m
+    input_series:
+      - series: 'themis_node_ready{job="bad",instance="a"}'
+        values: 0x90
+      - series: 'themis_node_ready{job="ok",instance="b"}'
+        values: 0x90
+      - series: 'themis_health_verdict{job="ok",instance="c"}'
+        values: 1x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisUnavailable",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisNodeDown: for longer than a day'
+    interval: 4m
+    input_series:
+      - series: 'themis_health_verdict{job="bad",instance="a"}'
+        values: 0 stale
+      - series: 'up{job="bad",instance="a"}'
+        values: 1 0x400
+      - series: 'up{job="ok",instance="b"}'
+        values: 0x400
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisNodeDown",alertstate="firing"})
+        eval_time: 26h
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisNodeDown: a node that was never seen'
+    interval: 1m
+    input_series:
+      - series: 'themis_health_verdict{job="bad",instance="a"}'
+        values: 1x90
+      - series: 'up{job="bad",instance="never"}'
+        values: 0x90
+      - series: 'up{job="ok",instance="b"}'
+        values: 0x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisNodeDown",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisStateDamaged: counted before the first scrape of a process'
+    interval: 1m
+    input_series:
+      - series: 'themis_state_rebuilds_total{job="bad",instance="a"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="bad",instance="a"}'
+        values: 0x69 4200x20
+      - series: 'themis_state_rebuilds_total{job="ok",instance="b"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="ok",instance="b"}'
+        values: 0x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisStateDamaged",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisPowerOffFails: counted before the first scrape of a process'
+    interval: 1m
+    input_series:
+      - series: 'themis_power_offs_total{outcome="failed",job="bad",instance="a"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="bad",instance="a"}'
+        values: 0x69 4200x20
+      - series: 'themis_power_offs_total{outcome="failed",job="ok",instance="b"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="ok",instance="b"}'
+        values: 0x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisPowerOffFails",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisSagaParked: counted before the first scrape of a process'
+    interval: 1m
+    input_series:
+      - series: 'themis_saga_transactions_total{result="parked",job="bad",instance="a"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="bad",instance="a"}'
+        values: 0x69 4200x20
+      - series: 'themis_saga_transactions_total{result="parked",job="ok",instance="b"}'
+        values: 1x90
+      - series: 'process_start_time_seconds{job="ok",instance="b"}'
+        values: 0x90
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisSagaParked",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisArchiveLags: a restarted node does not know the lag'
+    interval: 1m
+    input_series:
+      - series: 'themis_archive_lag_seconds{job="bad",instance="a"}'
+        values: 40x90
+      - series: 'themis_archive_lag_seconds{job="bad",instance="c"}'
+        values: Inf Inf Inf Inf
+      - series: 'themis_archive_lag_seconds{job="ok",instance="b"}'
+        values: 1x90
+      - series: 'themis_archive_lag_seconds{job="ok",instance="c"}'
+        values: Inf Inf Inf Inf
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisArchiveLags",alertstate="firing"})
+        eval_time: 3m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisDiskSlow: a restart does not end it'
+    interval: 1m
+    input_series:
+      - series: 'themis_disk_slow{job="bad",instance="a"}'
+        values: 1x72 stale 0 1x15
+      - series: 'themis_disk_slow{job="ok",instance="b"}'
+        values: 1x60 0x30
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisDiskSlow",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisArchiveFenced: a restart does not end it'
+    interval: 1m
+    input_series:
+      - series: 'themis_archive_fenced{job="bad",instance="a"}'
+        values: 1x72 stale 0 1x15
+      - series: 'themis_archive_fenced{job="ok",instance="b"}'
+        values: 1x60 0x30
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisArchiveFenced",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisReplicaLags: a restart does not end it'
+    interval: 1m
+    input_series:
+      - series: 'themis_replica_lag_seconds{node="3",job="bad",instance="a"}'
+        values: 11x72 stale 0 11x15
+      - series: 'themis_replica_lag_seconds{node="3",job="ok",instance="b"}'
+        values: 11x60 0x30
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisReplicaLags",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisCertificateExpires: a restart does not end it'
+    interval: 1m
+    input_series:
+      - series: 'themis_certificate_expiry_seconds{job="bad",instance="a"}'
+        values: 600000x72 stale 700000 600000x15
+      - series: 'themis_certificate_expiry_seconds{job="ok",instance="b"}'
+        values: 600000x60 700000x30
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisCertificateExpires",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]

@@ -1,17 +1,31 @@
-# Alerts for Themis. They take one job for one cluster or store.
+# Alerts for Themis. They take one job for one cluster or store, and need Prometheus 2.42.
+# `keep_firing_for` spans a restart, in which a gauge is missing or begins anew. A counter may have
+# risen before the first scrape of its process, which `increase` does not see.
 groups:
   - name: themis
     rules:
       - alert: ThemisUnavailable
-        # A node that is cut off says `failed` by itself.
-        expr: min by (job) (themis_health_verdict) == 2
+        # A node that is cut off says `failed` by itself. The second part: no node has a verdict.
+        expr: |
+          min by (job) (themis_health_verdict) == 2
+          or count by (job) (
+            last_over_time(themis_health_verdict[1h])
+            or themis_node_ready
+            or last_over_time(ALERTS{alertname="ThemisNodeDown"}[10m])
+          ) unless on (job) themis_health_verdict
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: 'A part of the data of {{ $labels.job }} cannot be read or written.'
           runbook: docs/RUNBOOKS.md#themisunavailable
       - alert: ThemisNodeDown
-        expr: up == 0 and on (job, instance) last_over_time(themis_health_verdict[1d])
+        # The alert itself remembers for longer than a day that the job is one of Themis.
+        expr: |
+          up == 0 and on (job) (
+            last_over_time(themis_health_verdict[1d])
+            or themis_node_ready
+            or last_over_time(ALERTS{alertname="ThemisNodeDown"}[10m])
+          )
         for: 2m
         labels: { severity: warning }
         annotations:
@@ -33,6 +47,7 @@ groups:
             and ignoring (window) themis_slo_burn_rate{window="30m"} > 6
           )
         for: 2m
+        keep_firing_for: 5m
         labels: { severity: critical }
         annotations:
           summary: '{{ $labels.job }} spends its error budget of {{ $labels.slo }} quickly.'
@@ -44,6 +59,7 @@ groups:
             and ignoring (window) themis_slo_burn_rate{window="6h"} > 1
           )
         for: 1h
+        keep_firing_for: 5m
         labels: { severity: info }
         annotations:
           summary: '{{ $labels.job }} misses its objective of {{ $labels.slo }}.'
@@ -51,6 +67,7 @@ groups:
       - alert: ThemisReplicaLags
         expr: max by (job, node) (themis_replica_lag_seconds) > 10
         for: 5m
+        keep_firing_for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'Node {{ $labels.node }} of {{ $labels.job }} is behind its leaders.'
@@ -62,6 +79,7 @@ groups:
           and predict_linear(themis_disk_free_bytes[6h], 86400) < 0
           and themis_disk_free_bytes offset 1h
         for: 10m
+        keep_firing_for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'The disk of {{ $labels.instance }} is nearly full, or will be within a day.'
@@ -69,6 +87,7 @@ groups:
       - alert: ThemisDiskSlow
         expr: themis_disk_slow == 1
         for: 2m
+        keep_firing_for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'The disk of {{ $labels.instance }} is slow or hangs.'
@@ -77,6 +96,8 @@ groups:
         expr: |
           increase(themis_state_checksum_failures_total[1h]) > 0
           or increase(themis_state_rebuilds_total[1h]) > 0
+          or (themis_state_checksum_failures_total > 0 or themis_state_rebuilds_total > 0)
+          and on (job, instance) time() - process_start_time_seconds < 3600
         labels: { severity: warning }
         annotations:
           summary: 'The disk of {{ $labels.instance }} has returned damaged data.'
@@ -84,6 +105,7 @@ groups:
       - alert: ThemisCertificateExpires
         expr: min by (job, instance) (themis_certificate_expiry_seconds) < 7 * 86400
         for: 10m
+        keep_firing_for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'A certificate of {{ $labels.instance }} expires within seven days.'
@@ -91,6 +113,7 @@ groups:
       - alert: ThemisArchiveLags
         expr: min by (job) (themis_archive_lag_seconds) > 30
         for: 2m
+        keep_firing_for: 5m
         labels: { severity: warning }
         annotations:
           summary: 'New writes of {{ $labels.job }} are not in its archive.'
@@ -98,18 +121,29 @@ groups:
       - alert: ThemisArchiveFenced
         expr: max by (job) (themis_archive_fenced) == 1
         for: 1m
+        keep_firing_for: 5m
         labels: { severity: critical }
         annotations:
           summary: 'Another store has taken over the archive of {{ $labels.job }}.'
           runbook: docs/RUNBOOKS.md#themisarchivefenced
       - alert: ThemisPowerOffFails
-        expr: sum by (job) (increase(themis_power_offs_total{outcome="failed"}[15m])) > 0
+        expr: |
+          sum by (job) (
+            increase(themis_power_offs_total{outcome="failed"}[15m]) > 0
+            or themis_power_offs_total{outcome="failed"} > 0
+            and on (job, instance) time() - process_start_time_seconds < 900
+          )
         labels: { severity: warning }
         annotations:
           summary: 'The fence agent of {{ $labels.job }} could not power off a silent node.'
           runbook: docs/RUNBOOKS.md#themispowerofffails
       - alert: ThemisSagaParked
-        expr: sum by (job) (increase(themis_saga_transactions_total{result="parked"}[1h])) > 0
+        expr: |
+          sum by (job) (
+            increase(themis_saga_transactions_total{result="parked"}[1h]) > 0
+            or themis_saga_transactions_total{result="parked"} > 0
+            and on (job, instance) time() - process_start_time_seconds < 3600
+          )
         labels: { severity: warning }
         annotations:
           summary: 'A saga of {{ $labels.job }} waits for an operator.'

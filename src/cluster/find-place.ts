@@ -164,7 +164,8 @@ export class PlaceFinder {
         if (error.code !== 'THEMIS_NOT_LEADER') answer = `${why}; ${peer}: ${error.message}`;
       }
     }
-    waits(`It needs a new name (${answer}).`);
+    const reason = answer.replace(/\.$/, '');
+    waits(`waiting for a majority of the metadata shard to admit it (${reason})`);
     return false;
   }
 

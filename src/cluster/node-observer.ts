@@ -28,11 +28,13 @@ import { NodeEvents } from './node-events.js';
 import type { NodeData, NodeEnvironment } from './node-links.js';
 import type { NodeSlots } from './node-slots.js';
 import { RestoreWatch } from './restore-watch.js';
+import { WaitingMetrics } from './waiting-metrics.js';
 
 export interface NodeObserverDeps {
   readonly environment: NodeEnvironment;
   readonly record: MembershipRecord;
   readonly zone: string;
+  readonly directory: string;
   readonly gossip: Gossip;
   readonly slots: NodeSlots;
   readonly openSession: HealthWatchDeps['openSession'];
@@ -59,6 +61,7 @@ export class NodeObserver {
     'themis_node_may_stop',
     '1 while all data stays available without this node.',
   );
+  #waiting: WaitingMetrics | null = null;
   /** Stays true: under overload, lag must not take every node out of service. */
   #hasCaughtUp: boolean;
   /** Rounds without a collection. Lag is measured by collections, so their time does not count. */
@@ -152,7 +155,8 @@ export class NodeObserver {
     // The verdict does not list a node that has left.
     this.#mayStop.set(this.latest !== null && (own?.whyNotStop ?? null) === null ? 1 : 0);
     const archive = (await this.#deps.environment.archiver?.metricsText()) ?? '';
-    return ((await engine?.metricsText()) ?? '') + (await arenaText(this.#arena)) + archive;
+    const ofShards = await (engine?.metricsText() ?? this.#waitingText());
+    return ofShards + (await arenaText(this.#arena)) + archive;
   }
 
   status(): NodeStatus {
@@ -295,6 +299,11 @@ export class NodeObserver {
     this.#deps.environment.events.record('error', 'node failed', `The node stops: ${message}`, {
       code,
     });
+  }
+
+  #waitingText(): Promise<string> {
+    this.#waiting ??= new WaitingMetrics(this.#deps.environment, this.#deps.directory);
+    return this.#waiting.text(this.latest);
   }
 
   get #state() {

@@ -156,6 +156,7 @@ export class NodeProcess implements RunningNode {
     });
     this.observer = new NodeObserver({
       ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },
+      directory: folder.directory,
       state: () => ({ waitsFor: this.#waitsFor, engine: this.#engine }),
       openSession: (peer) => this.#openSession(peer),
     });

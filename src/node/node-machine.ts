@@ -4,8 +4,10 @@ import {
   type BackgroundFiles,
   type Clock,
   type FileSystem,
+  type HostMeter,
   nodeBackgroundFiles,
   nodeClock,
+  nodeHostMeter,
   type Random,
   systemRandom,
 } from '../io/index.js';
@@ -23,6 +25,8 @@ export interface NodeMachine {
   readonly kernel: LoadedKernel;
   readonly clock: Clock;
   readonly random: Random;
+  /** Absent in a simulation. */
+  readonly host?: HostMeter;
   /** Throws LEVEL_LOCKED. The returned function releases the lock. */
   lock(directory: string): Promise<() => Promise<void>>;
   /** Throws THEMIS_CONFIG_INVALID. */
@@ -41,6 +45,7 @@ export function nodeMachine(kernelName: string | undefined): NodeMachine {
     kernel: loadKernel({ force: kernelName }),
     clock: nodeClock(),
     random: systemRandom(),
+    host: nodeHostMeter(),
     lock: async (directory) => {
       const lock = await acquireFolderLock(directory, kernelName);
       return () => lock.release();

@@ -7,7 +7,7 @@ import {
   type SnapshotLeases,
 } from '../shard/index.js';
 import { type MonitoredStore, SloMonitor } from '../slo/index.js';
-import { type Backend, Metrics } from '../store/index.js';
+import { type Backend, Metrics, unjudgedNode } from '../store/index.js';
 import type { ClusterNode } from './cluster-node.js';
 import type { NodeTelemetry } from './node-telemetry.js';
 import { replicationFamilies } from './replication-meter.js';
@@ -50,7 +50,7 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
     arena: telemetry.arena,
     archive: deps.archive,
     sample: () => {
-      telemetry.metrics.showHealth(health());
+      telemetry.metrics.showHealth(health() ?? (node === 0 ? null : unjudgedNode));
       sampleNodes(telemetry.metrics, nodes(), leases);
     },
     families: () => {

@@ -1,5 +1,6 @@
 /** The metrics of a monitor: calls, probes, disk, objectives. */
 import { familyOf, gaugeOf, type MetricFamily, type MetricSeries } from '../telemetry/index.js';
+import type { DiskGauge } from './disk-gauge.js';
 import type { SloMonitor } from './monitor.js';
 import { sloOf } from './questions.js';
 import { exhaustedBudget, type SloReport, slowShareMax } from './report.js';
@@ -14,15 +15,21 @@ export async function monitorFamilies(monitor: SloMonitor): Promise<MetricFamily
   await disk?.measure();
   const report = await sloOf(monitor);
   return [
-    gaugeOf('themis_disk_free_bytes', 'Free space for the data folder.', disk?.space?.freeBytes),
-    gaugeOf('themis_disk_total_bytes', 'Size of its file system.', disk?.space?.totalBytes),
-    gaugeOf('themis_data_bytes', 'Disk usage of the folder without its log.', disk?.dataBytes),
+    ...diskFamilies(disk),
     familyOf('themis_probes_total', 'Probes of shards: a write and a read.', [
       [{ result: 'success' }, probes.success],
       [{ result: 'failure' }, probes.failure],
     ]),
     ...callFamilies(monitor),
     ...objectiveFamilies(report),
+  ];
+}
+
+export function diskFamilies(disk: DiskGauge | null): MetricFamily[] {
+  return [
+    gaugeOf('themis_disk_free_bytes', 'Free space for the data folder.', disk?.space?.freeBytes),
+    gaugeOf('themis_disk_total_bytes', 'Size of its file system.', disk?.space?.totalBytes),
+    gaugeOf('themis_data_bytes', 'Disk usage of the folder without its log.', disk?.dataBytes),
   ];
 }
 

@@ -10,7 +10,8 @@
  */
 export { CallMeter, type CallTimer, unmeasured } from './call-meter.js';
 export type { CapacityReport, StatedLoad } from './capacity.js';
-export { monitorFamilies } from './families.js';
+export { DiskGauge } from './disk-gauge.js';
+export { diskFamilies, monitorFamilies } from './families.js';
 export { historyName } from './history-file.js';
 export { type MonitoredStore, type ProbedStates, type ShardStates, SloMonitor } from './monitor.js';
 export type { Durability, Measurements, Observable, SloQuestion } from './observation.js';

@@ -75,12 +75,16 @@ export interface OpenedState {
   readonly meta: StateMeta;
   /** Why the state was rebuilt, or null. */
   readonly rebuilt: string | null;
+  /** It was rebuilt because it was damaged, not because it was missing, unfinished or old. */
+  readonly wasDamaged: boolean;
 }
 
 type FolderVerdict =
   | { readonly kind: 'usable'; readonly store: KeyValueStore; readonly meta: StateMeta }
   | { readonly kind: 'absent' }
-  | { readonly kind: 'unusable'; readonly why: string };
+  | { readonly kind: 'unusable'; readonly why: string; readonly isDamaged: boolean };
+
+const unfinished = 'it was left unfinished';
 
 /**
  * Opens or builds the state. The log's records after `meta.appliedIndex` are then to be applied.
@@ -90,13 +94,13 @@ export async function openState(deps: StateFolderDeps): Promise<OpenedState> {
   const found = await examine(deps);
   switch (found.kind) {
     case 'usable':
-      return { store: found.store, meta: found.meta, rebuilt: null };
+      return { store: found.store, meta: found.meta, rebuilt: null, wasDamaged: false };
     case 'absent':
       return build(deps, deps.source.index === 0 ? null : 'its folder was missing');
     case 'unusable':
       deps.onUnusable?.(found.why);
       setAside(deps);
-      return build(deps, found.why);
+      return { ...(await build(deps, found.why)), wasDamaged: found.isDamaged };
   }
 }
 
@@ -107,13 +111,13 @@ export function asidePath(path: string): string {
 
 async function examine(deps: StateFolderDeps): Promise<FolderVerdict> {
   if (deps.isNew === true || !deps.stores.exists(deps.path)) return { kind: 'absent' };
-  if (deps.damage !== null) return { kind: 'unusable', why: deps.damage };
+  if (deps.damage !== null) return { kind: 'unusable', why: deps.damage, isDamaged: true };
   let store: KeyValueStore;
   try {
     store = await deps.stores.open(deps.path);
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-    return { kind: 'unusable', why: messageOf(error) };
+    return { kind: 'unusable', why: messageOf(error), isDamaged: true };
   }
   try {
     const meta = await readStateMeta(store, deps.kernel);
@@ -123,11 +127,12 @@ async function examine(deps: StateFolderDeps): Promise<FolderVerdict> {
       return { kind: 'usable', store, meta };
     }
     await store.close();
-    return { kind: 'unusable', why: why ?? 'its meta record is missing' };
+    const isDamaged = typeof meta === 'string' && meta !== unfinished;
+    return { kind: 'unusable', why: why ?? 'its meta record is missing', isDamaged };
   } catch (error) {
     await store.close();
     if (!isThemisError(error, 'THEMIS_STATE_CORRUPT')) throw error;
-    return { kind: 'unusable', why: messageOf(error) };
+    return { kind: 'unusable', why: messageOf(error), isDamaged: true };
   }
 }
 
@@ -138,7 +143,7 @@ export async function readStateMeta(
 ): Promise<StateMeta | string> {
   try {
     const record = await store.get(metaKey);
-    return record === undefined ? 'it was left unfinished' : decodeMeta(kernel, record);
+    return record === undefined ? unfinished : decodeMeta(kernel, record);
   } catch (error) {
     if (isThemisError(error, 'THEMIS_STATE_CORRUPT')) return error.message;
     throw error;
@@ -179,7 +184,7 @@ async function build(deps: StateFolderDeps, rebuilt: string | null): Promise<Ope
     const batch = store.batch();
     batch.put(metaKey, encodeMeta(deps.kernel, meta));
     await store.write(batch, { sync: true });
-    return { store, meta, rebuilt };
+    return { store, meta, rebuilt, wasDamaged: false };
   } catch (error) {
     await store.close();
     throw error;

@@ -23,11 +23,12 @@ export {
   lockFileIn,
   useWhileLocked,
 } from './backend/folder-lock.js';
+export { defineHealthGauges, unjudgedNode } from './backend/health-gauges.js';
 export { addEntries, type JournalQuery } from './backend/journal-changes.js';
 export { reviveGroup } from './backend/journal-recovery.js';
 export type { LogReport } from './backend/log-service.js';
 export { defineMetrics, type EngineMetrics, type OperationKind } from './backend/metric-catalog.js';
-export { arenaText, register, scrapeOf } from './backend/metric-export.js';
+export { arenaText, register, scrapeOf, scrapeText } from './backend/metric-export.js';
 export { Metrics } from './backend/metrics.js';
 export { readingOnly } from './backend/read-only-backend.js';
 export { StateClient } from './backend/state-client.js';

@@ -118,7 +118,10 @@ export class DemoSite {
     await once(server, 'listening');
     this.#prometheus = `127.0.0.1:${(server.address() as { port: number }).port}`;
     await once(server.close(), 'close');
-    const rules = textOf('deploy/prometheus/rules.yml').replace(/^ +for: .*\n/gm, '');
+    const rules = textOf('deploy/prometheus/rules.yml').replace(
+      /^ +(keep_firing_)?for: .*\n/gm,
+      '',
+    );
     writeFileSync(join(this.folder, 'rules.yml'), rules);
     const targets = this.demo.nodes.map(({ http }) => http);
     const config = {

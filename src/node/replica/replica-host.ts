@@ -54,8 +54,8 @@ export class ReplicaHost implements GroupListener {
   constructor(options: ReplicaHostOptions<ReplicaHost>, prepared: PreparedReplica | null) {
     this.#options = options;
     this.#prepared = prepared;
-    if (prepared?.prepared.rebuilt) options.metrics.stateRebuilds.inc();
     this.#failure = new StateFailure(options.backend.timers);
+    this.#noteDamage();
     this.#transfers = new SnapshotTransfers(options, {
       node: () => this.node,
       newest: (from) => this.#newestSnapshot(from),
@@ -413,10 +413,18 @@ export class ReplicaHost implements GroupListener {
   }
 
   async #prepare(logStart: number): Promise<PreparedReplica> {
-    const { backend, setting, metrics } = this.#options;
+    const { backend, setting } = this.#options;
     this.#prepared = await prepareReplicaState(backend, setting, logStart);
-    if (this.#prepared.prepared.rebuilt !== null) metrics.stateRebuilds.inc();
+    this.#noteDamage();
     return this.#prepared;
+  }
+
+  /** A snapshot that replaces a sound state does not count. */
+  #noteDamage(): void {
+    const { rebuilt, wasDamaged } = this.#prepared?.prepared ?? {};
+    if (!rebuilt || (wasDamaged !== true && this.#failure.damage === null)) return;
+    this.#options.metrics.stateRebuilds.inc();
+    this.#failure.foundDamaged(rebuilt.why);
   }
 
   async #closeReplica(): Promise<void> {

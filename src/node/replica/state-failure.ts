@@ -83,6 +83,13 @@ export class StateFailure {
     this.#retryMs = Math.min(2 * this.#retryMs, retryMsMax);
   }
 
+  /** The state was rebuilt as it was opened. Damage that is already known is counted by `end`. */
+  foundDamaged(why: string): void {
+    if (this.#damage !== null) return;
+    this.#rebuilds++;
+    this.#lastDamage = why;
+  }
+
   /** The state serves again. */
   end(): void {
     if (this.#damage !== null) {

@@ -84,8 +84,9 @@ export class Archiver implements RunningArchive {
   #waitTicks = 0;
   #failure: { readonly error: unknown; readonly count: number } | null = null;
   #isLagging = false;
-  /** Wall time up to which all writes can be restored; at first, that of the start. */
-  #safeMs: number;
+  /** Wall time up to which all writes can be restored; null until it was read or written. */
+  #safeMs: number | null = null;
+  #startedMs: number;
   #known: { archivedMs: number | null; bases: readonly BaseName[] } = {
     archivedMs: null,
     bases: [],
@@ -125,13 +126,13 @@ export class Archiver implements RunningArchive {
     this.#access = access;
     this.#retentionMs = retentionMs;
     this.#stop = stop;
-    this.#safeMs = deps.clock.wallMs();
+    this.#startedMs = deps.clock.wallMs();
   }
 
   start(subject: ArchiveSubject): void {
     if (this.#stop.signal.aborted) return;
     this.#subject = subject;
-    this.#safeMs = this.#deps.clock.wallMs();
+    this.#startedMs = this.#deps.clock.wallMs();
     this.#timer = this.#deps.timers.every(limits.archiveCutMs, () => this.#tick(subject));
     this.#tick(subject);
   }
@@ -147,16 +148,17 @@ export class Archiver implements RunningArchive {
     const { location } = this.#access;
     const { archivedMs, bases } = this.#known;
     const error = this.#failure?.error;
-    const lagMs = Math.max(0, Math.floor(this.#deps.clock.wallMs() - this.#safeMs));
+    const lagMs = this.#msSince(this.#safeMs ?? this.#startedMs);
     const times = { earliestMs: bases[0]?.timeMs ?? null, baseMs: bases.at(-1)?.timeMs ?? null };
     let problem = this.#writer?.keeper.problem ?? null;
     // A single failure may be a change of leader; without any success, the location may be wrong.
     const isRepeated = (this.#failure?.count ?? 0) > 1 || this.#archive === null;
     if (isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE') && isRepeated) problem = error.message;
     if (isLasting(error)) problem = messageOf(error);
-    else if (lagMs > limits.archiveLagMsMax && this.#subject !== null) {
+    else if (this.#isLate() && this.#subject !== null) {
       const why = error === undefined ? (problem ?? this.#whyLagging()) : messageOf(error);
-      problem = `The archive lags by ${Math.floor(lagMs / 1_000)} s. ${why}`;
+      const bound = this.#safeMs === null ? 'at least ' : '';
+      problem = `The archive lags by ${bound}${Math.floor(lagMs / 1_000)} s. ${why}`;
     }
     problem ??= this.#writer?.keeper.lacking.problem ?? null;
     return { location, state: this.#state(), lagMs, archivedMs, ...times, problem };
@@ -167,7 +169,10 @@ export class Archiver implements RunningArchive {
   }
 
   metrics(): MetricsArena {
-    return this.#metrics.sampled(this.status(), this.#deps.clock.wallMs());
+    const status = this.status();
+    // A process that knows no moment to restore must not hide the lag that others report.
+    const lagMs = this.#safeMs === null ? Number.POSITIVE_INFINITY : status.lagMs;
+    return this.#metrics.sampled({ ...status, lagMs }, this.#deps.clock.wallMs());
   }
 
   /** The background job that runs: see BaseKeeper. */
@@ -199,6 +204,15 @@ export class Archiver implements RunningArchive {
     if (error !== undefined) return 'failing';
     if (this.#writer === null) return this.#subject === null ? 'starting' : 'standby';
     return this.#writer.hasBase ? 'shipping' : 'starting';
+  }
+
+  #msSince(wallMs: number): number {
+    return Math.max(0, Math.floor(this.#deps.clock.wallMs() - wallMs));
+  }
+
+  /** The time before the start does not count: all nodes may have been stopped. */
+  #isLate(): boolean {
+    return this.#msSince(Math.max(this.#safeMs ?? 0, this.#startedMs)) > limits.archiveLagMsMax;
   }
 
   #whyLagging(): string {
@@ -252,7 +266,7 @@ export class Archiver implements RunningArchive {
     const timeMs = await writer.round(isLast);
     const noted = (): void => {
       if (writer !== this.#writer || !writer.hasBase) return;
-      this.#safeMs = Math.max(this.#safeMs, timeMs);
+      this.#safeMs = Math.max(this.#safeMs ?? 0, timeMs);
       this.#known = { archivedMs: writer.head?.header.timeMs ?? null, bases: writer.keeper.bases };
     };
     if (writer.hasBase) noted();
@@ -268,7 +282,7 @@ export class Archiver implements RunningArchive {
     const bases = await listBases(archive);
     if ((bases.at(-1)?.segment ?? 0) < head.header.chain) return;
     this.#known = { archivedMs: head.header.timeMs, bases };
-    this.#safeMs = Math.max(this.#safeMs, head.header.timeMs);
+    this.#safeMs = Math.max(this.#safeMs ?? 0, head.header.timeMs);
   }
 
   #writerFor({ store, events }: ArchiveSubject, term: number): ArchiveWriter {
@@ -302,7 +316,7 @@ export class Archiver implements RunningArchive {
 
   #recordLag({ events }: ArchiveSubject): void {
     const { lagMs, problem, state } = this.status();
-    const isLagging = lagMs > limits.archiveLagMsMax;
+    const isLagging = this.#isLate();
     if (isLagging === this.#isLagging || state === 'fenced') return;
     this.#isLagging = isLagging;
     if (isLagging) events.record('warn', 'archive lagging', problem ?? '', { lagMs });

@@ -3,7 +3,10 @@ import { type Health, verdictCodes } from '../../shard/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
 
 /** Null: there is no verdict yet, because the store is being opened. */
-export type ShowHealth = (health: Health | null) => void;
+export type ShowHealth = (health: Pick<Health, 'verdict' | 'mayFail'> | null) => void;
+
+/** For a node without a verdict. It serves nothing, and must not outvote those that say `failed`. */
+export const unjudgedNode = { verdict: 'failed', mayFail: 0 } as const;
 
 export function defineHealthGauges(arena: MetricsArena): ShowHealth {
   const verdict = arena.gauge(

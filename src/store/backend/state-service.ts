@@ -64,6 +64,8 @@ export interface StatePrepare {
 export interface PreparedState {
   readonly meta: StateMeta;
   readonly rebuilt: { readonly why: string; readonly from: string } | null;
+  /** See OpenedState. */
+  readonly wasDamaged?: boolean;
   /** Snapshots that were moved aside because they failed their checks. */
   readonly setAside: readonly string[];
 }
@@ -95,6 +97,7 @@ export async function prepareState(start: StatePrepare, deps: StateDeps): Promis
       return {
         meta: opened.meta,
         rebuilt: opened.rebuilt === null ? null : { why: unusable ?? opened.rebuilt, from },
+        wasDamaged: opened.wasDamaged,
         setAside,
       };
     } catch (error) {

@@ -1,5 +1,5 @@
 /** Every moment of an archive is a state that its store had, whatever happened in between. */
-import { cpSync, readdirSync, renameSync } from 'node:fs';
+import { cpSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../../src/base/index.js';
@@ -104,6 +104,18 @@ test('an archive that is away stops no write, reports its lag, and then gets eve
     // The first large value was replaced before it could be shipped.
     assert.equal(await stateAt(archive, times[6] as number), { n: '4' });
     assert.equal(await stateAt(archive, times[9] as number), { n: '9', big: '101376 x 7' });
+  }));
+
+test('a restart does not reset the gauge of the lag', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    await (await Stepped.open(at('db'), { archive })).close();
+    renameSync(archive, at('away'));
+    writeFileSync(archive, 'not a folder');
+    const stepped = await Stepped.open(at('db'), { archive });
+    const text = await stepped.archiver.metricsText();
+    await stepped.close();
+    assert.match(text, 'themis_archive_lag_seconds +Inf');
   }));
 
 test('a log that was truncated before it was shipped leaves a gap, and a new base follows', () =>
