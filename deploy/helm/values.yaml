@@ -13,7 +13,7 @@ storage:
   # Empty: the default class.
   className: ''
 
-# Sizes the buffers and caches of a node. The limit below must be at least twice this.
+# Sizes the buffers and caches of a node: 288MiB or more. The limit below must be at least twice this.
 memoryBytes: 512MiB
 
 resources:

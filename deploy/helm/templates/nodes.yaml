@@ -6,6 +6,14 @@
 {{- if and (not $archive.url) (or $archive.credentialsSecret $archive.keySecret) }}
 {{- fail "archive.credentialsSecret and archive.keySecret need archive.url" }}
 {{- end }}
+{{- $memory := include "themis.bytes" .Values.memoryBytes | float64 }}
+{{- if or (lt $memory 301989888.0) (gt $memory 274877906944.0) }}
+{{- fail "memoryBytes must be between 288MiB and 256GiB" }}
+{{- end }}
+{{- $limit := include "themis.bytes" (dig "limits" "memory" 0 (.Values.resources | default dict)) | float64 }}
+{{- if and (gt $limit 0.0) (lt $limit (mulf $memory 2)) }}
+{{- fail "resources.limits.memory must be at least twice memoryBytes" }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -88,6 +96,10 @@ spec:
             # For commands in the pod.
             - { name: THEMIS_ENDPOINTS, value: '127.0.0.1:7101' }
             - { name: THEMIS_CERTS, value: /certs/client }
+            {{- with $archive.url }}
+            - { name: ARCHIVE, value: {{ quote . }} }
+            {{- end }}
+            - { name: DIR, value: /data/node }
           {{- with $archive.credentialsSecret }}
           envFrom:
             - secretRef: { name: {{ quote . }} }
