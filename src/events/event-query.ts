@@ -17,11 +17,25 @@ export function checkEventQuery({ sinceMs, level, limit }: EventQuery): EventQue
   return { sinceMs, level, limit };
 }
 
+/** Each node records these about itself, so equal texts are different events. */
+const ownEvents = new Set([
+  'disk full',
+  'disk has room',
+  'node failed',
+  'certificate replaced',
+  'trust changed',
+  'security problem',
+  'repair requested',
+  'job ended',
+  'archive failing',
+]);
+
 /** Oldest first. An event that several nodes observed appears once, as the first recorded it. */
 export function selectEvents(events: readonly ThemisEvent[], query: EventQuery): ThemisEvent[] {
   const { sinceMs = Number.NEGATIVE_INFINITY, level = 'info', limit } = query;
   const shown = new Map<string, { timeMs: number; nodes: Set<number | null> }>();
-  const isFirst = ({ message, timeMs, node }: ThemisEvent): boolean => {
+  const isFirst = ({ event, message, timeMs, node }: ThemisEvent): boolean => {
+    if (ownEvents.has(event)) return true;
     const first = shown.get(message);
     const isNear = first !== undefined && timeMs - first.timeMs <= limits.eventsAlikeMs;
     const isEcho = isNear && !first.nodes.has(node);

@@ -256,7 +256,8 @@ export class ClusterNode {
 
   /** Problems of its replicas and its device, in sentences. */
   get findings(): string[] {
-    return [...this.hosts, this.largeValues.fragments].flatMap(({ findings }) => findings);
+    const parts = [...this.hosts, this.largeValues.fragments];
+    return [...new Set(parts.flatMap(({ findings }) => findings))];
   }
 
   get replicaNode(): ReplicaNode | null {

@@ -161,9 +161,7 @@ export class CertificateFolder {
     const { path } = this.material;
     if (seconds <= 0) findings.push(`${path} has expired; issue it again.`);
     else if (seconds * 1000 <= limits.certificateWarningMs) {
-      const hours = Math.floor(seconds / 3600);
-      const left = hours < 48 ? `${hours} hours` : `${Math.floor(hours / 24)} days`;
-      findings.push(`${path} expires in ${left}; issue it again.`);
+      findings.push(`${path} expires in ${timeLeft(seconds)}; issue it again.`);
     }
     return findings;
   }
@@ -280,4 +278,11 @@ async function updateRevoked(place: FolderPlace, revoked: RevokedList): Promise<
 function asFailure(error: unknown, path: string): ThemisError {
   if (isThemisError(error)) return error;
   return invalidFile({ path }, `cannot be used (${messageOf(error)})`, error);
+}
+
+/** Coarse, because each new text is a new event. */
+function timeLeft(seconds: number): string {
+  const hours = Math.floor(seconds / 3600);
+  if (hours >= 48) return `${Math.floor(hours / 24)} days`;
+  return hours >= 2 ? `${hours} hours` : `less than ${hours === 0 ? 'an hour' : 'two hours'}`;
 }

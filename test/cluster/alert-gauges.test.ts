@@ -39,7 +39,7 @@ test('a state that is rebuilt at the start is a finding', () =>
     }
     const [node] = await world.startAll([3, 1, 2]);
     const { findings } = await node.health();
-    assert.match(findings.join(), /Node 3, \w+ 1: the state was rebuilt \(1x/);
+    assert.match(findings.join(), /Node 3, shard 1: the state was rebuilt \(1x/);
     assert.match(await node.metrics(), /^themis_state_rebuilds_total 1$/m);
   }));
 

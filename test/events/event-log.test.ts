@@ -49,6 +49,15 @@ test('an event that several nodes saw is listed once, and one that recurs each t
   }
 });
 
+test('equal events that nodes record about themselves are all listed', () => {
+  const log = new EventLog({ wallMs: () => 0 });
+  for (const node of [1, 2]) {
+    log.node = node;
+    log.record('error', 'disk full', 'The disk is full.');
+  }
+  assert.equal(selectEvents(log.all, {}), log.all);
+});
+
 test('the file survives a restart, damage and a write that fails', async () => {
   const disk = { text: '', isFull: false };
   const write = async (text: string) => {

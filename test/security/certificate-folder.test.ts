@@ -294,7 +294,8 @@ test('expiry is counted, and reported from seven days on', async () => {
     [22.9, /^$/],
     [0.2, /node\.crt expires in 6 days/],
     [5.9, /node\.crt expires in 24 hours/],
-    [1, /node\.crt has expired/],
+    [0.99, /node\.crt expires in less than an hour/],
+    [0.02, /node\.crt has expired/],
   ];
   for (const [days, finding] of cases) {
     folder.clock.jumpWall(days * dayMs);

@@ -5,6 +5,7 @@
  * Where the group has no replica, the host is *dormant*: it has the journal and its promises, and
  * no open state. The first entries or snapshot from a leader open one.
  */
+
 import { isThemisError, must, SerialQueue, ThemisError } from '../../base/index.js';
 import {
   type EntryBlock,
@@ -20,6 +21,7 @@ import {
   type SnapshotProgress,
 } from '../../consensus/index.js';
 import type { Kernel } from '../../kernel/index.js';
+import { groupName } from '../../shard/index.js';
 import { type Backend, firstRecord } from '../../store/index.js';
 import type { ClusterValues } from '../values/cluster-values.js';
 import type { GroupListener } from './group-listener.js';
@@ -124,8 +126,9 @@ export class ReplicaHost implements GroupListener {
 
   /** Problems of this replica, in sentences. */
   get findings(): readonly string[] {
-    const where = `Node ${this.node.self.node}, group ${this.group}`;
-    const findings = this.#failure.findings(where);
+    const { node } = this.node.self;
+    const where = `Node ${node}, ${groupName(this.group)}`;
+    const findings = this.#failure.findings(node, where);
     const snapshot = this.#replica?.checkpoint.failure ?? null;
     if (snapshot !== null) findings.push(`${where}: the last snapshot failed. ${snapshot.message}`);
     return findings;

@@ -101,14 +101,19 @@ export class StateFailure {
     this.#retryMs = retryMsMin;
   }
 
-  /** Sentences for health(); `where` names the replica. */
-  findings(where: string): string[] {
+  /** Sentences for health(); `where` names the replica of `node`. */
+  findings(node: number, where: string): string[] {
     const findings: string[] = [];
     if (this.#rebuilds > 0) {
       const times = `${this.#rebuilds}x since the start`;
       findings.push(`${where}: the state was rebuilt (${times}). ${this.#lastDamage}`);
     }
-    if (this.#error !== null) {
+    if (this.#error?.code === 'THEMIS_DISK_FULL') {
+      // The same for all replicas of the node, so it is listed once.
+      findings.push(
+        `Node ${node}: its drive has no space for the state. Free some; it then goes on.`,
+      );
+    } else if (this.#error !== null) {
       const why = this.#error.message;
       findings.push(`${where}: the state cannot serve and is being restored. ${why}`);
     }

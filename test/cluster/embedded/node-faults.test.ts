@@ -47,7 +47,8 @@ for (const code of ['THEMIS_IO', 'THEMIS_STATE_CORRUPT', 'THEMIS_DISK_FULL'] as 
     disk.stores.refuse(stateOf(node, 1), error);
     for (let round = 0; round < 20; round++) await writeAndRead(store, 50);
     assert.is(store.health().verdict, 'degraded');
-    assert.match(store.health().findings.join(), `Node ${node}, group 1: the state `);
+    const finding = code === 'THEMIS_DISK_FULL' ? ': its drive has no' : ', shard 1: the state ';
+    assert.match(store.health().findings.join(), `Node ${node}${finding}`);
     disk.stores.failWrites(stateOf(node, 1), null);
     disk.stores.refuse(stateOf(node, 1), null);
     await until('the state is restored', () => {
@@ -123,7 +124,7 @@ test('a record that a snapshot finds damaged is rebuilt from the log', async () 
   assert.is(await codeOfFailure(async () => replica?.checkpoint.take()), 'THEMIS_STATE_CORRUPT');
   await until('the state is rebuilt', () => host?.replica !== null && host?.replica !== replica);
   await host?.replica?.checkpoint.take();
-  assert.match(store.health().findings.join(), `Node ${node}, group 1: the state was rebuilt`);
+  assert.match(store.health().findings.join(), `Node ${node}, shard 1: the state was rebuilt`);
   await store.close();
 });
 

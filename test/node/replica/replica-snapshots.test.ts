@@ -102,7 +102,7 @@ test('a record that LevelDB lost is back on real stores, and one node was rebuil
   });
   assert.match(
     last,
-    /^Node 2, group 1: the state was rebuilt \(1x since the start\)\. Most members/,
+    /^Node 2, shard 1: the state was rebuilt \(1x since the start\)\. Most members/,
   );
   assert.is(must(divergences.exec(await db.metrics()), 'there is a metric')[1], '1');
   assert.is(await db.get('k7'), 'v7');

@@ -91,7 +91,7 @@ test('a leader whose state fails hands over, and its state is made anew', async 
   await until(() => store.health().findings.some((finding) => finding.includes('was rebuilt')));
   await write(store, 'after');
   await until(isEven(store));
-  const finding = `Node ${leader}, group 1: the state was rebuilt (1x since the start). planted: write`;
+  const finding = `Node ${leader}, shard 1: the state was rebuilt (1x since the start). planted: write`;
   assert.equal(store.health().findings, [finding]);
   assert.ok(
     (await store.cluster.transfer(1, leader)) || store.cluster.groups()[1]?.leader === leader,
@@ -107,7 +107,7 @@ test('a state without space comes back when there is some, as it was', async () 
   await until(() => store.cluster.groups()[1]?.leader !== leader);
   await write(store, 'more');
   const findings = store.health().findings.join();
-  assert.match(findings, `Node ${leader}, group 1: the state cannot serve`);
+  assert.match(findings, `Node ${leader}: its drive has no space for the state`);
   stores.heal();
   await until(() => store.health().verdict === 'healthy');
   await until(isEven(store));
