@@ -23,10 +23,11 @@ const value = () => randomBytes(12 * KiB).toString('hex');
 async function withDisks(
   count: number,
   work: (mounts: string[]) => Promise<void>,
+  mebibytes = 60,
 ): Promise<boolean> {
   if (count === 0) return work([]).then(() => true);
-  return withSmallDisk('tmpfs', 60, async (mount) => {
-    assert.ok(await withDisks(count - 1, (others) => work([mount, ...others])));
+  return withSmallDisk('tmpfs', mebibytes, async (mount) => {
+    assert.ok(await withDisks(count - 1, (others) => work([mount, ...others]), mebibytes));
   });
 }
 
@@ -98,6 +99,42 @@ test(name, async () => {
     }
   });
   if (!isDone) console.log(`skip: ${name}: needs the right to mount`);
+});
+
+const singleName = 'single deletes outlast the reserve where no snapshot fits';
+/** Their blocks of the log are twice the space that `fill` leaves. */
+const singleDeletes = 4_000;
+
+test(singleName, async () => {
+  const work = async (mounts: string[]): Promise<void> => {
+    const peers = await freeAddresses(3);
+    let nodes = await startAll(mounts, peers);
+    const db = await connect(peers, { insecure: true });
+    try {
+      const small = numbered('small', singleDeletes);
+      const written = numbered('key', 800);
+      await Promise.all(small.map((key) => db.put(key, '')));
+      for (const key of written) await db.put(key, value());
+      const overwrite = () => outcome(db.put(written[0] as string, value()));
+      mounts.forEach(fill);
+      await until('puts are refused', async () => (await overwrite()) === full);
+      for (const key of small) await db.del(key);
+      await Promise.all(nodes.map((node) => node.stop()));
+      nodes = await startAll(mounts, peers);
+      await Promise.all(nodes.map((node) => node.whenReady()));
+      await checkFull(db, written);
+      for (const mount of mounts) rmSync(join(mount, 'filler'));
+      await until('snapshots replace the log', async () => {
+        const isWritten = (await overwrite()) === 'ok';
+        return isWritten && (await db.health()).findings.length === 0;
+      });
+    } finally {
+      await db.close();
+      await Promise.all(nodes.map((node) => node.stop()));
+    }
+  };
+  const isDone = await withDisks(3, work, 120);
+  if (!isDone) console.log(`skip: ${singleName}: needs the right to mount`);
 });
 
 test.run();
