@@ -101,7 +101,9 @@ export class ShardValues implements BlobSource, BlobSink {
   async read(reference: BlobReference): Promise<Buffer> {
     const { length } = decodeManifest(this.#deps.kernel, reference.manifest);
     if (length > limits.valueBytesMax) {
-      const message = `${length} bytes are too many for one answer; read a range or a stream.`;
+      const message =
+        `${length} bytes are too many for one answer, a transaction or getEntry in a cluster; ` +
+        'read the value by get or getStream.';
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', message);
     }
     const chunks: Buffer[] = [];

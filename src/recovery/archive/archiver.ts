@@ -160,7 +160,7 @@ export class Archiver implements RunningArchive {
       const bound = this.#safeMs === null ? 'at least ' : '';
       problem = `The archive lags by ${bound}${Math.floor(lagMs / 1_000)} s. ${why}`;
     }
-    problem ??= this.#writer?.keeper.lacking.problem ?? null;
+    problem ??= this.#writer?.keeper.lacking.problem ?? this.#whyAhead();
     return { location, state: this.#state(), lagMs, archivedMs, ...times, problem };
   }
 
@@ -213,6 +213,17 @@ export class Archiver implements RunningArchive {
   /** The time before the start does not count: all nodes may have been stopped. */
   #isLate(): boolean {
     return this.#msSince(Math.max(this.#safeMs ?? 0, this.#startedMs)) > limits.archiveLagMsMax;
+  }
+
+  /** Times of moments never fall, so they stay wrong after a clock that was ahead. */
+  #whyAhead(): string | null {
+    const aheadMs = (this.#known.archivedMs ?? 0) - this.#deps.clock.wallMs();
+    if (aheadMs <= limits.archiveLagMsMax) return null;
+    return (
+      `The archive's times are ${Math.floor(aheadMs / 1_000)} s ahead of this clock, so --at ` +
+      'finds earlier states than it names. Correct the clock; if it is right, wait or begin ' +
+      'another archive.'
+    );
   }
 
   #whyLagging(): string {

@@ -118,6 +118,18 @@ test('a restart does not reset the gauge of the lag', () =>
     assert.match(text, 'themis_archive_lag_seconds +Inf');
   }));
 
+test('a clock that was ahead is a problem until the time has caught up', () =>
+  inFolder(async (at) => {
+    const stepped = await Stepped.open(at('db'), { archive: at('archive') });
+    await stepped.store.put(bytes('n'), bytes('ahead'));
+    await stepped.step(240_000);
+    stepped.time.nowMs -= 240_000;
+    assert.match(stepped.archiver.status().problem ?? '', 'times are 240 s ahead');
+    await stepped.step(240_000);
+    assert.is(stepped.archiver.status().problem, null);
+    await stepped.close();
+  }));
+
 test('a log that was truncated before it was shipped leaves a gap, and a new base follows', () =>
   inFolder(async (at) => {
     const archive = at('archive');
