@@ -65,7 +65,7 @@ export function accessTo(
   const { location } = place;
   const { signal } = deps;
   setMaxListeners(0, signal);
-  const store = place.kind === 'folder' ? objectFolder(location) : new BucketObjects(place, deps);
+  const store = place.kind === 'folder' ? archiveFolder(location) : new BucketObjects(place, deps);
   const guarded = <T>(call: () => Promise<T>): Promise<T> => {
     return new Promise((resolve, reject) => {
       const abort = (): void => reject(new ThemisError('THEMIS_ABORTED', 'It was aborted.'));
@@ -84,6 +84,23 @@ export function accessTo(
     remove: (name) => guarded(() => store.remove(name)),
   };
   return { location, objects, secret };
+}
+
+/** The mount point of a share that is away is an empty folder, where objects would be lost. */
+function archiveFolder(location: string): ObjectStore {
+  const folder = objectFolder(location);
+  const requireDescriptor = async (): Promise<void> => {
+    if (await folder.has(descriptorName)) return;
+    throw new ThemisError('THEMIS_IO', `it has no ${descriptorName}; mount its drive`);
+  };
+  const create: ObjectStore['create'] = async (name, bytes) => {
+    if (name === descriptorName) return folder.create(name, bytes);
+    await requireDescriptor();
+    const isNew = await folder.create(name, bytes);
+    await requireDescriptor();
+    return isNew;
+  };
+  return { ...folder, create };
 }
 
 export class ArchiveObjects {

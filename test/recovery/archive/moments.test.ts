@@ -1,5 +1,5 @@
 /** Every moment of an archive is a state that its store had, whatever happened in between. */
-import { cpSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../../src/base/index.js';
@@ -116,6 +116,24 @@ test('a restart does not reset the gauge of the lag', () =>
     const text = await stepped.archiver.metricsText();
     await stepped.close();
     assert.match(text, 'themis_archive_lag_seconds +Inf');
+  }));
+
+test('nothing is shipped into an empty folder that stands in for the archive', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const stepped = await Stepped.open(at('db'), { archive });
+    renameSync(archive, at('away'));
+    mkdirSync(archive);
+    const times: number[] = [];
+    for (let second = 0; second < 4; second++) {
+      await stepped.store.put(bytes('n'), bytes(`${second}`));
+      times.push(await stepped.step());
+    }
+    assert.equal([stepped.archiver.status().state, readdirSync(archive)], ['failing', []]);
+    renameSync(at('away'), archive);
+    await stepped.stepUntil(() => stepped.archiver.status().state === 'shipping');
+    await stepped.close();
+    assert.equal(await stateAt(archive, times[2] as number), { n: '2' });
   }));
 
 test('a clock that was ahead is a problem until the time has caught up', () =>
