@@ -13,7 +13,7 @@ export interface ClusterView {
   heardBy(node: number): ReadonlySet<number>;
   /** Whether that node reported that it may lead. */
   isFit(node: number): boolean;
-  /** Changes with each start of that node; 0 while unknown. */
+  /** Changes with each start of that node, also as another incarnation; 0 while unknown. */
   bootOf(node: number): number;
   /** Groups of this node that have no leader now. */
   readonly leaderless: number;

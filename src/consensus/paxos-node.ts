@@ -43,6 +43,7 @@ interface NodeGroup<Replica> {
 }
 
 const none: ReadonlySet<never> = new Set();
+const bootsOfIncarnation = 2 ** 32;
 
 export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
   readonly #self: MemberName;
@@ -153,7 +154,9 @@ export class PaxosNode<Replica extends GroupReplica = GroupReplica> {
     if (message.type === 'heartbeat') {
       const isMember = this.#members.has(from.node);
       if (isMember ? !this.#isKnown(from) : !this.#isGuest(from)) return false;
-      this.#connectivity.receive(from.node, message, nowMs);
+      // Each incarnation counts its starts from 1, and groups must notice its first one, too.
+      const boot = (from.incarnation - 1) * bootsOfIncarnation + message.boot;
+      this.#connectivity.receive(from.node, { ...message, boot }, nowMs);
       return true;
     }
     const hosted = this.#hosted.get(message.group);

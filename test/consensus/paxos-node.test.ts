@@ -165,6 +165,26 @@ test('fitness, a restart, and who hears the leader concern its groups alone', ()
   assert.is(ofTwo.view.fit, false);
 });
 
+test('the next incarnation of a leader is a restart, also with the same boot number', () => {
+  const { node, first, step } = nodeWith(2);
+  step(heartbeat(2, 1), 1);
+  const before = node.view.bootOf(2);
+  const from = { node: 2, incarnation: 2 };
+  step(receive(accept(1), { from }), 2);
+  first.events.length = 0;
+  const message = {
+    type: 'heartbeat',
+    boot: 4,
+    sequence: 2,
+    echo: 1,
+    heard: [1, 2, 3],
+    fit: true,
+  } as const;
+  step(receive(message, { from }), 3);
+  assert.ok(node.view.bootOf(2) > before);
+  assert.equal(first.events, [{ type: 'tick' }]);
+});
+
 test('a tick wakes the groups that want it, and no others', () => {
   const { node, replicas, step } = nodeWith(100);
   step({ type: 'tick' }, 0);

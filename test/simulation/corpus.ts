@@ -43,4 +43,5 @@ export const corpus: readonly CorpusSeed[] = [
   { seed: 14_954, profile: 'swarm', found: 'a disk of the simulator was full again after a crash' },
   { seed: 8, profile: 'power', found: 'a node of the simulator went on without its lost journal' },
   { seed: 38, profile: 'nodes', found: 'a batch is refused when a split parts it while it waits' },
+  { seed: 181, profile: 'nodes', found: 'followers take a new incarnation for their leader' },
 ];
