@@ -91,7 +91,8 @@ export class FollowedSlots {
 
   /** The same for a caller that this shard has refused. */
   async moved(shard: number): Promise<void> {
-    if (this.current.shards.includes(shard)) return this.follow(this.current);
+    // A switch that is under way may be to a map that still has the shard.
+    while (this.current.shards.includes(shard)) await this.follow(this.current);
     const writer = this.#deps.writerOf(shard);
     if (writer?.isOver !== true) return;
     await writer.settled();
