@@ -152,13 +152,13 @@ test('a replica whose state is then damaged comes from a peer with room', async 
   cut.stores.failWrites(stateOf(2), damage);
   await until(async () => {
     await store.delete(bytes('none'));
-    return /Node 2, group 1: the state cannot serve/.test(store.health().findings.join());
+    return /Node 2, shard 1: the state cannot serve/.test(store.health().findings.join());
   });
   await assertDeleted(store, keys.length - kept);
   next.isFull = false;
   await until(async () => {
     await isRefused(store);
-    return /Node 2, group 1: the state was rebuilt/.test(store.health().findings.join());
+    return /Node 2, shard 1: the state was rebuilt/.test(store.health().findings.join());
   });
   await until(async () => store.cluster.groups()[1]?.leader === 2 || store.cluster.transfer(1, 2));
   await assertDeleted(store, keys.length - kept);

@@ -234,7 +234,11 @@ export async function scanned(store: RoutedStore, snapshot?: number): Promise<Ma
   const cursor = store.iterate({}, snapshot);
   try {
     const found = new Map<string, Buffer>();
-    for (const [key, value] of await cursor.nextv(scanMax)) {
+    const entries = await cursor.nextv(scanMax);
+    for (let page = entries; page.length === scanMax; entries.push(...page)) {
+      page = await cursor.nextv(scanMax);
+    }
+    for (const [key, value] of entries) {
       const name = Buffer.from(key).toString();
       if (key[0] === reservedByte) continue;
       if (found.has(name)) throw new Error(`scan: it has ${name} twice`);
