@@ -13,7 +13,7 @@
 
 import { assert, isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { EventLoopHold, heldPause, RunDeadline, type Timers } from '../io/index.js';
+import { EventLoopHold, heldPause, pause, RunDeadline, type Timers } from '../io/index.js';
 import { groupOf, shardTitle } from '../metadata/index.js';
 import { type CallPolicy, type LoadLimit, SilenceWatch } from '../resilience/index.js';
 import { foreignCause, type ShardService } from '../shard/index.js';
@@ -317,14 +317,14 @@ export class ShardLeader {
   async #search(): Promise<void> {
     assert(!this.#isSearching, 'one search runs at a time');
     this.#isSearching = true;
-    const { policy, leaderMissing } = this.#deps;
+    const { timers, policy, leaderMissing } = this.#deps;
     /** Nodes with a pending probe; some answer late or never. */
     const asked = new Set<ShardService>();
     for (let round = 0; this.#waiters.size > 0; round++) {
       for (const service of this.services) void this.#probe(service, asked);
       const isOutage = policy !== undefined && round >= electionRounds;
       const pauseMs = isOutage ? outagePauseMs : Math.min(2 ** round, probePauseMs);
-      await this.pause(pauseMs);
+      await pause(timers, policy?.jittered(pauseMs) ?? pauseMs);
       if (pauseMs >= probePauseMs && this.#waiters.size > 0) leaderMissing?.();
     }
     this.#isSearching = false;

@@ -44,4 +44,5 @@ export const corpus: readonly CorpusSeed[] = [
   { seed: 8, profile: 'power', found: 'a node of the simulator went on without its lost journal' },
   { seed: 38, profile: 'nodes', found: 'a batch is refused when a split parts it while it waits' },
   { seed: 181, profile: 'nodes', found: 'followers take a new incarnation for their leader' },
+  { seed: 1_053, profile: 'nodes', found: 'a write waits for a slot map that nobody reads' },
 ];

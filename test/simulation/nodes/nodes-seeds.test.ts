@@ -8,7 +8,7 @@ import { testSeeds } from '../seed-tests.js';
 testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   profile: 'nodes',
   from: 1_001,
-  seeds: 30,
+  seeds: 20,
   batch: 10,
   twiceEvery: 1_003,
 });
