@@ -42,7 +42,7 @@ const capacityShares = { higher: 1 / 8, lower: 1 / 64 };
 /** The step by which the ordinary wait follows that of an interval: it settles at their median. */
 const ordinaryStep = 1.05;
 /** An overloaded queue may wait so many ordinary waits: longer batches cost a peer less per call. */
-const ordinaryWaits = 3.5;
+const ordinaryWaits = 2.5;
 
 export class LoadLimit {
   readonly #deps: LoadLimitDeps;

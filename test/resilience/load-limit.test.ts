@@ -83,17 +83,17 @@ test('at three times its capacity a peer stays busy, and accepted calls wait lit
   assert.is(peer.refused, 0, 'the overload is over');
 });
 
-test('a peer with a high cost for each batch keeps 80 % of its capacity', () => {
+test('a peer with a high cost for each batch keeps three quarters of its capacity', () => {
   const { run, peer } = world();
   let [passedMs, dueMs, batch] = [0, 0, 0];
   peer.tripMs = 0;
-  /** A batch has the calls that wait, and takes 2 ms besides their own time. */
+  /** A batch has the calls that wait, and takes 6 ms besides their own time. */
   const offer = (calls: number) => () => {
     peer.perMs = 0;
     if (++passedMs < dueMs) return [calls];
     peer.perMs = batch;
     batch = peer.queue.length - batch;
-    dueMs = passedMs + 2 + batch / capacity;
+    dueMs = passedMs + 6 + batch / capacity;
     return [calls];
   };
   const median = () => peer.waits.toSorted((a, b) => a - b)[peer.waits.length >> 1] ?? 0;
@@ -101,7 +101,7 @@ test('a peer with a high cost for each batch keeps 80 % of its capacity', () => 
   const atHalf = median();
   run(15_000, offer(3 * capacity));
   run(1_000, offer(3 * capacity));
-  assert.ok(peer.waits.length >= 0.8 * 1_000 * capacity, `${peer.waits.length} calls`);
+  assert.ok(peer.waits.length >= 0.75 * 1_000 * capacity, `${peer.waits.length} calls`);
   assert.ok(median() <= 5 * atHalf, `${median()} ms, and ${atHalf} ms at half the capacity`);
 });
 
