@@ -7,7 +7,8 @@ import { open } from '../../../src/index.js';
 const [, , folder = '', replicas] = process.argv;
 const db = await open<string, Buffer>(folder, {
   valueEncoding: 'buffer',
-  ...(replicas === undefined ? {} : { replicas: Number(replicas) }),
+  // Every node gets a fragment; by default any two of three would.
+  ...(replicas === undefined ? {} : { replicas: Number(replicas), redundancy: '2+1' }),
 });
 await Promise.all(Array.from({ length: 100 }, (_, i) => db.put(`key ${i}`, Buffer.from(`${i}`))));
 // Replaced once, so that the devices hold what nothing names any more.
