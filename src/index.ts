@@ -10,24 +10,26 @@ export type { ThemisOptions } from './config/index.js';
 export {
   type LeaseOptions,
   open,
-  type PutStreamOptions,
   type RepairOptions,
   type RestoreOptions,
   type RestoreReport,
   restore,
-  type SignalOptions,
-  type StreamOptions,
   type SublevelMethods,
   Themis,
-  type ThemisSnapshot,
   type Transaction,
   type TransactionBatch,
   type TransactionOptions,
   type ValueEntry,
-  type WriteConditions,
 } from './engine/index.js';
 export type { EventLevel, EventQuery, ThemisEvent } from './events/index.js';
 export type { Lease, LeaseStatus } from './fencing/index.js';
+export type {
+  PutStreamOptions,
+  SignalOptions,
+  StreamOptions,
+  ThemisSnapshot,
+  WriteConditions,
+} from './level/index.js';
 export type { BackupOptions, BackupProgress, BackupReport } from './recovery/index.js';
 export type {
   CompensationContext,

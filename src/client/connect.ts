@@ -5,9 +5,9 @@ import {
   type Encodings,
   opened,
   RemoteThemis,
-  type SignalOptions,
   type Themis,
 } from '../engine/index.js';
+import type { SignalOptions } from '../level/index.js';
 import type { StoreContents } from '../shard/index.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 

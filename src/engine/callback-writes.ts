@@ -5,6 +5,20 @@
 import { ThemisError, Waiters } from '../base/index.js';
 import { checkUnexpired, type Fence, type LeaseArbitration } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
+import {
+  type AnyLevel,
+  checkedWrite,
+  checkHolds,
+  coded,
+  expectedVersion,
+  hookedOperations,
+  noFences,
+  readFences,
+  versionConflict,
+  type WriteConditions,
+  type WriteEvents,
+  withFence,
+} from '../level/index.js';
 import { copyOf } from '../shard/index.js';
 import {
   type Attempt,
@@ -14,17 +28,6 @@ import {
   type VersionRead,
 } from '../transaction/index.js';
 import { CallOrder, type PendingCall } from './call-order.js';
-import { checkedWrite, noFences, withFence } from './checked-write.js';
-import { coded } from './coded-errors.js';
-import {
-  checkHolds,
-  expectedVersion,
-  readFences,
-  versionConflict,
-  type WriteConditions,
-} from './conditional-writes.js';
-import { hookedOperations, type WriteEvents } from './hooked-operations.js';
-import type { AnyLevel } from './levels.js';
 
 const done = Promise.resolve();
 

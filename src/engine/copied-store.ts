@@ -1,6 +1,7 @@
 /** The stores that commands copy: that of a database, or what the folder of a stopped node has. */
 import { readSurvivors } from '../cluster/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
+import { openedStore } from '../level/index.js';
 import { nodeMachine } from '../node/index.js';
 import {
   type BackupOptions,
@@ -10,7 +11,6 @@ import {
 } from '../recovery/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { openAnyStore } from './open-any-store.js';
-import { openedStore } from './store-level.js';
 import type { Themis } from './themis.js';
 
 /** The database must be open. */

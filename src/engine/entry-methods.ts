@@ -1,10 +1,8 @@
 /** Reads and updates of single entries, common to databases and sublevels. */
 
+import type { KeyOptions, SignalOptions, WriteConditions } from '../level/index.js';
 import type { Lifetime } from '../shard/index.js';
 import type { Isolation, ProtocolName } from '../transaction/index.js';
-import type { WriteConditions } from './conditional-writes.js';
-import type { KeyOptions } from './levels.js';
-import type { SignalOptions } from './signals.js';
 
 export interface TransactionOptions extends SignalOptions, Pick<WriteConditions, 'lease'> {
   /** How long the callback may take each time it runs, in milliseconds. Default 10,000. */

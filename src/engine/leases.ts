@@ -13,10 +13,9 @@ import {
   leaseRecordKeys,
   uniqueId,
 } from '../fencing/index.js';
+import { abortable, onAbort, optionNames, type SignalOptions } from '../level/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf } from '../state/index.js';
-import { optionNames } from './near-misses.js';
-import { abortable, onAbort, type SignalOptions } from './signals.js';
 
 export interface LeaseOptions extends SignalOptions {
   /** How long the lease outlasts its holder, in milliseconds: 100 to 3,600,000. Default 10,000. */

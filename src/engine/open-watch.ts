@@ -1,15 +1,21 @@
 /** Builds a watch from the options of `db.watch`: encodings, range and start. */
 import type { AbstractLevel, AbstractSnapshot } from 'abstract-level';
 import {
+  type AnyLevel,
+  bytesOf,
+  checkSignal,
+  type SignalOptions,
+  type Sublevel,
+  storedKey,
+  ThemisSnapshot,
+} from '../level/index.js';
+import {
   type PublicStore,
   positionInvalid,
   readPosition,
   type WatchSince,
 } from '../shard/index.js';
 import { type KeyRange, ownRange } from '../state/index.js';
-import { type AnyLevel, bytesOf, type Sublevel, storedKey } from './levels.js';
-import { checkSignal, type SignalOptions } from './signals.js';
-import { ThemisSnapshot } from './snapshot.js';
 import { Watch } from './watch.js';
 
 type WatchedLevel<K, V> = AbstractLevel<Uint8Array, K, V>;

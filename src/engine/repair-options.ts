@@ -1,6 +1,6 @@
 /** Options of `repair` and `scrub`. */
 import type { RepairJob } from '../blob/index.js';
-import type { SignalOptions } from './signals.js';
+import type { SignalOptions } from '../level/index.js';
 
 export interface ProgressOptions extends SignalOptions {
   /** Called as the job progresses. */

@@ -2,6 +2,7 @@
 import { ThemisError } from '../base/index.js';
 import { archiveOptionNames, type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
+import { openedStore } from '../level/index.js';
 import {
   type BackupOptions,
   type BackupReport,
@@ -16,7 +17,6 @@ import {
 import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import { openAnyStore } from './open-any-store.js';
-import { openedStore } from './store-level.js';
 import { Themis } from './themis.js';
 
 export interface RestoreOptions extends BackupOptions {

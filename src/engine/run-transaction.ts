@@ -5,6 +5,13 @@ import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
+import {
+  abortable,
+  optionNames,
+  runOwnTransaction,
+  sendCommit,
+  type WriteConditions,
+} from '../level/index.js';
 import type { Lifetime, PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import {
@@ -17,11 +24,7 @@ import {
 } from '../transaction/index.js';
 import { CallbackScope, outerScope } from './callback-scopes.js';
 import { CallbackWrites } from './callback-writes.js';
-import type { WriteConditions } from './conditional-writes.js';
 import type { EntryOptions, TransactionOptions, ValueEntry } from './entry-methods.js';
-import { optionNames } from './near-misses.js';
-import { runOwnTransaction } from './own-transaction.js';
-import { abortable, sendCommit } from './signals.js';
 import { soleUpdate, Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;

@@ -1,5 +1,6 @@
 /** Stores the records of sagas under reserved keys, also atomically with the user's keys. */
 import { type Clock, holdProcess, nodeTimers, systemRandom } from '../io/index.js';
+import { levelOf, type Sublevel } from '../level/index.js';
 import {
   openSagas,
   type SagaDatabase,
@@ -11,7 +12,6 @@ import {
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
-import { levelOf, type Sublevel } from './levels.js';
 import { runTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
 

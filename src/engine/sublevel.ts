@@ -6,8 +6,19 @@ import {
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
+import {
+  type AnyLevel,
+  chainedBatch,
+  forParent,
+  guardCalls,
+  type KeyOptions,
+  optionNames,
+  optionsOf,
+  type PutStreamOptions,
+  type RunningCalls,
+  type StreamOptions,
+} from '../level/index.js';
 import { checkTtl, type ValueStat } from '../shard/index.js';
-import { chainedBatch } from './chained-batch.js';
 import type {
   EntryMethods,
   EntryOptions,
@@ -15,11 +26,6 @@ import type {
   UpdateOptions,
   ValueEntry,
 } from './entry-methods.js';
-import { guardCalls } from './guarded-calls.js';
-import type { PutStreamOptions, StreamOptions } from './level-options.js';
-import { type AnyLevel, forParent, type KeyOptions, optionsOf } from './levels.js';
-import { optionNames } from './near-misses.js';
-import type { RunningCalls } from './running-calls.js';
 import { type Transaction, updating } from './transaction.js';
 
 type HookedLevel = Pick<AbstractLevel<Uint8Array, unknown, unknown>, 'hooks'> & {

@@ -4,7 +4,6 @@ import { Readable } from 'node:stream';
 import type { AbstractLevel, AbstractSublevel, AbstractSublevelOptions } from 'abstract-level';
 import type { RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
-import { checkEventQuery, type EventQuery, type ThemisEvent } from '../events/index.js';
 import type { Lease } from '../fencing/index.js';
 import {
   type Clock,
@@ -14,25 +13,49 @@ import {
   nodeTimers,
   wholePath,
 } from '../io/index.js';
+import {
+  abortable,
+  callStore,
+  checkedRange,
+  checkStreamEncoding,
+  currentStore,
+  expiryClock,
+  failOnAbort,
+  heldLeases,
+  type KeyOptions,
+  levelIn,
+  levelManifest,
+  type OpenFlags,
+  openedStore,
+  optionNames,
+  optionsOf,
+  orderedWrites,
+  ownLevel,
+  type PutStreamOptions,
+  prefixed,
+  ReportingLevel,
+  refuseConditions,
+  runningCalls,
+  type SignalOptions,
+  type StreamOptions,
+  storedKey,
+  type ThemisSnapshot,
+} from '../level/index.js';
 import { type BackupOptions, type BackupReport, backUp } from '../recovery/index.js';
 import type { Json, SagaDefinition, Sagas } from '../saga/index.js';
 import { whenOpened } from '../session/index.js';
 import {
   type DeviceStatus,
   expiryOf,
-  type Health,
   leasedChunks,
   type OpenStore,
   type PublicStore,
   type StoreContents,
-  type StoreStatus,
   StreamSource,
   type ValueStat,
 } from '../shard/index.js';
 import { ownKey } from '../state/index.js';
 import { absolute, databaseOptions } from '../store/index.js';
-import { throwCoded } from './coded-errors.js';
-import { refuseConditions } from './conditional-writes.js';
 import type { Decoded, Encodings } from './encodings.js';
 import type {
   EntryOptions,
@@ -41,34 +64,12 @@ import type {
   ValueEntry,
 } from './entry-methods.js';
 import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './leases.js';
-import { levelManifest } from './level-manifest.js';
-import {
-  checkedRange,
-  checkStreamEncoding,
-  type PutStreamOptions,
-  type StreamOptions,
-} from './level-options.js';
-import { type KeyOptions, levelIn, optionsOf, ownLevel, prefixed, storedKey } from './levels.js';
-import { type OptionNames, optionNames } from './near-misses.js';
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
-import { ReportingLevel } from './reporting-level.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
-import { abortable, checkSignal, failOnAbort, type SignalOptions } from './signals.js';
-import type { ThemisSnapshot } from './snapshot.js';
-import {
-  currentStore,
-  expiryClock,
-  heldLeases,
-  type OpenFlags,
-  openedStore,
-  orderedWrites,
-  runningCalls,
-} from './store-level.js';
 import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
-import { surveyedHealth } from './surveyed-health.js';
 import { type Transaction, updating } from './transaction.js';
 import {
   type SagaList,
@@ -112,22 +113,6 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** The folder that holds the data. */
   get location(): string {
     return this.#location;
-  }
-
-  /** A verdict, findings in sentences, and the status of devices and shards. */
-  health(options?: SignalOptions): Promise<Health> {
-    return this.#call(options, surveyedHealth);
-  }
-
-  /** Recent events, oldest first: elections, joins, clears, repairs. */
-  events(options?: EventQuery & SignalOptions): Promise<ThemisEvent[]> {
-    const read = (store: PublicStore) => store.events(checkEventQuery(options ?? {}));
-    return this.#call(options, read, optionNames.events);
-  }
-
-  /** Kernel, durability, positions, queues and the report of the last recovery. */
-  info(options?: SignalOptions): Promise<StoreStatus> {
-    return this.#call(options, (store) => store.status());
   }
 
   /**
@@ -181,7 +166,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** The length of a value, and its layout if it is large; undefined for no value. */
   async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
     const own = ownKey(this.#encoded(key, options));
-    return this.#call(options, (store) => store.stat(own), optionNames.read);
+    return this[callStore](options, (store) => store.stat(own), optionNames.read);
   }
 
   /** Bytes on disk of the keys in [start, end); the newest writes may not be counted yet. */
@@ -191,7 +176,11 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options?: KeyOptions,
   ): Promise<number> {
     const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
-    return this.#call(options, ({ space }) => space.approximateSize(from, to), optionNames.read);
+    return this[callStore](
+      options,
+      ({ space }) => space.approximateSize(from, to),
+      optionNames.read,
+    );
   }
 
   /**
@@ -203,12 +192,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options?: KeyOptions,
   ): Promise<void> {
     const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
-    await this.#call(options, ({ space }) => space.compact(from, to), optionNames.read);
+    await this[callStore](options, ({ space }) => space.compact(from, to), optionNames.read);
   }
 
   /** Keys, large values and disk space. Counts up to 100,000 keys, so it takes a moment. */
   contents(options?: SignalOptions): Promise<StoreContents> {
-    return this.#call(options, async ({ space }) => {
+    return this[callStore](options, async ({ space }) => {
       return { ...(await space.totals()), diskBytes: await folderBytes(this.#location) };
     });
   }
@@ -303,7 +292,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       const entry = readEntry({ db: this, clock: this.#clock }, store, key, optionsOf(options));
       return store.bounded?.(entry) ?? entry;
     };
-    return this.#call(options, read, optionNames.read);
+    return this[callStore](options, read, optionNames.read);
   }
 
   /**
@@ -329,23 +318,23 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /** The devices that hold large values; empty while there are none. */
   devices(options?: SignalOptions): Promise<readonly DeviceStatus[]> {
-    return this.#call(options, ({ blobs }) => blobs.devices);
+    return this[callStore](options, ({ blobs }) => blobs.devices);
   }
 
   /** Makes an empty folder a device, or a spare for the next one that fails. */
   addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
     const isSpare = options?.spare === true;
-    return this.#call(options, ({ blobs }) => blobs.addDevice(absolute(path), isSpare));
+    return this[callStore](options, ({ blobs }) => blobs.addDevice(absolute(path), isSpare));
   }
 
   /** Replaces a device by an empty folder, and rebuilds its fragments there. */
   replaceDevice(device: number, path: string, options?: SignalOptions): Promise<DeviceStatus> {
-    return this.#call(options, ({ blobs }) => blobs.replaceDevice(device, absolute(path)));
+    return this[callStore](options, ({ blobs }) => blobs.replaceDevice(device, absolute(path)));
   }
 
   /** Removes a device, and rebuilds its fragments on the others. Its folder is left untouched. */
   async removeDevice(device: number, options?: SignalOptions): Promise<void> {
-    await this.#call(options, ({ blobs }) => blobs.removeDevice(device));
+    await this[callStore](options, ({ blobs }) => blobs.removeDevice(device));
   }
 
   /**
@@ -354,7 +343,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    */
   repair(options?: RepairOptions<K>): Promise<RepairJob> {
     const { key, onProgress = () => undefined } = optionsOf(options);
-    return this.#call(options, ({ blobs }) => {
+    return this[callStore](options, ({ blobs }) => {
       if (key === undefined) return blobs.repair({ kind: 'survey' }, onProgress);
       return blobs.repair({ kind: 'key', key: ownKey(this.#encoded(key, options)) }, onProgress);
     });
@@ -363,12 +352,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
   scrub(options?: ProgressOptions): Promise<RepairJob> {
     const { onProgress = () => undefined } = optionsOf(options);
-    return this.#call(options, ({ blobs }) => blobs.repair({ kind: 'scrub' }, onProgress));
-  }
-
-  /** All metrics in Prometheus' text format. */
-  metrics(options?: SignalOptions): Promise<string> {
-    return this.#call(options, (store) => store.metrics());
+    return this[callStore](options, ({ blobs }) => blobs.repair({ kind: 'scrub' }, onProgress));
   }
 
   /**
@@ -376,7 +360,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * runs automatically as the log grows. Backups do not need it.
    */
   takeSnapshot(options?: SignalOptions): Promise<void> {
-    return this.#call(options, (store) => store.takeSnapshot());
+    return this[callStore](options, (store) => store.takeSnapshot());
   }
 
   /**
@@ -473,21 +457,6 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   async #ready(): Promise<PublicStore> {
     await this.#deferred();
     return this[openedStore]();
-  }
-
-  /** Calls the store once it is open. The signal ends the wait, but not the work. */
-  async #call<T>(
-    given: SignalOptions | undefined,
-    work: (store: PublicStore) => Promise<T> | T,
-    names: OptionNames = optionNames.other,
-  ): Promise<T> {
-    const options = optionsOf(given);
-    names.warnOf(options);
-    return abortable(options.signal, async () => {
-      if (this.status === 'opening') await this.#deferred();
-      checkSignal(options.signal);
-      return work(this[openedStore]());
-    }).catch(throwCoded);
   }
 
   /** Bytes count as encoded already. */

@@ -16,18 +16,25 @@ import type {
   AbstractValueIteratorOptions,
 } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
+import {
+  type AnyLevel,
+  levelIn,
+  optionNames,
+  optionsOf,
+  ownLevel,
+  type SignalOptions,
+  type Sublevel,
+  storedKey,
+  type WriteConditions,
+} from '../level/index.js';
 import type { Lifetime } from '../shard/index.js';
 import { checkUserKey, far, type KeyRange, type StoreCursor } from '../state/index.js';
 import { type Attempt, nameOf } from '../transaction/index.js';
 import { type PendingCall, runChange } from './call-order.js';
 import type { CallbackScope } from './callback-scopes.js';
 import type { CallbackWrites } from './callback-writes.js';
-import type { WriteConditions } from './conditional-writes.js';
 import type { EntryOptions, UpdateOptions, ValueEntry } from './entry-methods.js';
 import { laterCursor } from './later-cursor.js';
-import { type AnyLevel, levelIn, optionsOf, ownLevel, type Sublevel, storedKey } from './levels.js';
-import { optionNames } from './near-misses.js';
-import type { SignalOptions } from './signals.js';
 
 export const soleUpdate = Symbol('soleUpdate');
 

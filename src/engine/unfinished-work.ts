@@ -1,11 +1,12 @@
 /** `db.sagas` and `db.transactions`: the lists of unfinished work, whose calls take a signal. */
+
+import { abortable, type SignalOptions } from '../level/index.js';
 import type { SagaStatus, Sagas } from '../saga/index.js';
 import type {
   TransactionOutcome,
   TransactionStatus,
   UnfinishedTransactions,
 } from '../transaction/index.js';
-import { abortable, type SignalOptions } from './signals.js';
 
 export interface SagaList {
   list(options?: SignalOptions): Promise<SagaStatus[]>;

@@ -4,8 +4,8 @@
  */
 import type { AbstractResource } from 'abstract-level';
 import { ThemisError } from '../base/index.js';
+import { abortable, onAbort } from '../level/index.js';
 import type { ChangeStream, RawChange } from '../shard/index.js';
-import { abortable, onAbort } from './signals.js';
 
 export type Change<K = string, V = string> =
   /** `value` is undefined for a large value: read it with `get` or `getStream`. */

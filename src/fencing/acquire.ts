@@ -1,7 +1,8 @@
 /** Waits for a lease by one request after another. */
-import { type ErrorCode, isThemisError } from '../base/index.js';
+import { isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Clock, pause, type Timers } from '../io/index.js';
+import type { Clock, Timers } from '../io/index.js';
+import { throughOutages } from '../resilience/index.js';
 import {
   type AcquireRequest,
   grantedLate,
@@ -23,13 +24,6 @@ interface AcquireDeps {
   readonly keepsPlace?: boolean;
 }
 
-const outages: ReadonlySet<ErrorCode> = new Set([
-  'THEMIS_UNAVAILABLE',
-  'THEMIS_OUTCOME_UNKNOWN',
-  'THEMIS_DEADLINE_EXCEEDED',
-  'THEMIS_OVERLOADED',
-] as const);
-
 /** How long a holder relies on a grant or a renewal. */
 export function validMsOf(ttlMs: number): number {
   return ttlMs * (1 - limits.leaseMarginPercent / 100);
@@ -44,7 +38,7 @@ export async function acquire(
   const { arbitration, clock, keepsPlace = false } = deps;
   const endMs = clock.monotonicMs() + request.waitMs;
   const withdraw = (): void => {
-    if (!keepsPlace) void withdrawThroughOutage(deps, request);
+    if (!keepsPlace) withdrawThroughOutage(deps, request);
   };
   signal.throwIfAborted();
   signal.addEventListener('abort', withdraw);
@@ -72,21 +66,13 @@ export async function acquire(
   }
 }
 
-/** Pause between two withdrawals, in milliseconds. It keeps no process alive. */
-const withdrawPauseMs = 200;
-
 /** A request that failed may be granted when the leader is back. After `ttlMs` that expires. */
-async function withdrawThroughOutage(
+function withdrawThroughOutage(
   { arbitration, clock, timers }: AcquireDeps,
   { name, id, ttlMs }: AcquireRequest,
-): Promise<void> {
-  for (const endMs = clock.monotonicMs() + ttlMs; clock.monotonicMs() < endMs; ) {
-    try {
-      await arbitration.ask({ kind: 'withdraw', name, id });
-      return;
-    } catch (error) {
-      if (!isThemisError(error) || !outages.has(error.code)) return;
-    }
-    await pause(timers, withdrawPauseMs);
-  }
+): void {
+  const endMs = clock.monotonicMs() + ttlMs;
+  const withdraw = () => arbitration.ask({ kind: 'withdraw', name, id });
+  // The caller has the error of its request already.
+  throughOutages(timers, () => clock.monotonicMs() < endMs, withdraw).catch(() => undefined);
 }

@@ -25,3 +25,4 @@ export type { LoadLimit } from './load-limit.js';
 export { PeerCalls, type PeerChoice } from './peer-calls.js';
 export { LoadShare, SharedLoad } from './shared-load.js';
 export { SilenceWatch } from './silence-watch.js';
+export { throughOutages } from './through-outages.js';

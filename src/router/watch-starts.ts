@@ -6,7 +6,8 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { queueMicrotask, RunDeadline, type Timers } from '../io/index.js';
 import { groupOf, type SlotMap } from '../metadata/index.js';
-import { throughOutages, type Versions } from '../shard/index.js';
+import { throughOutages } from '../resilience/index.js';
+import type { Versions } from '../shard/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 
 export interface WatchStartsDeps {

@@ -9,8 +9,8 @@
 import { createHash } from 'node:crypto';
 import { bufferOf, isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type Fencing, writeUnder } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
+import { type Fencing, writeUnder } from '../level/index.js';
 import type { RoutedStore } from '../router/index.js';
 import { requestKeysStart } from '../state/index.js';
 import type { VersionRead } from '../transaction/index.js';

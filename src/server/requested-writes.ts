@@ -1,7 +1,7 @@
 /** Converts the keys and writes of gRPC clients to the store's types. */
 import { ThemisError } from '../base/index.js';
-import { checkedWrite, type EncodedOperation } from '../engine/index.js';
 import type { Clock } from '../io/index.js';
+import { checkedWrite, type EncodedOperation } from '../level/index.js';
 import { checkUserKey } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 

@@ -1,9 +1,9 @@
 /** TransactionService over the store of a cluster. */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { writeUnder } from '../engine/index.js';
 import type { Fence } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
+import { writeUnder } from '../level/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { TransactionHandlers } from '../rpc/index.js';
 import { type Attempt, defaultBudget } from '../transaction/index.js';

@@ -9,12 +9,13 @@
  */
 import { ThemisError } from '../base/index.js';
 import type { TimerHandle } from '../io/index.js';
+import { throughOutages } from '../resilience/index.js';
 import { joined, nameOf, rangeOf } from '../transaction/index.js';
 import type { ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
 import { SpanIndex } from './span-index.js';
 import type { RawChange, Subscription } from './subscription.js';
-import { throughOutages, type WatchedLogs } from './watched-logs.js';
+import type { WatchedLogs } from './watched-logs.js';
 
 type PageCommits = readonly { version: number; changes: readonly LoggedChange[] }[];
 

@@ -7,6 +7,7 @@
  */
 import { ThemisError, Waiters } from '../base/index.js';
 import { generationOf, groupOf, shownVersion } from '../metadata/index.js';
+import { throughOutages } from '../resilience/index.js';
 import type { KeyRange } from '../state/index.js';
 import { isInRange, nameOf } from '../transaction/index.js';
 import type { ChangeHub } from './change-hub.js';
@@ -20,7 +21,7 @@ import {
   positionOf,
   type Versions,
 } from './watch-position.js';
-import { type StartVersions, throughOutages, type WatchedLogs } from './watched-logs.js';
+import type { StartVersions, WatchedLogs } from './watched-logs.js';
 
 export interface RawCommit {
   /** As `getEntry` shows it. */

@@ -141,7 +141,6 @@ export { positionInvalid, readPosition, shardSplit, type Versions } from './watc
 export {
   logsOfOne,
   type StartVersions,
-  throughOutages,
   type WatchedLogs,
   type WatchStart,
 } from './watched-logs.js';

@@ -1,6 +1,5 @@
-/** The logs of a store as its watches see them, and the retries of calls to them. */
-import { type ErrorCode, isThemisError } from '../base/index.js';
-import { pause, type Timers } from '../io/index.js';
+/** The logs of a store as its watches see them. */
+import type { Timers } from '../io/index.js';
 import type { KeyRange, StoreEntry } from '../state/index.js';
 import type { ChangeFeed } from './change-feed.js';
 import { soleShard, type Versions } from './watch-position.js';
@@ -61,33 +60,4 @@ export function logsOfOne({ feed, versionAt, ...others }: OneLog): WatchedLogs {
       return typeof version === 'number' ? versionsOf(version) : version.then(versionsOf);
     },
   };
-}
-
-const transientCodes: ReadonlySet<ErrorCode> = new Set([
-  'THEMIS_UNAVAILABLE',
-  'THEMIS_NOT_LEADER',
-  'THEMIS_SLOT_MOVED',
-  'THEMIS_OVERLOADED',
-  'THEMIS_DEADLINE_EXCEEDED',
-  'THEMIS_RESOURCES_EXHAUSTED',
-] as const);
-
-/** Pause between attempts, in milliseconds. The search for a leader has its own backoff. */
-const retryMs = 20;
-
-/** Repeats a call through an outage of any length, for as long as its result is wanted. */
-export async function throughOutages<T>(
-  timers: Timers,
-  isWanted: () => boolean,
-  work: () => Promise<T>,
-): Promise<T> {
-  for (;;) {
-    try {
-      return await work();
-    } catch (error) {
-      if (!isThemisError(error) || !transientCodes.has(error.code) || !isWanted()) throw error;
-      await pause(timers, Math.max(retryMs, error.hints.retryAfterMs ?? 0));
-      if (!isWanted()) throw error;
-    }
-  }
 }

@@ -53,7 +53,7 @@ export const chaosBugs: readonly ChaosBug[] = [
   },
   {
     name: 'chaos: a delete is acknowledged and never sent',
-    file: 'src/engine/store-level.js',
+    file: 'src/level/store-level.js',
     find: 'store.delete(key)',
     replace: 'Promise.resolve()',
     words: 'no-faults --workloads registers',

@@ -51,6 +51,7 @@ export const layers: readonly (readonly Layer[])[] = [
     { folder: 'node', what: 'one node: its folder, its log, its replicas and large values' },
     { folder: 'recovery', what: 'backups of a store that is in use' },
     { folder: 'rpc', what: 'the gRPC edge' },
+    { folder: 'level', what: 'the interface of Level over a store: options, hooks, iterators' },
   ],
   [{ folder: 'cluster', what: 'handshake, gossip, directory, slot moves' }],
   [
@@ -76,6 +77,7 @@ export const forbidden: readonly { readonly from: string; readonly to: string }[
   { from: 'consensus', to: 'wal' }, // It declares the log that it consumes; others connect them.
   { from: 'cluster', to: 'rpc' }, // Its nodes also run in embedded stores, without gRPC.
   { from: 'engine', to: 'security' }, // An embedded store has no peers.
+  { from: 'level', to: 'security' },
 ];
 
 /** Folders of src that a thread entry may name; store wires what runs in a thread, too. */

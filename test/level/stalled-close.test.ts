@@ -2,10 +2,10 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
-import { checkedWrite } from '../../src/engine/checked-write.js';
-import { drainStalledMs, OrderedWrites } from '../../src/engine/ordered-writes.js';
-import { RunningCalls } from '../../src/engine/running-calls.js';
-import { noSignal } from '../../src/engine/signals.js';
+import { checkedWrite } from '../../src/level/index.js';
+import { drainStalledMs, OrderedWrites } from '../../src/level/ordered-writes.js';
+import { RunningCalls } from '../../src/level/running-calls.js';
+import { noSignal } from '../../src/level/signals.js';
 import type { PublicStore } from '../../src/shard/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 

@@ -2,10 +2,10 @@
 import { AbstractLevel } from 'abstract-level';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisIterator } from '../../src/engine/iterator.js';
-import type { IteratorOptions } from '../../src/engine/level-options.js';
+import { ThemisIterator } from '../../src/level/iterator.js';
+import type { IteratorOptions } from '../../src/level/level-options.js';
 import { BlobReference, type StoreCursor, type StoredValue } from '../../src/state/index.js';
-import { lastingLeases } from './lasting-leases.js';
+import { lastingLeases } from '../engine/lasting-leases.js';
 
 const both = { keyEncoding: 'buffer', valueEncoding: 'buffer' } as const;
 

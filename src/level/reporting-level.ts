@@ -1,6 +1,7 @@
-/** The part of a database that reports on it: objectives, usage, capacity, registry and spans. */
+/** The part of a database that reports on it: health, objectives, metrics and spans. */
 import type { ThemisOptions } from '../config/index.js';
-import type { PublicStore } from '../shard/index.js';
+import { checkEventQuery, type EventQuery, type ThemisEvent } from '../events/index.js';
+import type { Health, PublicStore, StoreStatus } from '../shard/index.js';
 import {
   type CapacityReport,
   capacityOf,
@@ -13,11 +14,15 @@ import {
   usageOf,
 } from '../slo/index.js';
 import { register } from '../store/index.js';
+import { throwCoded } from './coded-errors.js';
 import type { levelManifest } from './level-manifest.js';
 import { optionsOf } from './levels.js';
-import { OptionNames } from './near-misses.js';
-import { abortable, type SignalOptions } from './signals.js';
+import { OptionNames, optionNames } from './near-misses.js';
+import { abortable, checkSignal, type SignalOptions } from './signals.js';
 import { type OpenFlags, openedStore, StoreLevel, type StoreLevelDeps } from './store-level.js';
+import { surveyedHealth } from './surveyed-health.js';
+
+export const callStore = Symbol('callStore');
 
 const names = {
   slo: new OptionNames(['signal', 'windowSeconds']),
@@ -39,19 +44,44 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
 
   abstract get location(): string;
 
+  /** A verdict, findings in sentences, and the status of devices and shards. */
+  health(options?: SignalOptions): Promise<Health> {
+    return this[callStore](options, surveyedHealth);
+  }
+
+  /** Recent events, oldest first: elections, joins, clears, repairs. */
+  events(options?: EventQuery & SignalOptions): Promise<ThemisEvent[]> {
+    const read = (store: PublicStore) => store.events(checkEventQuery(options ?? {}));
+    return this[callStore](options, read, optionNames.events);
+  }
+
+  /** Kernel, durability, positions, queues and the report of the last recovery. */
+  info(options?: SignalOptions): Promise<StoreStatus> {
+    return this[callStore](options, (store) => store.status());
+  }
+
+  /** All metrics in Prometheus' text format. */
+  metrics(options?: SignalOptions): Promise<string> {
+    return this[callStore](options, (store) => store.metrics());
+  }
+
   /** Availability, latency, durability, lag and elections against their objectives. */
   slo(options?: SloOptions & SignalOptions): Promise<SloReport> {
-    return this.#report(sloOf, options, names.slo);
+    return this[callStore](options, (store) => sloOf(store, optionsOf(options)), names.slo);
   }
 
   /** Rates, latency and size over time, and the busiest shards. */
   usage(options?: UsageOptions & SignalOptions): Promise<UsageHistory> {
-    return this.#report(usageOf, options, names.usage);
+    return this[callStore](options, (store) => usageOf(store, optionsOf(options)), names.usage);
   }
 
   /** Growth, the days until each limit, and the nodes that a stated load needs. */
   capacity(options?: StatedLoad & SignalOptions): Promise<CapacityReport> {
-    return this.#report(capacityOf, options, names.capacity);
+    return this[callStore](
+      options,
+      (store) => capacityOf(store, optionsOf(options)),
+      names.capacity,
+    );
   }
 
   override async _open(flags: OpenFlags): Promise<void> {
@@ -77,16 +107,18 @@ export abstract class ReportingLevel<K, V> extends StoreLevel<K, V> {
     return super._close(lastUse);
   }
 
-  async #report<Options extends SignalOptions, Report>(
-    reportOf: (store: PublicStore, options: Options) => Promise<Report>,
-    given: Options | undefined,
-    known: OptionNames,
-  ): Promise<Report> {
-    const options = optionsOf(given) as Options;
-    known.warnOf(options);
+  /** Calls the store once it is open. The signal ends the wait, but not the work. */
+  protected async [callStore]<T>(
+    given: SignalOptions | undefined,
+    work: (store: PublicStore) => Promise<T> | T,
+    names: OptionNames = optionNames.other,
+  ): Promise<T> {
+    const options = optionsOf(given);
+    names.warnOf(options);
     return abortable(options.signal, async () => {
       if (this.status === 'opening') await this.open({ passive: true });
-      return reportOf(this[openedStore](), options);
-    });
+      checkSignal(options.signal);
+      return work(this[openedStore]());
+    }).catch(throwCoded);
   }
 }

@@ -1,0 +1,61 @@
+/**
+ * level: the interface of Level over a store: options, signals, hooks, the order of writes and
+ * iterators. Invariants: a write is validated once, and those of one key keep their order.
+ */
+export { chainedBatch } from './chained-batch.js';
+export { checkedWrite, type EncodedOperation, noFences, withFence } from './checked-write.js';
+export { coded } from './coded-errors.js';
+export {
+  checkHolds,
+  expectedVersion,
+  type Fencing,
+  readFences,
+  refuseConditions,
+  versionConflict,
+  type WriteConditions,
+  writeUnder,
+} from './conditional-writes.js';
+export { guardCalls } from './guarded-calls.js';
+export { hookedOperations, type WriteEvents } from './hooked-operations.js';
+export { levelManifest } from './level-manifest.js';
+export {
+  checkedRange,
+  checkStreamEncoding,
+  type PutStreamOptions,
+  type StreamOptions,
+} from './level-options.js';
+export {
+  type AnyLevel,
+  bytesOf,
+  forParent,
+  type KeyOptions,
+  levelIn,
+  levelOf,
+  optionsOf,
+  ownLevel,
+  prefixed,
+  type Sublevel,
+  storedKey,
+} from './levels.js';
+export { type OptionNames, optionNames } from './near-misses.js';
+export { runOwnTransaction } from './own-transaction.js';
+export { callStore, ReportingLevel } from './reporting-level.js';
+export type { RunningCalls } from './running-calls.js';
+export {
+  abortable,
+  checkSignal,
+  failOnAbort,
+  onAbort,
+  type SignalOptions,
+  sendCommit,
+} from './signals.js';
+export { ThemisSnapshot } from './snapshot.js';
+export {
+  currentStore,
+  expiryClock,
+  heldLeases,
+  type OpenFlags,
+  openedStore,
+  orderedWrites,
+  runningCalls,
+} from './store-level.js';
