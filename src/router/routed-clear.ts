@@ -5,7 +5,7 @@
  * A mark is no write of the session, so a change of leader could reorder it with them. It is sent
  * when the earlier writes have an outcome, and later writes of the range wait for it.
  */
-import { groupBy, isThemisError, must, ThemisError } from '../base/index.js';
+import { groupBy, isThemisError, ThemisError } from '../base/index.js';
 import type { ShardService } from '../shard/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -24,31 +24,53 @@ export interface ClearedShards {
 /** Keys that one round deletes. */
 const keysMax = 1000;
 
+/** The version of the mark, by shard. */
+type Marks = ReadonlyMap<number, number>;
+
 /** Each shard scans and deletes its own keys. */
 export async function clearRange(shards: ClearedShards, range: KeyRange): Promise<void> {
   const marks = await markAll(shards);
-  await Promise.all(Array.from(marks.keys(), (shard) => clearAt(shards, marks, shard, range)));
+  const cleared = Array.from(marks.keys(), (shard) => clearAt(shards, marks, shard, range));
+  await Promise.all(cleared).catch(throwUnfinished);
 }
 
 /** The router scans, because a limit or a snapshot applies to all shards together. */
 export async function clearScanned(shards: ClearedShards, limit: number): Promise<void> {
   const marks = await markAll(shards);
   const cursor = shards.iterate();
+  let hasBegun = false;
   try {
-    for (let left = limit; left > 0; ) {
+    for (let left = limit; left > 0; hasBegun = true) {
       const keys = (await cursor.nextv(Math.min(left, keysMax))).map(([key]) => key);
       if (keys.length === 0) return;
       const byShard = groupBy(keys, shards.shardOf);
       const cleared = Array.from(byShard, ([shard, own]) => clearAt(shards, marks, shard, own));
-      for (const count of await Promise.all(cleared)) left -= count;
+      for (const count of await Promise.all(cleared).catch(throwUnfinished)) left -= count;
     }
+  } catch (error) {
+    if (hasBegun) throwUnfinished(error);
+    throw error;
   } finally {
     await cursor.close();
   }
 }
 
-/** The version of the mark, by shard. */
-async function markAll(shards: ClearedShards): Promise<Map<number, number>> {
+/** These codes say that nothing was done. */
+const refusals: readonly string[] = [
+  'THEMIS_UNAVAILABLE',
+  'THEMIS_SLOT_MOVED',
+  'THEMIS_OVERLOADED',
+];
+
+function throwUnfinished(error: unknown): never {
+  if (!isThemisError(error) || !refusals.includes(error.code)) throw error;
+  const message =
+    'The clear was interrupted by a split or an outage, and may have deleted a part of its keys. ' +
+    'Call it again for the rest.';
+  throw new ThemisError('THEMIS_OUTCOME_UNKNOWN', message, error);
+}
+
+async function markAll(shards: ClearedShards): Promise<Marks> {
   const marked = shards.all().map(async ({ leader, writer }) => {
     await Promise.all([writer.whenEnded(), writer.gate()]);
     return [leader.group, await repeated(leader, (service) => service.mark())] as const;
@@ -58,14 +80,23 @@ async function markAll(shards: ClearedShards): Promise<Map<number, number>> {
   return marks;
 }
 
-function clearAt(
+/** Resolves with the number of deleted keys, or more where an answer was lost. */
+async function clearAt(
   shards: ClearedShards,
-  marks: ReadonlyMap<number, number>,
+  marks: Marks,
   shard: number,
   what: KeyRange | readonly Uint8Array[],
 ): Promise<number> {
-  const version = must(marks.get(shard), 'every shard is marked');
-  return repeated(shards.routeTo(shard).leader, (service) => service.clear(version, what));
+  const version = marks.get(shard);
+  if (version === undefined) {
+    throw new ThemisError('THEMIS_SLOT_MOVED', 'A shard was split after the marks of a clear.');
+  }
+  let attempts = 0;
+  const count = await repeated(shards.routeTo(shard).leader, (service) => {
+    attempts++;
+    return service.clear(version, what);
+  });
+  return attempts > 1 && Array.isArray(what) ? what.length : count;
 }
 
 /** Marks and deletes up to a mark are idempotent, so an unknown outcome is repeated, too. */

@@ -92,6 +92,35 @@ test('no write is lost and none doubled while every shard is split', async () =>
   }
 });
 
+test('a clear during splits deletes all, or says that its outcome is unknown', async () => {
+  const world = new NodeWorld(3);
+  try {
+    await world.startAll([1, 2, 3]);
+    const client = await clientOf(world);
+    let isOver = false;
+    const clearing = [100, 100, Infinity, Infinity].map(async (limit, at) => {
+      const range = { gte: bytes(`${at}/`), lt: bytes(`${at}0`) };
+      const keys = Array.from({ length: 12 }, (_, n) => bytes(`${at}/${n}`));
+      while (!isOver) {
+        await client.write(keys.map((key) => ({ type: 'put', key, value: bytes('1') })));
+        const code = await client.clear(range, limit).then(() => null, codeOf);
+        if (code !== null) assert.is(code, 'THEMIS_OUTCOME_UNKNOWN');
+        else assert.equal((await client.getMany(keys)).filter(Boolean), []);
+      }
+    });
+    const splitting = async () => {
+      for (const shard of [1, 2, 3]) await split(world, shard);
+      isOver = true;
+    };
+    await Promise.all([splitting(), ...clearing]).finally(() => {
+      isOver = true;
+    });
+    await client.close();
+  } finally {
+    await world.close();
+  }
+});
+
 async function split(world: NodeWorld, shard: number): Promise<void> {
   const before = shardsOf(world);
   // Refused until the slots of the one before have moved.

@@ -12,6 +12,7 @@ import {
   marked,
   numbered,
   outcome,
+  protocols,
   put,
   refused,
   type Topic,
@@ -123,6 +124,16 @@ export const durability: Topic = {
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
     await all([db.put(a, 'v'), db.put(b, large), db.clear(range), db.put(c, 'v')]);
     assert.equal(await db.keys(range).all(), [c]);
+  },
+
+  'clear deletes the commits over shards that were acknowledged': async ({ db, keys, range }) => {
+    for (const protocol of protocols) {
+      for (let round = 0; round < 5; round++) {
+        await db.transaction((tx) => tx.batch(keys.map((key) => put(key, 'v'))), { protocol });
+        await db.clear(round % 2 === 0 ? range : { ...range, limit: keys.length });
+        assert.equal(await db.keys(range).all(), [], protocol);
+      }
+    }
   },
 
   'one condition among thousands decides a batch': async ({ db, prefix, range }) => {

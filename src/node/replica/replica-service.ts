@@ -211,8 +211,9 @@ export class ReplicaService implements ShardService {
 
   mark(): Promise<number> {
     return this.#atLeader(async (replica) => {
-      this.#check(replica.territory.generation);
       // Orders the mark after all transactions that other shards have committed.
+      if (replica.barriers.hasLocks) await replica.barriers.allUnlocked();
+      this.#check(replica.territory.generation);
       replica.barriers.readVersion();
       return replica.store.mark();
     });
