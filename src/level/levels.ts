@@ -88,15 +88,13 @@ export function optionsOf<T extends object>(options: T | undefined): Partial<T> 
  * operations already, and must not reach those that hooks have added.
  */
 export function forParent(options: object): object {
-  if (!('ifVersion' in options || 'ifAbsent' in options || 'sublevel' in options)) return options;
-  const {
-    ifVersion: _,
-    ifAbsent: __,
-    sublevel: ___,
-    ...others
-  } = options as Record<string, unknown>;
-  return others;
+  if (!ofOwnOperations.some((name) => name in options)) return options;
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => !ofOwnOperations.includes(name)),
+  );
 }
+
+const ofOwnOperations = ['ifVersion', 'ifAbsent', 'ttlMs', 'expiresMs', 'sublevel'];
 
 /** Whether `level` is `outer`, or lies below it. */
 export function isWithin(level: AnyLevel | null, outer: AnyLevel): boolean {

@@ -38,6 +38,23 @@ function hoursLeft(entry: { readonly expiresMs: number | undefined } | undefined
 }
 
 export const expiry: Topic = {
+  'the writes of a hook have no lifetime but their own': async ({ db, prefix }) => {
+    const level = db.sublevel(prefix);
+    level.hooks.prewrite.add(({ key }, batch) => {
+      batch.add({ type: 'put', key: `${key} audit`, value: wrong('written') });
+    });
+    const ttl = { ttlMs: hourMs };
+    await level.put('put', 'v', ttl);
+    await level.batch([put('batch', 'v')], { expiresMs: Date.now() + hourMs });
+    await level.batch().put('chained', 'v').write(ttl);
+    await db.transaction((tx) => tx.in(level).put('tx', 'v', ttl));
+    await level.update('put', () => 'again');
+    for (const key of ['put', 'batch', 'chained', 'tx']) {
+      const entries = await all([level.getEntry(key), level.getEntry(`${key} audit`)]);
+      assert.equal([entries.map(hoursLeft), entries[1]?.value], [[1, undefined], 'written'], key);
+    }
+  },
+
   'an expired value is none for every read, also at an earlier snapshot': async ({
     db,
     keys: [a, b, c],
