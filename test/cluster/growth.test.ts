@@ -3,6 +3,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { RunningNode } from '../../src/cluster/index.js';
+import { nodeTimers, pause } from '../../src/io/index.js';
 import { NodeWorld } from './node-world.js';
 
 /** Replicas of each node that vote, as the leaders have committed them. */
@@ -28,6 +29,16 @@ function leftovers(world: NodeWorld): number {
   return groups.filter(({ role, applied }) => role === 'none' && applied > 0).length;
 }
 
+/** Findings that no fault explains would stay. */
+async function untilHealthy(world: NodeWorld): Promise<void> {
+  const [seen] = [...world.running.values()] as [RunningNode];
+  for (let health = await seen.health(); health.verdict !== 'healthy'; ) {
+    assert.not.match(health.findings.join(), /rebuilt/);
+    await pause(nodeTimers(), 20);
+    health = await seen.health();
+  }
+}
+
 function stateOf(world: NodeWorld, node: number): string | undefined {
   const [seen] = [...world.running.values()] as [RunningNode];
   return seen.status().nodes.find((record) => record.node === node)?.state;
@@ -45,6 +56,7 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
     await world.until(() => loads(world)[3] === 2);
     // What moved away leaves nothing behind, and nobody stands for election there.
     await world.until(() => leftovers(world) === 0);
+    await untilHealthy(world);
     await world.stop(1);
     await world.until(() => String(loads(world)) === '0,3,3,3');
     assert.is(stateOf(world, 1), 'LOST');
@@ -53,6 +65,8 @@ test('a node joins and takes its share; a lost one is replaced; one leaves', asy
     await world.change({ kind: 'remove', node: 2 });
     await world.until(() => stateOf(world, 2) === 'LEFT');
     await world.until(() => String(loads(world)) === '3,0,3,3');
+    await world.stop(2);
+    await untilHealthy(world);
   } finally {
     await world.close();
   }

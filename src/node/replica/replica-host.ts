@@ -103,10 +103,10 @@ export class ReplicaHost implements GroupListener {
 
   /**
    * The last entry that both the state and the log have. After a crash during an install the state
-   * is ahead of the log.
+   * is ahead of the log. A failed state can use any snapshot that the log continues.
    */
   get #heldIndex(): number {
-    if (this.#failure.isActive) return 0;
+    if (this.#failure.isActive) return Math.max(0, (this.#paxos?.firstIndex ?? 0) - 2);
     return Math.min(this.appliedIndex, this.node.replica(this.group)?.wholeCommit ?? 0);
   }
 
@@ -260,7 +260,7 @@ export class ReplicaHost implements GroupListener {
     await this.#closeReplica();
     const why = 'The replica moved to another node.';
     await backend.compute('mark-corrupt', { ...setting, why, areSnapshotsWrong: true });
-    const prepared = await this.#prepare(0);
+    const prepared = await this.#prepare(0, { isEmptied: true });
     // The group may have added it again meanwhile.
     if (this.#paxos?.nextIndex !== 1) return this.#serve(await this.#open(prepared));
     this.#dormancy = 'dormant';
@@ -415,10 +415,10 @@ export class ReplicaHost implements GroupListener {
     return this.#open(await this.#prepare(logStart));
   }
 
-  async #prepare(logStart: number): Promise<PreparedReplica> {
+  async #prepare(logStart: number, { isEmptied = false } = {}): Promise<PreparedReplica> {
     const { backend, setting } = this.#options;
     this.#prepared = await prepareReplicaState(backend, setting, logStart);
-    this.#noteDamage();
+    if (!isEmptied) this.#noteDamage();
     return this.#prepared;
   }
 

@@ -1,8 +1,9 @@
 /** The host of a group on a node: its snapshot shortens the log, and damage is told from mishap. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
+import { KiB, MiB, must, ThemisError } from '../../../src/base/index.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
+import type { SnapshotProgress } from '../../../src/consensus/index.js';
 import { holdProcess } from '../../../src/io/index.js';
 import { isDamage, type ReplicaHost } from '../../../src/node/replica/replica-host.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
@@ -37,6 +38,34 @@ test('a snapshot shortens the logs of its group, and a restart goes on from it',
   }
   const values = await store.getMany([...keys, 'after'].map(bytes));
   assert.equal(values.map(String), [...keys, 'it']);
+  await store.close();
+});
+
+test('a failed state declines a snapshot that its log does not continue', async () => {
+  const disk = newDisk();
+  let store = await openOnDisk(disk, clusterOptions());
+  await Promise.all(Array.from({ length: 200 }, (_, i) => store.put(bytes(`k${i}`), bytes('v'))));
+  await whenAllKnow(store, 1);
+  await store.takeSnapshot();
+  await store.close();
+  store = await openOnDisk(disk, clusterOptions());
+  const host = must(store.cluster.hostsOf(1)[0], 'node 1 has a host');
+  const { firstIndex } = must(host.node.replica(1), 'it runs');
+  host.stateDiverged(firstIndex);
+  const areDeclined: unknown[] = [];
+  const send = (_: number, { installed }: SnapshotProgress) => areDeclined.push(installed);
+  Object.assign(host.node, { send });
+  const part = { ballot: 1, entryBallot: 1, chain: 0, offset: 0, totalBytes: 9, checksum: 0 };
+  for (const index of [firstIndex - 2, firstIndex - 1]) {
+    host.snapshotPart({ node: 2, incarnation: 1 }, {
+      ...part,
+      index,
+      bytes: new Uint8Array(),
+    } as never);
+  }
+  Reflect.deleteProperty(host.node, 'send');
+  // Otherwise the leader would offer the first one without end, and never a later one.
+  assert.equal(areDeclined, [true, false]);
   await store.close();
 });
 
