@@ -3,9 +3,7 @@
  * serves clients, so that an idle cluster that is down burns its error budget.
  * With many shards it probes the first, a few in rotation, and those in doubt. A calm node leaves
  * out the rotation in most rounds.
- *
- * The value tells when the node was away. After a start, the time in which every node was away is
- * added as an outage: nobody was there to see it.
+ * The values in the first shard tell when each node was away: see Absences.
  */
 
 import { must } from '../base/index.js';
@@ -18,6 +16,7 @@ import type { RoutedStore } from '../router/index.js';
 import type { GroupHealth } from '../shard/index.js';
 import type { ProbedStates, ShardStates, SloMonitor } from '../slo/index.js';
 import { probeKeysStart } from '../state/index.js';
+import { Absences, type ProbeRecord } from './absences.js';
 import type { NodePhase } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 
@@ -35,13 +34,6 @@ export interface ShardProbeDeps {
     readonly groups: readonly Pick<GroupHealth, 'group' | 'isWritable'>[];
   } | null;
   readonly store: () => Pick<RoutedStore, 'put' | 'get'>;
-}
-
-/** Wall times. The node did not probe from `awayMs` to `backMs`, nor after `lastMs`. */
-interface ProbeRecord {
-  readonly awayMs: number;
-  readonly backMs: number;
-  readonly lastMs: number;
 }
 
 /** Starts the rounds of a node's objectives, which end with its engine. */
@@ -71,11 +63,21 @@ export class ShardProbe {
   /** Rounds since the last rotation. */
   #calmRounds = 0;
   #keys: { readonly slots: SlotMap; readonly byGroup: Map<number, Buffer> } | null = null;
-  #absence: Promise<Omit<ProbeRecord, 'lastMs'>> | null = null;
+  readonly #absences: Absences;
 
   constructor(deps: ShardProbeDeps) {
     this.#deps = deps;
-    this.#startedMs = deps.clock.monotonicMs();
+    const { clock, membership, monitor } = deps;
+    this.#startedMs = clock.monotonicMs();
+    this.#absences = new Absences({
+      clock,
+      node: () => membership().self.node,
+      intervalMs: monitor.objectives.probeSeconds * 1000,
+      startedMs: this.#startedMs,
+      found: (fromMs, toMs) => {
+        monitor.addOutage(membership().slots?.shards.map(groupOf) ?? [], fromMs, toMs);
+      },
+    });
   }
 
   /** See ProbeShards. */
@@ -136,8 +138,12 @@ export class ShardProbe {
     const { store, clock } = this.#deps;
     this.#pending.add(group);
     try {
-      const absence = await this.#absenceOnce(group, slots);
-      const value = Buffer.from(JSON.stringify({ ...absence, lastMs: Math.round(clock.wallMs()) }));
+      // The other shards do not wait for the first one.
+      const record =
+        group === 1
+          ? await this.#absences.next(() => this.#records(slots))
+          : { lastMs: Math.round(clock.wallMs()) };
+      const value = Buffer.from(JSON.stringify(record));
       await store().put(key, value);
       return (await store().get(key))?.equals(value) === true;
     } catch {
@@ -147,39 +153,13 @@ export class ShardProbe {
     }
   }
 
-  /** The records of the first shard tell of absences; the others do not wait for that shard. */
-  async #absenceOnce(group: number, slots: SlotMap): Promise<Partial<ProbeRecord>> {
-    if (group !== 1) return {};
-    this.#absence ??= this.#readAbsences(slots);
-    return this.#absence.catch((error: unknown) => {
-      this.#absence = null;
-      throw error;
-    });
-  }
-
-  async #readAbsences(slots: SlotMap): Promise<Omit<ProbeRecord, 'lastMs'>> {
-    const { membership, store, clock, monitor } = this.#deps;
-    const { self, nodes } = membership();
-    const read = async (node: number): Promise<ProbeRecord | null> => {
+  async #records(slots: SlotMap): Promise<Map<number, ProbeRecord | null>> {
+    const { membership, store } = this.#deps;
+    const records = membership().nodes.map(async ({ node }) => {
       const value = await store().get(must(this.#keysOf(node, slots).get(1), 'shard 1 has slots'));
-      return value === undefined ? null : (JSON.parse(value.toString()) as ProbeRecord);
-    };
-    const others = nodes.filter(({ node }) => node !== self.node).map(({ node }) => read(node));
-    const [own, ...records] = await Promise.all([read(self.node), ...others]);
-    const offsetMs = clock.wallMs() - clock.monotonicMs();
-    const backMs = Math.round(this.#startedMs + offsetMs);
-    const absence = { awayMs: own?.lastMs ?? 0, backMs };
-    // A node without a record does not probe, so it may have served.
-    if (own === null || records.includes(null)) return absence;
-    const intervalMs = monitor.objectives.probeSeconds * 1000;
-    const outage = commonAbsence(
-      absence,
-      records.filter((one) => one !== null),
-      intervalMs,
-    );
-    const groups = slots.shards.map(groupOf);
-    if (outage !== null) monitor.addOutage(groups, outage[0] - offsetMs, outage[1] - offsetMs);
-    return absence;
+      return [node, JSON.parse(value?.toString() ?? 'null') as ProbeRecord | null] as const;
+    });
+    return new Map(await Promise.all(records));
   }
 
   /** A key of this node in each group. Keys hash evenly, so some tries a shard find them all. */
@@ -192,22 +172,4 @@ export class ShardProbe {
     }
     return keys;
   }
-}
-
-/** The part of this node's absence in which all others were away, too; null for none. */
-export function commonAbsence(
-  own: Omit<ProbeRecord, 'lastMs'>,
-  others: readonly ProbeRecord[],
-  intervalMs: number,
-): readonly [fromMs: number, toMs: number] | null {
-  let [fromMs, toMs] = [own.awayMs, own.backMs];
-  for (const { awayMs, backMs, lastMs } of others) {
-    // A node that has not probed since may still be away.
-    const isAway = lastMs < own.backMs;
-    fromMs = Math.max(fromMs, isAway ? lastMs : awayMs);
-    if (!isAway) toMs = Math.min(toMs, backMs);
-  }
-  // The last node served until some time before its next probe.
-  fromMs = Math.max(fromMs + intervalMs, toMs - limits.sloWindowSecondsMax * 1000);
-  return fromMs < toMs ? [fromMs, toMs] : null;
 }

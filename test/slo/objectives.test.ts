@@ -2,7 +2,6 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, must, ThemisError } from '../../src/base/index.js';
-import { commonAbsence } from '../../src/cluster/shard-probe.js';
 import { limits, validateOptions } from '../../src/config/index.js';
 import { checkedQuestion, kinds, type SloReport, sloOf, usageOf } from '../../src/slo/index.js';
 import { Tally } from '../../src/slo/tally.js';
@@ -223,21 +222,6 @@ test('an outage keeps its length when the nodes that were dead in it answer agai
   const ofShards = report.availability_slos.map(({ availability }) => availability);
   assert.equal([ofShards, report.availability, report.observed_seconds], [[0.75, 1], 0.875, 200]);
   assert.equal(report.burn_rates, (await sloOf(survivor.monitor)).burn_rates);
-});
-
-test('the time in which every node was away is an outage', () => {
-  const own = { awayMs: 100, backMs: 1_000 };
-  const cases: [others: [number, number, number][], outage: number[] | null][] = [
-    [[], [105, 1_000]],
-    [[[0, 10, 1_002]], null],
-    [[[0, 10, 300]], [305, 1_000]],
-    [[[200, 900, 1_002]], [205, 900]],
-    [[[0, 10, 998]], null],
-  ];
-  for (const [others, outage] of cases) {
-    const records = others.map(([awayMs, backMs, lastMs]) => ({ awayMs, backMs, lastMs }));
-    assert.equal(commonAbsence(own, records, 5), outage);
-  }
 });
 
 test('objectives that are wrong or contradict themselves are refused by name', async () => {
