@@ -1,5 +1,5 @@
 /** Small files through libuv's threads. */
-import { constants } from 'node:fs';
+import { constants, fsync } from 'node:fs';
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { codeOf } from '../base/index.js';
@@ -45,10 +45,10 @@ async function append(path: string, bytes: Uint8Array): Promise<number> {
   const handle = await open(path, 'a', fileMode);
   try {
     await handle.appendFile(bytes);
-    await handle.datasync();
+    await syncHandle(handle);
     const { size } = await handle.stat();
     // The file may be new, so its name needs a sync too.
-    if (size === bytes.length) await syncFolder(dirname(path));
+    if (size === bytes.length) await syncPath(dirname(path));
     return size;
   } finally {
     await handle.close();
@@ -60,19 +60,27 @@ async function replace(path: string, bytes: Uint8Array): Promise<void> {
   const handle = await open(partial, 'w', fileMode);
   try {
     await handle.writeFile(bytes);
-    await handle.sync();
+    await syncHandle(handle);
   } finally {
     await handle.close();
   }
   await rename(partial, path);
-  await syncFolder(dirname(path));
+  await syncPath(dirname(path));
 }
 
-export async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, 'r');
+/** By the descriptor: under Yarn's Plug'n'Play, `sync` of a handle throws. */
+export function syncHandle({ fd }: FileHandle): Promise<void> {
+  return new Promise((resolve, reject) => {
+    fsync(fd, (error) => (error === null ? resolve() : reject(error)));
+  });
+}
+
+/** Of a folder or a file. */
+export async function syncPath(path: string): Promise<void> {
+  const handle = await open(path, 'r');
   try {
-    await folder.sync();
+    await syncHandle(handle);
   } finally {
-    await folder.close();
+    await handle.close();
   }
 }

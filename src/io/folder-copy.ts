@@ -16,6 +16,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KiB, MiB } from '../base/index.js';
+import { syncPath } from './background-files-node.js';
 
 const readBytes = 1 * MiB;
 const holeBytes = 64 * KiB;
@@ -43,10 +44,10 @@ export async function copyFolder(
     const isOwn = !(await lstat(from)).isSymbolicLink();
     if (!isOwn || !isNeverChanged(name) || !(await isLinked(from, to))) {
       await shareBlocks(from, to).catch(() => copyData(from, to));
-      await sync(to);
+      await syncPath(to);
     }
   }
-  await sync(target);
+  await syncPath(target);
 }
 
 /**
@@ -124,13 +125,4 @@ async function writeData(target: FileHandle, bytes: Buffer, at: number): Promise
 /** Nothing happens when it is absent. */
 export async function removeFolder(path: string): Promise<void> {
   await rm(path, { recursive: true, force: true });
-}
-
-async function sync(path: string): Promise<void> {
-  const handle = await open(path, 'r');
-  try {
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
 }

@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { link, mkdir, open, readdir, readFile, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { codeOf, SerialQueue } from '../base/index.js';
-import { syncFolder } from './background-files-node.js';
+import { syncHandle, syncPath } from './background-files-node.js';
 import { isIgnoredName } from './ignored-names.js';
 import type { ObjectStore } from './object-store.js';
 
@@ -46,13 +46,13 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
     const handle = await open(partial, 'wx', 0o600);
     try {
       await handle.writeFile(bytes);
-      await handle.sync();
+      await syncHandle(handle);
     } finally {
       await handle.close();
     }
     const folder = await makeFolders(root, folders);
     if ((await unless(['EEXIST'], link(partial, join(root, name)))) === null) return false;
-    await syncFolder(folder);
+    await syncPath(folder);
     return true;
   } finally {
     await unless(['ENOENT'], unlink(partial));
@@ -63,7 +63,7 @@ async function create(root: string, name: string, bytes: Uint8Array): Promise<bo
 async function makeFolders(top: string, names: readonly string[]): Promise<string> {
   let parent = top;
   for (const name of names) {
-    if ((await unless(['EEXIST'], mkdir(join(parent, name)))) !== null) await syncFolder(parent);
+    if ((await unless(['EEXIST'], mkdir(join(parent, name)))) !== null) await syncPath(parent);
     parent = join(parent, name);
   }
   return parent;
