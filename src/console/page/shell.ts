@@ -138,10 +138,12 @@ function Navigation({ current, health }: { current: string; health: Health | nul
 
 /** Shortens a long verdict to its first cause and its consequence; the findings list the rest. */
 function headlineOf({ verdict, sentence, nodes }: Health): string {
-  const parts = sentence.split(/(?<=\.) /);
+  const parts = sentence.split(/(?<=\.\)?) /);
   if (sentence.length <= headlineLettersMax || parts.length <= 2) return sentence;
+  // The count of further findings would be wrong here.
+  const [cause, ...rest] = parts.filter((part) => !/^\(\d+ further/.test(part));
   const endsWithConsequence = verdict === 'degraded' && nodes.length > 0;
-  return `${parts[0]} ${parts.at(endsWithConsequence ? -1 : 1)}`;
+  return `${cause} ${rest.at(endsWithConsequence ? -1 : 0) ?? ''}`;
 }
 
 function healthLine({ value, failure, atMs }: LiveView<Health>, about: ConsoleAbout | null): VNode {
