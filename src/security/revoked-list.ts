@@ -77,7 +77,7 @@ function parse(path: string, text: string) {
   const entries = new Set<string>();
   let failure: ThemisError | null = null;
   if (text.includes('-----BEGIN X509 CRL-----')) {
-    const convert = "openssl crl -in FILE -noout -text | sed -n 's/.*Serial Number: //p'";
+    const convert = "openssl storeutl -crls -noout -text FILE | sed -n 's/.*Serial Number: //p'";
     failure = invalidFile({ path }, `is a CRL; write its serial numbers there (${convert})`);
   }
   for (const [index, line] of text.split('\n').entries()) {

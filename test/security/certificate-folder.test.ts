@@ -68,7 +68,7 @@ const refused: readonly [why: string, files: Record<string, string>, message: Re
     { identities: 'a urn:themis:node:shop:1\nA urn:themis:node:shop:2' },
     /identities:2 repeats A/,
   ],
-  ['a CRL', { revoked: '-----BEGIN X509 CRL-----' }, /revoked is a CRL; .*openssl crl/],
+  ['a CRL', { revoked: '-----BEGIN X509 CRL-----' }, /revoked is a CRL; .*openssl storeutl/],
   [
     'a revoked one',
     { ...both(other), revoked: serialOf(other.certificate) },
