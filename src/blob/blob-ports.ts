@@ -13,6 +13,8 @@ export interface BlobDeviceView
   extends Pick<DeviceView, 'number' | 'path' | 'role' | 'state' | 'isWritable' | 'isFull'> {
   /** The device may not answer; writes avoid it while enough others are usable. */
   readonly isDoubtful?: boolean;
+  /** Of a node; the devices of one machine have none. */
+  readonly zone?: string | undefined;
 }
 
 /** See DeviceSet. */

@@ -102,7 +102,7 @@ async function writeMissing(
     // The wait for memory can be long, so the foreground and the copies are checked after it.
     await pace();
     const plan = planStripe(value, stripe);
-    const targets = chooseTargets(plan, value.targets());
+    const targets = chooseTargets(plan, value.targets(), value.zones);
     const wanted = [...targets.keys()];
     if (wanted.length > 0) await value.rebuild(stripe, wanted, offset);
     const stride = strideOf(fragmentLength(manifest, length));

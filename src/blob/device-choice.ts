@@ -3,6 +3,7 @@
  * others are usable.
  */
 import type { BlobDevices, BlobDeviceView } from './blob-ports.js';
+import type { ZoneOf } from './fragment-placement.js';
 
 export class DeviceChoice {
   readonly #devices: Pick<BlobDevices, 'devices'>;
@@ -30,6 +31,12 @@ export class DeviceChoice {
 
   #isSlow({ number, isDoubtful }: BlobDeviceView): boolean {
     return isDoubtful === true || this.#slow.has(number);
+  }
+
+  /** The zones of the devices as they are now. */
+  zones(): ZoneOf {
+    const zones = new Map(this.#devices.devices.map(({ number, zone }) => [number, zone]));
+    return (device) => zones.get(device);
   }
 
   /** Number of active devices that are full. */

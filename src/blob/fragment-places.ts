@@ -5,6 +5,7 @@
  */
 import type { ThemisError } from '../base/index.js';
 import type { FragmentName } from '../device/index.js';
+import type { ZoneOf } from './fragment-placement.js';
 import type { Manifest } from './manifest.js';
 import type { PlaceFacts } from './shard-health-report.js';
 import type { SharedSlab } from './shared-slab.js';
@@ -23,9 +24,19 @@ export interface CatalogValue {
   readonly encoded: Uint8Array;
 }
 
+export interface PlaceZones {
+  readonly zoneOf: ZoneOf;
+  /** Places that refused a fragment: a copy in a crowded zone is better than none. */
+  readonly refusing: ReadonlySet<number>;
+  /** Whether the fragments of a whole stripe may move to emptier zones now. */
+  readonly canMove: boolean;
+}
+
 /** The fragments of one value. Methods receive only copies that this object returned. */
 export interface LocatedValue<Copy extends FragmentCopy = FragmentCopy> {
   readonly manifest: Manifest;
+  /** Absent for the devices of one machine. */
+  readonly zones?: PlaceZones;
   /** In order of preference. */
   copies(name: FragmentName): readonly Copy[];
   /** Places that accept new copies, in order of preference. */

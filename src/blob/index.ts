@@ -42,6 +42,7 @@ export type {
   FragmentCopy,
   FragmentPlaces,
   LocatedValue,
+  PlaceZones,
 } from './fragment-places.js';
 export { chunksOfKey, namingKey, valueOfKey } from './lost-value.js';
 export {

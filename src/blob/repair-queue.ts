@@ -45,6 +45,14 @@ export class RepairQueue {
     return this.#entries.has(blob);
   }
 
+  /**
+   * Whether a blob that lacks no fragment may be added. A new zone may move every blob, so half of
+   * the queue stays free for incomplete ones.
+   */
+  admitsWhole(blob: number): boolean {
+    return this.has(blob) || this.size < limits.repairQueueMax / 2;
+  }
+
   isTaken(blob: number): boolean {
     return this.#entries.get(blob)?.isTaken === true;
   }

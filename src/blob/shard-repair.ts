@@ -303,8 +303,10 @@ export class ShardRepair {
     for (const [at, { manifest, spare }] of needy.entries()) {
       const entry = entries[at];
       if (!entry) continue;
-      if (this.#record(entry, manifest, spare)) isWhole = false;
-      this.#enqueue(manifest.blob, spare);
+      const isIncomplete = this.#record(entry, manifest, spare);
+      if (isIncomplete) isWhole = false;
+      if (isIncomplete || this.#queue.admitsWhole(manifest.blob))
+        this.#enqueue(manifest.blob, spare);
     }
     return isWhole;
   }

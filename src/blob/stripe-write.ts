@@ -10,7 +10,7 @@ import { assert, must, ThemisError } from '../base/index.js';
 import type { FragmentMemory, FragmentName } from '../device/index.js';
 import type { BlobDevices } from './blob-ports.js';
 import type { DeviceChoice } from './device-choice.js';
-import { nowhere, placeFragments } from './fragment-placement.js';
+import { leastCrowded, nowhere, placeFragments } from './fragment-placement.js';
 import type { DurableCode } from './redundancy.js';
 import { fragmentLength, strideOf } from './stripe-layout.js';
 
@@ -64,7 +64,7 @@ export class StripeWrite {
   place(): void {
     const { code, blob, stripe } = this.shape;
     const usable = this.#deps.choice.usable(code.data + code.spare);
-    const devices = placeFragments(code, usable, blob, stripe);
+    const devices = placeFragments(code, usable, blob, stripe, this.#deps.choice.zones());
     if (devices === null) {
       this.#decide(tooFewDevices(code, usable.length, this.#deps.choice));
       this.#listener.answered(this);
@@ -113,9 +113,10 @@ export class StripeWrite {
       this.#durable += 1;
     } else {
       this.#lastError = error;
+      this.#devices[number] = nowhere;
       const other = this.#verdict === 'insufficient' ? undefined : this.#anotherDevice();
-      this.#devices[number] = other ?? nowhere;
       if (other !== undefined) {
+        this.#devices[number] = other;
         this.#append(number, other);
         return;
       }
@@ -125,14 +126,17 @@ export class StripeWrite {
     if (this.#pending === 0) this.#listener.answered(this);
   }
 
-  /** A usable device that was not sent a fragment of this stripe. */
+  /** A usable device that was not sent a fragment of this stripe, in the emptiest zone. */
   #anotherDevice(): number | undefined {
     const { choice } = this.#deps;
     const { code } = this.shape;
-    const isFree = (device: number): boolean => !this.#tried.has(device);
-    const prompt = choice.usable(code.data + code.spare).find(isFree);
+    const held = this.#devices.filter((device) => device !== nowhere);
+    const best = (least: number): number | undefined => {
+      const free = choice.usable(least).filter((device) => !this.#tried.has(device));
+      return leastCrowded(free, held, choice.zones());
+    };
     // Falls back to slow devices.
-    return prompt ?? choice.usable(Number.POSITIVE_INFINITY).find(isFree);
+    return best(code.data + code.spare) ?? best(Number.POSITIVE_INFINITY);
   }
 
   #decide(refusal: ThemisError | null): void {

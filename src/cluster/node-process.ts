@@ -297,6 +297,7 @@ export class NodeProcess implements RunningNode {
       network,
       events: this.#deps.environment.events,
       others: () => this.#peers.all(),
+      records: () => this.#record.membership.nodes,
       disks: this.#gossip,
       wanted: (group) => wantedMembers(this.#record.membership, group),
       peerOf: (shard) => this.#routed().peerOf(shard),

@@ -45,7 +45,7 @@ export interface NodeOptions extends FailoverOptions {
   readonly peers?: readonly string[] | undefined;
   /** Folder with ca.crt, node.crt and node.key. Null: plaintext, on loopback addresses only. */
   readonly certificates: string | null;
-  /** Replicas of a shard are spread over zones. Default: `default`. */
+  /** Replicas, and fragments of large values, are spread over zones. Default: `default`. */
   readonly zone?: string | undefined;
   /** Lists the node in etcd while it serves: `etcd:host:port/prefix`, as clients write it. */
   readonly announce?: string | undefined;

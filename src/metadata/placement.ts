@@ -4,8 +4,11 @@
  *
  * In this order: replicas leave nodes that are lost or leave the cluster, missing replicas are
  * made, zones are used evenly, and then nodes. A node that joins so takes its share.
+ *
+ * It comes to rest: a move between zones lowers the sum of the squares of a shard's replicas per
+ * zone, and a move between nodes keeps that sum and lowers that of the nodes' loads.
  */
-import { ThemisError } from '../base/index.js';
+import { groupBy, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Topology } from './cluster-directory.js';
 import { SlotMap } from './slot-map.js';
@@ -51,7 +54,7 @@ export function nextPlacement(topology: Topology, moving: ReadonlySet<number>): 
   const placement = new Placement(topology);
   const isBusy = moving.size > 0;
   const shards = topology.shards.filter(({ shard }) => !isBusy || moving.has(shard));
-  const rules = [placement.healed, placement.spread, placement.levelled];
+  const rules = [placement.healed, placement.spread, placement.trimmed, placement.levelled];
   for (const next of isBusy ? rules.slice(0, 1) : rules) {
     for (const shard of shards) {
       const members = next.call(placement, shard);
@@ -94,12 +97,16 @@ function ascending(members: readonly number[]): number[] {
 class Placement {
   readonly #nodes: ReadonlyMap<number, NodeRecord>;
   readonly #active: readonly NodeRecord[];
+  /** Number of active nodes in each zone. */
+  readonly #zoneSizes: readonly number[];
   /** Replicas of each node. */
   readonly #load = new Map<number, number>();
 
   constructor({ nodes, shards }: Topology) {
     this.#nodes = new Map(nodes.map((node) => [node.node, node]));
     this.#active = nodes.filter(({ state }) => state === 'ACTIVE');
+    const zones = groupBy(this.#active, ({ zone }) => zone);
+    this.#zoneSizes = [...zones.values()].map(({ length }) => length);
     for (const node of shards.flatMap(({ members }) => members)) {
       this.#load.set(node, this.#loadOf(node) + 1);
     }
@@ -108,7 +115,7 @@ class Placement {
   membersOfNew(shard: number): number[] {
     const members: number[] = [];
     const empty = { shard, epoch: 1 };
-    while (members.length < wantedReplicas(shard, this.#active.length)) {
+    while (members.length < this.#wanted(shard)) {
       const next = this.#candidate({ ...empty, members }, members);
       if (next === null) break;
       members.push(next);
@@ -120,9 +127,10 @@ class Placement {
   healed(shard: ShardRecord): number[] | null {
     const { members } = shard;
     const gone = members.find((node) => this.#nodes.get(node)?.state !== 'ACTIVE');
-    const wanted = wantedReplicas(shard.shard, this.#active.length);
+    const wanted = this.#wanted(shard.shard);
     const kept = members.filter((node) => node !== gone);
-    const next = this.#candidate(shard, kept);
+    const staying = kept.filter((node) => this.#nodes.get(node)?.state === 'ACTIVE');
+    const next = this.#candidate(shard, staying);
     if (gone !== undefined) {
       if (next !== null) return [...kept, next];
       // The replica waits for a further node, unless enough remain: a vote that is never cast
@@ -135,31 +143,55 @@ class Placement {
     return null;
   }
 
-  /** Moves one of two replicas in a zone to a zone without one. */
+  /** Moves a replica to a zone that has at least two fewer. */
   spread(shard: ShardRecord): number[] | null {
-    const { members } = shard;
-    const crowded = members.filter((node) => this.#inZoneOf(node, members) > 1);
-    for (const node of crowded.sort((a, b) => this.#loadOf(b) - this.#loadOf(a))) {
-      const kept = members.filter((member) => member !== node);
+    for (const node of this.#crowdedFirst(shard.members)) {
+      const kept = shard.members.filter((member) => member !== node);
       const next = this.#candidate(shard, kept);
-      if (next !== null && next !== node && this.#inZoneOf(next, kept) === 0)
-        return [...kept, next];
+      if (next === null) return null;
+      if (this.#inZoneOf(next, kept) < this.#inZoneOf(node, kept)) return [...kept, next];
     }
     return null;
   }
 
-  /** Moves a replica to a node that has at least two fewer. */
-  levelled(shard: ShardRecord): number[] | null {
-    const { members } = shard;
-    const [most] = [...members].sort((a, b) => this.#loadOf(b) - this.#loadOf(a));
-    if (most === undefined) return null;
-    const kept = members.filter((member) => member !== most);
-    const next = this.#candidate(shard, kept);
-    if (next === null || this.#loadOf(most) - this.#loadOf(next) < 2) return null;
-    return this.#inZoneOf(next, kept) <= this.#inZoneOf(most, kept) ? [...kept, next] : null;
+  /** Removes a replica of a shard that survives the loss of any zone only with three. */
+  trimmed({ members }: ShardRecord): number[] | null {
+    if (members.length <= replicasOfShard || !this.#isTooMany(members.length)) return null;
+    return this.#crowdedFirst(members).slice(1);
   }
 
-  /** The node that should take a replica beside `kept`: in another zone, then with few others. */
+  /** Moves a replica to a node that has at least two fewer, unless its zone has more. */
+  levelled(shard: ShardRecord): number[] | null {
+    const { members } = shard;
+    for (const node of [...members].sort((a, b) => this.#loadOf(b) - this.#loadOf(a))) {
+      const kept = members.filter((member) => member !== node);
+      const next = this.#candidate(shard, kept);
+      if (next === null) return null;
+      if (this.#loadOf(node) - this.#loadOf(next) < 2) continue;
+      if (this.#inZoneOf(next, kept) <= this.#inZoneOf(node, kept)) return [...kept, next];
+    }
+    return null;
+  }
+
+  #wanted(shard: number): number {
+    const wanted = wantedReplicas(shard, this.#active.length);
+    return this.#isTooMany(wanted) ? replicasOfShard : wanted;
+  }
+
+  /** True if the loss of a zone would take the majority of so many replicas, but not of three. */
+  #isTooMany(replicas: number): boolean {
+    const minority = Math.floor((replicas - 1) / 2);
+    const room = this.#zoneSizes.reduce((sum, size) => sum + Math.min(size, minority), 0);
+    return this.#zoneSizes.length >= replicasOfShard && room < replicas;
+  }
+
+  /** Members in the zone with the most replicas come first, and of those the most loaded. */
+  #crowdedFirst(members: readonly number[]): number[] {
+    const crowd = (node: number): number => this.#inZoneOf(node, members);
+    return [...members].sort((a, b) => crowd(b) - crowd(a) || this.#loadOf(b) - this.#loadOf(a));
+  }
+
+  /** The node that should take a replica beside `kept`: in the emptiest zone, then least loaded. */
   #candidate({ members }: ShardRecord, kept: readonly number[]): number | null {
     const free = this.#active.filter(({ node }) => !members.includes(node));
     const score = ({ node }: NodeRecord): number => {

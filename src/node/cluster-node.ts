@@ -66,6 +66,8 @@ export interface ClusterNodeOptions {
   readonly network: Network;
   /** Fragments of large values at the other nodes of the cluster. */
   readonly others: () => readonly FragmentNode[];
+  /** The nodes of the directory, for their zones. Absent: all are in one zone. */
+  readonly records?: (() => readonly { node: number; zone: string }[]) | undefined;
   /** Absent: the disks of other nodes count as having room. */
   readonly disks?: PeerDisks | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */

@@ -54,6 +54,8 @@ export interface NodeEngineDeps {
   /** See ClusterNodeOptions. */
   readonly others: () => readonly FragmentNode[];
   /** See ClusterNodeOptions. */
+  readonly records?: (() => NodeMembership['nodes']) | undefined;
+  /** See ClusterNodeOptions. */
   readonly disks?: PeerDisks;
   /** The target members of a group; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
@@ -120,6 +122,7 @@ export class NodeEngine {
         lastBoot: storedStart(membership),
         network: options.network,
         others: options.others,
+        records: options.records,
         disks: options.disks,
         ...telemetry,
         timing: options.timing,

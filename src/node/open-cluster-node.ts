@@ -118,7 +118,7 @@ function recoveredGroups(
 }
 
 async function openValues(
-  { backend, options, self, directory, others }: ClusterNodeOptions,
+  { backend, options, self, directory, others, records }: ClusterNodeOptions,
   { identity, hasSnapshot }: Pick<LocalFragmentsDeps, 'identity' | 'hasSnapshot'>,
   undo: Undo,
 ): Promise<LargeValues> {
@@ -131,7 +131,8 @@ async function openValues(
   // The node serves without fragments; calls that need them receive the error.
   await fragments.openIfUsed().catch(() => null);
   const nodes = (): readonly FragmentNode[] => [fragments, ...others()];
-  const values = new ClusterValues({ backend, options, clusterId, node, nodes });
+  const zones = () => new Map(records?.().map((record) => [record.node, record.zone]));
+  const values = new ClusterValues({ backend, options, clusterId, node, nodes, zones });
   undo.add(() => values.close());
   return { fragments, values };
 }

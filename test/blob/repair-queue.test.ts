@@ -145,4 +145,10 @@ test('the queue is bounded; what does not fit is refused, not another dropped', 
   assert.is(queue.size, limits.repairQueueMax);
 });
 
+test('blobs that only move leave half of the queue to incomplete ones', () => {
+  const queue = new RepairQueue();
+  for (let blob = 0; queue.admitsWhole(blob); blob++) assert.ok(queue.add(blob, 1, 0));
+  assert.equal([queue.size, queue.admitsWhole(0)], [limits.repairQueueMax / 2, true]);
+});
+
 test.run();

@@ -12,6 +12,7 @@ function withCopies(...stripes: readonly string[]) {
   const code = { blob: 7, data: 2, parity: 1, stripeBytes: 100, length: 100 * stripes.length };
   return {
     manifest: code as Manifest,
+    targets: () => [0, 1, 2, 3],
     copies: ({ stripe, number }: { stripe: number; number: number }): FragmentCopy[] => {
       const copies = stripes[stripe]?.split(' ')[number]?.match(/\d[LDO]?/g) ?? [];
       return copies.map((copy) => {

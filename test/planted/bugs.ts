@@ -251,8 +251,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'two fragments of a stripe share a device',
     file: 'src/blob/fragment-placement.js',
-    find: `usable[(start + number) % usable.length]`,
-    replace: `usable[(start + (number >> 1)) % usable.length]`,
+    find: `zone[(start + round) % zone.length]`,
+    replace: `zone[(start + (round >> 1)) % zone.length]`,
     test: 'test/blob/fragment-placement.test.js',
     expects: 'fragments lie on distinct usable devices',
   },

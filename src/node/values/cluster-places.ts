@@ -2,15 +2,17 @@
  * The nodes of a cluster as places that hold fragments, for one leadership of one shard. Searches
  * and deletions carry its fence, so two leaders never delete each other's kept copies.
  */
-import { isThemisError, must, ThemisError } from '../../base/index.js';
+import { must, ThemisError } from '../../base/index.js';
 import {
   type CatalogValue,
   digestOf,
   type FragmentCopy,
   type FragmentPlaces,
   fragmentLength,
+  isInterruption,
   type LocatedValue,
   type Manifest,
+  type PlaceZones,
   type SharedSlab,
   strideOf,
   stripeLength,
@@ -25,6 +27,8 @@ import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 export interface ClusterPlacesDeps extends GatheringDeps {
   readonly kernel: Kernel;
   readonly nodes: () => readonly FragmentNode[];
+  /** The zone of each node, by its number. */
+  readonly zones: () => ReadonlyMap<number, string>;
   readonly search: FragmentSearch;
   readonly fence: RepairFence;
   readonly isReadOnly: boolean;
@@ -36,6 +40,7 @@ export class ClusterPlaces implements FragmentPlaces {
   readonly valuesAtOnce = 1;
   readonly stripesAtOnce = 1;
   readonly #deps: ClusterPlacesDeps;
+  /** Nodes whose device refused the last fragment; the next attempt prefers others. */
   readonly #refusing = new Set<number>();
 
   constructor(deps: ClusterPlacesDeps) {
@@ -67,10 +72,13 @@ export class ClusterPlaces implements FragmentPlaces {
     return this.#deps.nodes().flatMap(({ node, isReachable }) => (isReachable ? [node] : []));
   }
 
-  /** Changes whenever a node joins, leaves, or becomes reachable or unreachable. */
+  /** Changes whenever a node joins, leaves, changes its zone, or becomes (un)reachable. */
   get membership(): string {
     const nodes = this.#deps.nodes();
-    return nodes.map((one) => `${one.node} ${one.isReachable} ${one.isLeaving}`).join();
+    const zones = this.#deps.zones();
+    return nodes
+      .map((one) => `${one.node} ${one.isReachable} ${one.isLeaving} ${zones.get(one.node)}`)
+      .join();
   }
 
   /** Throws THEMIS_UNAVAILABLE when a reachable node does not answer, or refuses the fence. */
@@ -84,9 +92,15 @@ export class ClusterPlaces implements FragmentPlaces {
       const message = `Node ${silent.node} did not say which fragments it has.`;
       throw new ThemisError('THEMIS_UNAVAILABLE', message);
     }
+    const known = this.#deps.zones();
+    const zones = {
+      zoneOf: (node: number) => known.get(node),
+      refusing: this.#refusing,
+      canMove: this.blocker === null && new Set(known.values()).size > 1,
+    };
     return values.map(({ manifest }, at) => {
       const own = must(holders[at], 'holders of each value');
-      return new ValueOnNodes(this.#deps, manifest, own, this.#refusing);
+      return new ValueOnNodes(this.#deps, manifest, own, zones);
     });
   }
 
@@ -98,20 +112,23 @@ export class ClusterPlaces implements FragmentPlaces {
   }
 }
 
+interface NodeZones extends PlaceZones {
+  readonly refusing: Set<number>;
+}
+
 class ValueOnNodes implements LocatedValue {
   readonly manifest: Manifest;
+  readonly zones: NodeZones;
   readonly #deps: ClusterPlacesDeps;
   readonly #holders: readonly Holder[];
-  /** Nodes whose device refused the last fragment; the next attempt prefers others. */
-  readonly #refusing: Set<number>;
 
   constructor(
     deps: ClusterPlacesDeps,
     manifest: Manifest,
     holders: readonly Holder[],
-    refusing: Set<number>,
+    zones: NodeZones,
   ) {
-    this.#refusing = refusing;
+    this.zones = zones;
     this.#deps = deps;
     this.manifest = manifest;
     this.#holders = holders;
@@ -125,10 +142,7 @@ class ValueOnNodes implements LocatedValue {
   }
 
   targets(): number[] {
-    const staying = this.#holders
-      .filter(({ node }) => !node.isLeaving)
-      .map(({ node }) => node.node);
-    return staying.sort((a, b) => Number(this.#refusing.has(a)) - Number(this.#refusing.has(b)));
+    return this.#holders.filter(({ node }) => !node.isLeaving).map(({ node }) => node.node);
   }
 
   rebuild(stripe: number, wanted: readonly number[], offset: number): Promise<void> {
@@ -141,10 +155,10 @@ class ValueOnNodes implements LocatedValue {
     try {
       await sendFragment(kernel, this.#node(place), name, { memory, offset, bytes });
     } catch (error) {
-      if (isThemisError(error, 'THEMIS_DEVICE_FAILED')) this.#refusing.add(place);
+      if (!isInterruption(error)) this.zones.refusing.add(place);
       throw error;
     }
-    this.#refusing.delete(place);
+    this.zones.refusing.delete(place);
     return { place, state: 'sound' } as const;
   }
 

@@ -11,7 +11,7 @@
  * it has found the fragments.
  */
 
-import { isThemisError, must, ThemisError } from '../../base/index.js';
+import { groupBy, isThemisError, must, ThemisError } from '../../base/index.js';
 import {
   BlobPins,
   BlobWrites,
@@ -49,6 +49,8 @@ export interface ClusterValuesDeps {
   readonly node: number;
   /** Every node of the cluster, this one first. */
   readonly nodes: () => readonly FragmentNode[];
+  /** The zone of each node, by its number; empty for an embedded cluster. */
+  readonly zones: () => ReadonlyMap<number, string>;
 }
 
 export class ClusterValues implements ValueService {
@@ -63,7 +65,7 @@ export class ClusterValues implements ValueService {
   #isClosed = false;
 
   constructor(deps: ClusterValuesDeps) {
-    const { backend, options, clusterId, node, nodes } = deps;
+    const { backend, options, clusterId, node, nodes, zones } = deps;
     const { kernel } = backend.kernel;
     const random = backend.random.stream('values');
     const nonce = new Uint8Array(nonceBytes);
@@ -71,7 +73,7 @@ export class ClusterValues implements ValueService {
     this.#deps = deps;
     this.#names = new ValueNames(backend.clock, node, nonce);
     this.#kept = new RecentValues(backend.clock);
-    const devices = new NodesAsDevices(nodes, kernel);
+    const devices = new NodesAsDevices(nodes, zones, kernel);
     this.#writes = new BlobWrites({
       devices,
       compute: backend.blobCompute,
@@ -97,12 +99,17 @@ export class ClusterValues implements ValueService {
 
   /** Throws THEMIS_DEVICES_TOO_FEW, THEMIS_DISK_FULL and the errors of `chunks`. */
   async stage(chunks: ValueChunks, begun?: Uint8Array): Promise<Uint8Array> {
-    const { nodes, options, backend } = this.#deps;
+    const { nodes, zones, options, backend } = this.#deps;
     const beganMs = backend.clock.monotonicMs();
     const all = nodes();
     // A wider value would keep nodes from leaving. Three never shrink.
-    const staying = all.filter(({ isLeaving }) => !isLeaving).length;
-    const own = codeOfCluster(Math.max(staying, Math.min(all.length, 3)), options.redundancy);
+    const staying = all.filter(({ isLeaving }) => !isLeaving);
+    const count = Math.max(staying.length, Math.min(all.length, 3));
+    const zoneOf = zones();
+    const sizes = [...groupBy(staying, ({ node }) => zoneOf.get(node)).values()].map(
+      ({ length }) => length,
+    );
+    const own = codeOfCluster(count, sizes, options.redundancy);
     const before = begun === undefined ? undefined : this.#decode(begun);
     const code = before === undefined ? own : codeOfBegun(before, own);
     const stream = await this.#writes.openStream(code, undefined, before);
@@ -213,9 +220,9 @@ export class ClusterValues implements ValueService {
   }
 
   places(fence: RepairFence): ClusterPlaces {
-    const { backend, nodes, options } = this.#deps;
+    const { backend, nodes, zones, options } = this.#deps;
     const { kernel } = backend.kernel;
-    const own = { kernel, nodes, search: this.#search, fence, isReadOnly: options.readOnly };
+    const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
     return new ClusterPlaces({ ...this.#gathering, ...own });
   }
 

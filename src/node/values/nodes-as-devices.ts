@@ -7,17 +7,25 @@ import type { FragmentNode, SealedBytes } from '../../shard/index.js';
 
 export class NodesAsDevices implements WriteDevices {
   readonly #nodes: () => readonly FragmentNode[];
+  readonly #zones: () => ReadonlyMap<number, string>;
   readonly #kernel: Kernel;
 
-  constructor(nodes: () => readonly FragmentNode[], kernel: Kernel) {
+  constructor(
+    nodes: () => readonly FragmentNode[],
+    zones: () => ReadonlyMap<number, string>,
+    kernel: Kernel,
+  ) {
+    this.#zones = zones;
     this.#nodes = nodes;
     this.#kernel = kernel;
   }
 
   get devices(): WriteDevices['devices'] {
+    const zones = this.#zones();
     return this.#nodes().map(({ node, isReachable, isLeaving }) => ({
       number: node,
       path: `node ${node}`,
+      zone: zones.get(node),
       role: 'active',
       state: isReachable ? 'healthy' : 'failed',
       isWritable: !isLeaving,

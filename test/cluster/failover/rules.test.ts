@@ -62,7 +62,7 @@ test('a fenced node counts for no majority, and its fence is not repeated', () =
   }
 });
 
-test('one spare replaces one lost node: one that answers, from its zone if possible', () => {
+test('one spare replaces one lost node: one that answers, from the emptiest zone', () => {
   const settled = (first: Topology, up: number[], lost: number[]): Topology => {
     let topology = first;
     for (let round = 0; round < 20; round++) {
@@ -73,7 +73,7 @@ test('one spare replaces one lost node: one that answers, from its zone if possi
     }
     return topology;
   };
-  const three = clusterOf(3, ['far', 'default']);
+  const three = clusterOf(3, ['default', 'far']);
   assert.equal(settled(three, [1, 2, 3, 4, 5], []), three);
   const healed = settled(three, [1, 2, 4, 5], [3]);
   assert.is(statesOf(healed), 'active active lost spare active');

@@ -41,6 +41,7 @@ function clusterWith(second: Partial<FragmentNode> = {}) {
     clusterId: new Uint8Array(16),
     kernel,
     nodes: () => nodes,
+    zones: () => new Map(),
     search: new FragmentSearch(() => nodes, memoryTimers(new ManualClock())),
     fence: { group: 1, ballot: 7 },
   });
