@@ -28,7 +28,7 @@ export {
 } from './errors.js';
 export { escapedCharacter, escapedLine, steeringCharacters } from './escaped-line.js';
 export { type EventDetails, type EventLevel, eventLevels, type ThemisEvent } from './event.js';
-export { decodeFileText } from './file-text.js';
+export { decodeFileSlices, decodeFileText } from './file-text.js';
 export { groupBy } from './group-by.js';
 export { inLanes } from './in-lanes.js';
 export { KeyOrder } from './key-order.js';

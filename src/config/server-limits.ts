@@ -77,8 +77,12 @@ export const rpcReconnectMs = 100;
 
 /** How often the files of certificates are read again, in milliseconds. */
 export const certificatePollMs = 5_000;
-/** Longest file of certificates, keys or revoked serial numbers. */
+/** Longest file of certificates, keys or identities. */
 export const certificateFileBytesMax = 1 * MiB;
+/** Longest file of revoked certificates: 800,000 serial numbers of 40 digits. */
+export const revokedFileBytesMax = 32 * MiB;
+/** The part of that file that is parsed in one tick of the event loop. */
+export const revokedSliceBytes = 64 * KiB;
 /** Certificates of clients, and addresses of nodes, for which a TLS session can be resumed. */
 export const resumedPeersMax = 1_024;
 /** Certificates in one file. */

@@ -17,12 +17,15 @@ async function read(path: string, bytesMax: number): Promise<Uint8Array | null> 
   const handle = await openIfThere(path);
   if (handle === null) return null;
   try {
-    // One byte more than allowed: the file may have grown since the stat.
-    const bytes = Buffer.allocUnsafeSlow(bytesMax + 1);
+    const { size } = await handle.stat();
+    // One byte more than expected: the file may have grown since the stat.
+    let bytes = Buffer.allocUnsafeSlow(Math.min(size, bytesMax) + 1);
     let length = 0;
-    while (length < bytes.length) {
+    while (length <= bytesMax) {
+      if (length === bytes.length)
+        bytes = Buffer.concat([bytes], Math.min(2 * length, bytesMax + 1));
       const { bytesRead } = await handle.read(bytes, length, bytes.length - length, length);
-      if (bytesRead === 0) return Uint8Array.prototype.slice.call(bytes, 0, length);
+      if (bytesRead === 0) return bytes.subarray(0, length);
       length += bytesRead;
     }
     throw new SystemError('EFBIG', 'read', path);

@@ -15,6 +15,7 @@ export type Chain = readonly [X509Certificate, ...X509Certificate[]];
 const trustedForTls = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex');
 
 export class Authorities {
+  readonly file: TextFile;
   readonly certificates: readonly X509Certificate[];
   readonly #anchors: ReadonlySet<X509Certificate>;
 
@@ -23,15 +24,23 @@ export class Authorities {
     const all = certificatesIn(file);
     const other = all.find((one) => !one.ca);
     if (other !== undefined) throw invalidFile(file, `holds ${subjectText(other)}, which is no CA`);
+    this.file = file;
     this.certificates = all;
     this.#anchors = new Set(
       all.filter((one) => isRoot(one) || !all.some((issuer) => isIssuedBy(one, issuer))),
     );
   }
 
-  /** For the option `ca` of TLS. OpenSSL ends a chain at an intermediate only if it is marked. */
-  get pem(): string {
-    const blocks = this.certificates.map((one) => {
+  /**
+   * For the option `ca` of TLS. OpenSSL prefers these to the certificates that a peer sends, and
+   * tries no second chain, so it gets only CAs whose own chain is valid now. It ends a chain at an
+   * intermediate only if that is marked.
+   */
+  pemAt(nowMs: number): string {
+    const valid = this.certificates.filter((one) => isValidAt(one, nowMs));
+    const usable = valid.filter((one) => this.#search(one, new Set(valid)) !== null);
+    // Never empty: Node would trust the public CAs instead.
+    const blocks = (usable.length > 0 ? usable : this.certificates).map((one) => {
       if (!this.#anchors.has(one) || isRoot(one)) return one.toString();
       const base64 = Buffer.concat([one.raw, trustedForTls]).toString('base64');
       const lines = base64.replace(/.{1,64}/g, '$&\n');
@@ -42,14 +51,49 @@ export class Authorities {
 
   /**
    * The chain from the first certificate to an anchor, through the others in any order; null if
-   * there is none. A CA may be listed with several lifetimes: valid ones are preferred, and of
-   * those the one that ends last.
+   * there is none. A CA may be listed with several lifetimes: a valid chain is preferred, and of
+   * those the one whose CAs last longest.
    */
-  chainOf([own, ...others]: Chain, nowMs: number): Chain | null {
+  chainOf(listed: Chain, nowMs: number): Chain | null {
+    return this.chainsOf(listed, nowMs).at(-1) ?? null;
+  }
+
+  /**
+   * First the chain that prefers the CAs of the file, as TLS does; then each chain that outlasts
+   * the one before. A revocation in any of them counts.
+   */
+  chainsOf([own, ...others]: Chain, nowMs: number): Chain[] {
     const byEnd = (a: X509Certificate, b: X509Certificate): number => endOf(b) - endOf(a);
     const all = [...this.certificates.toSorted(byEnd), ...others.toSorted(byEnd)];
-    const valid = all.filter((one) => startOf(one) <= nowMs && nowMs < endOf(one));
-    return this.#search(own, new Set(valid)) ?? this.#search(own, new Set(all));
+    const valid = all.filter((one) => isValidAt(one, nowMs));
+    const chains: Chain[] = [];
+    let chain = this.#search(own, new Set(valid));
+    while (chain !== null) {
+      chains.push(chain);
+      if (chain.length === 1) break;
+      const endMs = Math.min(...chain.slice(1).map(endOf));
+      chain = this.#search(own, new Set(valid.filter((one) => endOf(one) > endMs)));
+    }
+    if (chains.length > 0) return chains;
+    const invalid = this.#search(own, new Set(all));
+    return invalid === null ? [] : [invalid];
+  }
+
+  /**
+   * Advice if OpenSSL may take a CA of the file for an issuer in the chain that has the same name
+   * and another key; null otherwise. It chooses by name and key identifier, not by signature.
+   */
+  ambiguityIn(chain: Chain, nowMs: number): string | null {
+    const valid = this.certificates.filter((one) => isValidAt(one, nowMs));
+    const signed = chain.slice(0, -1);
+    const namesake = valid.find((one) =>
+      signed.some((link) => link.checkIssued(one) && !link.verify(one.publicKey)),
+    );
+    if (namesake === undefined) return null;
+    return (
+      `holds a CA ${subjectText(namesake)} that no key identifier tells from another CA of that ` +
+      'name, so TLS accepts the certificates of only one of them; give the new CA another name'
+    );
   }
 
   /** Each issuer is tried once, which bounds the work that a peer can cause. */
@@ -71,6 +115,10 @@ export function isIssuedBy(certificate: X509Certificate, issuer: X509Certificate
 
 export function isRoot(certificate: X509Certificate): boolean {
   return isIssuedBy(certificate, certificate);
+}
+
+export function isValidAt(certificate: X509Certificate, nowMs: number): boolean {
+  return startOf(certificate) <= nowMs && nowMs < endOf(certificate);
 }
 
 export function startOf(certificate: X509Certificate): number {

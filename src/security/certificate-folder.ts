@@ -8,16 +8,23 @@
  *   reported.
  * - A broken file does not hold back the others: revocations count at once, and changes of the CAs
  *   or identities one poll later.
+ * - The chain and the CAs that TLS gets follow the clock, as if the folder were read anew.
  */
-import { join } from 'node:path';
 import { isThemisError, messageOf, type ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock, TimerHandle, Timers } from '../io/index.js';
 import { Authorities, type Chain, subjectText } from './authorities.js';
-import { type FolderPlace, optionalFile, readOwnFiles, readTrustFiles } from './folder-files.js';
+import { expiryFindings } from './expiry-findings.js';
+import {
+  type FolderPlace,
+  optionalFile,
+  readOwnFiles,
+  readRevoked,
+  readTrustFiles,
+} from './folder-files.js';
 import type { CertificateIdentity } from './identity.js';
 import { IdentityMap } from './identity-map.js';
-import { type Material, readMaterial, readTrust, type Trust } from './material.js';
+import { type Material, materialAt, readMaterial, readTrust, type Trust } from './material.js';
 import { checkPeer, type VerifiedPeer } from './peer-check.js';
 import { type PeerLost, PeerWatch } from './peer-watch.js';
 import { invalidFile, type TextFile } from './pem-file.js';
@@ -51,6 +58,9 @@ export class CertificateFolder {
   readonly #listeners = new Set<() => void>();
   readonly #peers = new PeerWatch((presented) => this.identify(presented));
   readonly #timer: TimerHandle;
+  /** Set while a CA begins or ends before the next poll. */
+  #dateTimer: TimerHandle | null = null;
+  #isClosed = false;
   #adopted: Adopted;
   #formerAuthorities: readonly Authorities[] = [];
   /** The node that the certificate must name, once this process has a node number. */
@@ -62,8 +72,8 @@ export class CertificateFolder {
 
   /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
   static async open(options: CertificateFolderOptions): Promise<CertificateFolder> {
-    const revoked = new RevokedList();
-    await updateRevoked(options, revoked);
+    const revoked = new RevokedList(options.timers);
+    await revoked.update(await readRevoked(options));
     if (revoked.failure !== null) throw revoked.failure;
     const files = { ...(await readTrustFiles(options)), ...(await readOwnFiles(options)) };
     const trust = readTrust(files);
@@ -79,9 +89,11 @@ export class CertificateFolder {
     this.#check(adopted.material);
     this.#timer = options.timers.every(limits.certificatePollMs, () => {
       // Not after the read: a file system that hangs must not keep expired peers connected.
+      this.#followClock();
       this.#peers.checkExpired(options.clock.wallMs());
       void this.refresh();
     });
+    this.#followClock();
   }
 
   /** The same object until certificates are replaced. */
@@ -157,13 +169,12 @@ export class CertificateFolder {
     const [ofRevoked, ofFiles] = [this.#revoked.failure, this.#failure];
     if (ofRevoked) findings.push(`${ofRevoked.message} All entries that were read stay in use.`);
     if (ofFiles) findings.push(`${ofFiles.message} The files read before stay in use.`);
-    const seconds = this.expirySeconds();
-    const { path } = this.material;
-    if (seconds <= 0) findings.push(`${path} has expired; issue it again.`);
-    else if (seconds * 1000 <= limits.certificateWarningMs) {
-      findings.push(`${path} expires in ${timeLeft(seconds)}; issue it again.`);
-    }
-    return findings;
+    const { authorities } = this.#adopted.trust;
+    const { ambiguity } = this.material;
+    if (ambiguity !== null) findings.push(`${authorities.file.path} ${ambiguity}.`);
+    const nowMs = this.#options.clock.wallMs();
+    const expiring = expiryFindings(this.material, this.#peers.chains(), authorities, nowMs);
+    return [...findings, ...expiring];
   }
 
   /** Reads the files now instead of at the next poll. */
@@ -175,14 +186,16 @@ export class CertificateFolder {
   }
 
   close(): void {
+    this.#isClosed = true;
     this.#timer.cancel();
+    this.#dateTimer?.cancel();
     this.#listeners.clear();
   }
 
   async #read(): Promise<void> {
     let failure: ThemisError | null = null;
     try {
-      if (await updateRevoked(this.#options, this.#revoked)) this.#changed();
+      if (await this.#revoked.update(await readRevoked(this.#options))) this.#changed();
     } catch (error) {
       failure = asFailure(error, this.#options.path);
     }
@@ -198,6 +211,22 @@ export class CertificateFolder {
       this.#refusedOnce = refusal.message;
     }
     this.#failure = failure;
+    this.#followClock();
+  }
+
+  /** Chooses the chain and the CAs for TLS again when a CA begins or ends. */
+  #followClock(): void {
+    if (this.#isClosed) return;
+    const { clock, timers } = this.#options;
+    const nowMs = clock.wallMs();
+    const { trust, material } = this.#adopted;
+    if (nowMs < material.sinceMs || nowMs >= material.untilMs) {
+      this.#adopt({ ...this.#adopted, material: materialAt(material, trust.authorities, nowMs) });
+    }
+    this.#dateTimer?.cancel();
+    const leftMs = Math.ceil(this.material.untilMs - nowMs);
+    const isNear = leftMs <= limits.certificatePollMs;
+    this.#dateTimer = isNear ? timers.after(leftMs, () => this.#followClock()) : null;
   }
 
   /** Adopts all files, or none. */
@@ -218,7 +247,7 @@ export class CertificateFolder {
 
   /** Adopts `ca.crt` and `identities` each by itself, while the folder as a whole is refused. */
   async #replaceTrust(): Promise<void> {
-    const { trust, material } = this.#adopted;
+    const { trust } = this.#adopted;
     const read = async <T>(name: string, parse: (file: TextFile) => T): Promise<T | null> => {
       try {
         return parse((await optionalFile(this.#options, name)) ?? { path: name, text: '' });
@@ -229,14 +258,14 @@ export class CertificateFolder {
     const authorities = (await read('ca.crt', (ca) => new Authorities(ca))) ?? trust.authorities;
     const identities =
       (await read('identities', (file) => new IdentityMap(file))) ?? trust.identities;
-    const ca = authorities.pem;
-    if (ca === material.ca && identities.text === trust.identities.text) return;
-    const next = { trust: { authorities, identities }, material: { ...material, ca } };
-    this.#adopt({ ...next, contents: null });
+    const isSameCa = authorities.file.text === trust.authorities.file.text;
+    if (isSameCa && identities.text === trust.identities.text) return;
+    const material = materialAt(this.material, authorities, this.#options.clock.wallMs());
+    this.#adopt({ trust: { authorities, identities }, material, contents: null });
   }
 
   #adopt(next: Adopted): void {
-    if (next.material.ca !== this.material.ca) {
+    if (next.trust.authorities.file.text !== this.#adopted.trust.authorities.file.text) {
       const former = [this.#adopted.trust.authorities, ...this.#formerAuthorities];
       this.#formerAuthorities = former.slice(0, formerAuthoritiesMax);
     }
@@ -251,13 +280,16 @@ export class CertificateFolder {
 
   /** Checks that a valid certificate may also be used by this process. */
   #check(material: Material): void {
-    const { identity, chain } = material;
+    const { identity, chain, issuers } = material;
     const { cluster } = this.material.identity;
-    const lost = chain.find((link) => this.#revoked.has(link));
+    const lost = [chain[0], ...issuers].find((link) => this.#revoked.has(link));
     if (lost === chain[0]) throw invalidFile(material, 'is revoked; issue another');
     if (lost !== undefined) {
       const ca = `${subjectText(lost)}, whose serial number ${lost.serialNumber} is revoked`;
-      throw invalidFile(material, `depends on the CA ${ca}; issue another with another CA`);
+      const advice = chain.includes(lost)
+        ? 'issue another with another CA'
+        : 'remove that CA from this file and from ca.crt';
+      throw invalidFile(material, `depends on the CA ${ca}; ${advice}`);
     }
     if (identity.cluster !== cluster) {
       const why = `is of the cluster ${identity.cluster}, not ${cluster}; issue another`;
@@ -270,19 +302,7 @@ export class CertificateFolder {
   }
 }
 
-async function updateRevoked(place: FolderPlace, revoked: RevokedList): Promise<boolean> {
-  const file = await optionalFile(place, 'revoked');
-  return revoked.update(join(place.path, 'revoked'), file?.text ?? null);
-}
-
 function asFailure(error: unknown, path: string): ThemisError {
   if (isThemisError(error)) return error;
   return invalidFile({ path }, `cannot be used (${messageOf(error)})`, error);
-}
-
-/** Coarse, because each new text is a new event. */
-function timeLeft(seconds: number): string {
-  const hours = Math.floor(seconds / 3600);
-  if (hours >= 48) return `${Math.floor(hours / 24)} days`;
-  return hours >= 2 ? `${hours} hours` : `less than ${hours === 0 ? 'an hour' : 'two hours'}`;
 }

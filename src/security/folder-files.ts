@@ -1,10 +1,11 @@
 /** The names of the files in a folder of certificates, and how they are read. */
 import { join } from 'node:path';
-import { decodeFileText, messageOf } from '../base/index.js';
+import { codeOf, decodeFileText, MiB } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { BackgroundFiles } from '../io/index.js';
 import type { HolderKind, MaterialFiles } from './material.js';
-import { invalidFile, type TextFile } from './pem-file.js';
+import { invalidFile, type TextFile, unreadableFile } from './pem-file.js';
+import { type RevokedFile, revokedTooLong } from './revoked-list.js';
 
 export interface FolderPlace {
   readonly path: string;
@@ -41,11 +42,28 @@ export async function readOwnFiles(
 /** Null if the file does not exist. Throws THEMIS_CERTIFICATE_INVALID if it cannot be read. */
 export async function optionalFile(place: FolderPlace, name: string): Promise<TextFile | null> {
   const path = join(place.path, name);
+  const bytesMax = limits.certificateFileBytesMax;
+  const tooLong = `is longer than ${bytesMax / MiB} MiB, which is the limit; shorten it`;
+  const bytes = await bytesOf(place, path, bytesMax, tooLong);
   try {
-    const bytes = await place.files.read(path, limits.certificateFileBytesMax);
     return bytes === null ? null : { path, text: decodeFileText(bytes) };
   } catch (error) {
-    throw invalidFile({ path }, `cannot be read (${messageOf(error)}); correct that`, error);
+    throw unreadableFile(path, error);
+  }
+}
+
+/** Throws THEMIS_CERTIFICATE_INVALID if the file cannot be read. */
+export async function readRevoked(place: FolderPlace): Promise<RevokedFile> {
+  const path = join(place.path, 'revoked');
+  return { path, bytes: await bytesOf(place, path, limits.revokedFileBytesMax, revokedTooLong) };
+}
+
+async function bytesOf(place: FolderPlace, path: string, bytesMax: number, tooLong: string) {
+  try {
+    return await place.files.read(path, bytesMax);
+  } catch (error) {
+    if (codeOf(error) === 'EFBIG') throw invalidFile({ path }, tooLong, error);
+    throw unreadableFile(path, error);
   }
 }
 

@@ -2,12 +2,22 @@
  * Certificate, key and authorities for TLS, validated together when they are read. Anything that a
  * peer would refuse in a handshake is refused here, with the name of the file.
  */
+import type { X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
-import { Authorities, type Chain, endOf, issuerText, startOf, subjectText } from './authorities.js';
+import {
+  Authorities,
+  type Chain,
+  endOf,
+  issuerText,
+  isValidAt,
+  startOf,
+  subjectText,
+} from './authorities.js';
+import { renewalAdvice } from './expiry-findings.js';
 import type { CertificateIdentity } from './identity.js';
 import { IdentityMap } from './identity-map.js';
 import { certificatesIn, invalidFile, privateKeyIn, type TextFile } from './pem-file.js';
-import { trialHandshake } from './trial-handshake.js';
+import { isSignatureRefusal, trialHandshake } from './trial-handshake.js';
 
 export interface MaterialFiles {
   readonly ca: TextFile;
@@ -33,7 +43,16 @@ export interface Material {
   readonly key: string;
   /** Of the certificate's file. */
   readonly path: string;
+  /** The certificates of that file. */
+  readonly listed: Chain;
   readonly chain: Chain;
+  /** The CAs whose revocation makes peers refuse the certificate. */
+  readonly issuers: readonly X509Certificate[];
+  /** Advice on `ca.crt`, if TLS can mistake one of its CAs for an issuer in the chain. */
+  readonly ambiguity: string | null;
+  /** The dates, in milliseconds since 1970, between which no certificate begins or ends. */
+  readonly sinceMs: number;
+  readonly untilMs: number;
   readonly identity: CertificateIdentity;
   readonly serial: string;
   /** Milliseconds since 1970: the earliest expiry in the chain. */
@@ -58,26 +77,59 @@ export async function readMaterial(
   if (!own.checkPrivateKey(privateKeyIn(key))) {
     throw invalidFile(key, `does not belong to ${certificate.path}; copy both from one issue`);
   }
-  const chain = validChain(files, trust.authorities, listed, nowMs);
+  const chains = trust.authorities.chainsOf(listed, nowMs);
+  const chain = validChain(files, trust.authorities, listed, chains.at(-1), nowMs);
   const identity = trust.identities.identityOf(own);
   if (identity === null || (kind !== 'any' && identity.kind !== kind)) {
     throw invalidFile(certificate, identityAdvice(kind, files.identities));
   }
-  // The issuers in order, then the file's other certificates, which lead to other peers' CAs.
-  const sent = [...chain.slice(0, -1), ...listed].map(String);
   const material: Material = {
-    ca: trust.authorities.pem,
-    certificate: [...new Set(sent)].join(''),
     key: key.text,
     path: certificate.path,
-    chain,
+    listed,
     identity,
     serial: own.serialNumber,
-    expiresMs: Math.min(...chain.map(endOf)),
+    ...chainParts(listed, chain, chains),
+    ...trustParts(listed, chain, trust.authorities, nowMs),
   };
   const refusal = await trialHandshake(tlsContextOf(material), identity.kind);
   if (refusal === null) return material;
+  if (material.ambiguity !== null && isSignatureRefusal(refusal)) {
+    throw invalidFile(files.ca, material.ambiguity);
+  }
   throw invalidFile(certificate, `is refused by TLS: ${refusal}; issue another`);
+}
+
+/** The same certificate with other CAs, or at another time. It keeps its chain if none is valid. */
+export function materialAt(material: Material, authorities: Authorities, nowMs: number): Material {
+  const { listed } = material;
+  const chains = authorities.chainsOf(listed, nowMs);
+  const chain = chains.at(-1);
+  const isValid = chain?.every((link) => isValidAt(link, nowMs)) === true;
+  const next = isValid ? { ...material, ...chainParts(listed, chain, chains) } : material;
+  return { ...next, ...trustParts(listed, next.chain, authorities, nowMs) };
+}
+
+function chainParts(listed: Chain, chain: Chain, chains: readonly Chain[]) {
+  // The issuers in order, then the file's other certificates, which lead to other peers' CAs.
+  const sent = [...chain.slice(0, -1), ...listed].map(String);
+  return {
+    certificate: [...new Set(sent)].join(''),
+    chain,
+    issuers: [...chains, listed].flatMap((links) => links.slice(1)),
+    expiresMs: Math.min(...chain.map(endOf)),
+  };
+}
+
+function trustParts(listed: Chain, chain: Chain, authorities: Authorities, nowMs: number) {
+  const all = [...authorities.certificates, ...listed.slice(1)];
+  const dates = all.flatMap((one) => [startOf(one), endOf(one)]);
+  return {
+    ca: authorities.pemAt(nowMs),
+    ambiguity: authorities.ambiguityIn(chain, nowMs),
+    sinceMs: Math.max(...dates.filter((ms) => ms <= nowMs)),
+    untilMs: Math.min(...dates.filter((ms) => ms > nowMs)),
+  };
 }
 
 /** Complete: a server resets every setting that a new context lacks, and its keys for tickets. */
@@ -93,10 +145,10 @@ function validChain(
   { ca, certificate }: MaterialFiles,
   authorities: Authorities,
   listed: Chain,
+  chain: Chain | undefined,
   nowMs: number,
 ): Chain {
-  const chain = authorities.chainOf(listed, nowMs);
-  if (chain === null) {
+  if (chain === undefined) {
     const advice = `add its issuer ${issuerText(listed[0])} to one of the two, or issue again`;
     throw invalidFile(certificate, `was not issued by a CA in ${ca.path}; ${advice}`);
   }
@@ -108,7 +160,8 @@ function validChain(
       throw invalidFile(file, `is not valid before ${link.validFrom}${which}; ${advice}`);
     }
     if (endOf(link) <= nowMs) {
-      throw invalidFile(file, `expired on ${link.validTo}${which}; issue it again`);
+      const advice = link === chain[0] ? 'issue it again' : renewalAdvice;
+      throw invalidFile(file, `expired on ${link.validTo}${which}; ${advice}`);
     }
   }
   return chain;

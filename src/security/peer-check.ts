@@ -8,6 +8,7 @@ import type { RevokedList } from './revoked-list.js';
 
 export interface VerifiedPeer {
   readonly identity: CertificateIdentity;
+  readonly chain: Chain;
   /** Milliseconds since 1970: the earliest expiry in its chain. */
   readonly expiresMs: number;
 }
@@ -30,16 +31,21 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
   const about = (link: X509Certificate, what: string): string =>
     link === certificate ? what : `depends on the CA ${subjectText(link)}, which ${what}`;
   // TLS completes a chain with the intermediates that it has; so does this.
-  const chain = trust.authorities.chainOf([...presented, ...own.chain.slice(1)], nowMs);
-  if (chain === null) {
+  const chains = trust.authorities.chainsOf([...presented, ...own.chain.slice(1)], nowMs);
+  const chain = chains.at(-1);
+  if (chain === undefined) {
     const why = `is of ${issuerText(certificate)}, which does not lead to a CA in ca.crt`;
     throw refusal(why, 'issue another with a CA that is trusted');
   }
   // TLS may have accepted another chain than this one, so every presented CA counts.
-  const lost = [...chain, ...presented].find((link) => revoked.has(link));
+  const lost = [...chains.flat(), ...presented].find((link) => revoked.has(link));
   if (lost !== undefined) throw refusal(about(lost, 'is revoked'));
   for (const link of chain) {
-    if (endOf(link) <= nowMs) throw refusal(about(link, `expired on ${link.validTo}`));
+    if (endOf(link) <= nowMs) {
+      const why = about(link, `expired on ${link.validTo}`);
+      if (!trust.authorities.certificates.includes(link)) throw refusal(why);
+      throw refusal(why, 'put the renewed CA into ca.crt on both sides, or change to another CA');
+    }
     if (startOf(link) > nowMs) {
       throw refusal(about(link, `is not valid before ${link.validFrom}`), 'check the clocks');
     }
@@ -51,5 +57,5 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
   if (identity.cluster !== own.identity.cluster) {
     throw refusal(`of ${identityText(identity)} is not of ${own.identity.cluster}`);
   }
-  return { identity, expiresMs: Math.min(...chain.map(endOf)) };
+  return { identity, chain, expiresMs: Math.min(...chain.map(endOf)) };
 }

@@ -34,6 +34,10 @@ export class PeerWatch {
     };
   }
 
+  chains(): Chain[] {
+    return [...this.#peers.values()].map(({ verified }) => verified.chain);
+  }
+
   checkAll(): void {
     this.checkExpired(Number.POSITIVE_INFINITY);
   }

@@ -50,3 +50,7 @@ export function invalidFile(
 ): ThemisError {
   return new ThemisError('THEMIS_CERTIFICATE_INVALID', `${path} ${why}.`, cause);
 }
+
+export function unreadableFile(path: string, cause: unknown): ThemisError {
+  return invalidFile({ path }, `cannot be read (${messageOf(cause)}); correct that`, cause);
+}

@@ -2,54 +2,100 @@
  * The file `revoked`: serial numbers of certificates, one a line, in hexadecimal as openssl prints
  * them. Two CAs may use the same serial number, so a line may be a SHA-256 fingerprint instead.
  * Text behind `#` is a comment.
+ *
+ * A company's list has hundreds of thousands of lines, so it is parsed in slices, one a tick.
  */
 import type { X509Certificate } from 'node:crypto';
-import type { ThemisError } from '../base/index.js';
-import { invalidFile } from './pem-file.js';
+import { decodeFileSlices, MiB, type ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { Timers } from '../io/index.js';
+import { EntrySet, EntrySetBuilder } from './entry-set.js';
+import { invalidFile, unreadableFile } from './pem-file.js';
+
+export interface RevokedFile {
+  readonly path: string;
+  /** Null if there is no file. */
+  readonly bytes: Uint8Array | null;
+}
+
+export const revokedTooLong =
+  `is longer than ${limits.revokedFileBytesMax / MiB} MiB, which is the limit; ` +
+  'remove the lines of certificates that have expired, or that other CAs issued';
 
 const entryPattern = /^(?:[0-9a-f]{1,40}|[0-9a-f]{64})$/;
 const fingerprintDigits = 64;
+const crlStart = '-----BEGIN X509 CRL-----';
 
 export class RevokedList {
+  readonly #timers: Pick<Timers, 'defer'>;
   /** Null until there was a file. */
-  #text: string | null = null;
-  #newest: ReadonlySet<string> = new Set();
-  #entries: ReadonlySet<string> = new Set();
-  #failure: ThemisError | null = null;
+  #bytes: Uint8Array | null = null;
+  #newest = new EntrySet();
+  /** The entries of the update before. */
+  #previous = this.#newest;
+  #malformed: ThemisError | null = null;
+  #gone: ThemisError | null = null;
+
+  constructor(timers: Pick<Timers, 'defer'>) {
+    this.#timers = timers;
+  }
 
   /** Why the last update was not taken whole; null if it was. */
   get failure(): ThemisError | null {
-    return this.#failure;
+    return this.#gone ?? this.#malformed;
   }
 
   has({ serialNumber, fingerprint256 }: X509Certificate): boolean {
-    if (this.#entries.size === 0) return false;
-    return [serialNumber, fingerprint256].some((text) => this.#entries.has(normalForm(text)));
+    const entries = [serialNumber, fingerprint256].map(normalForm);
+    return entries.some((entry) => this.#newest.has(entry) || this.#previous.has(entry));
   }
 
   /**
-   * Updates the list from the file's text; true if it changed. An entry stays until two consecutive
-   * updates lack it, since the file may be read while it is written. A missing or malformed file
-   * removes no entry, and its well-formed lines count.
+   * Updates the list from the file; true if it may have changed. An entry stays until two
+   * consecutive updates lack it, since the file may be read while it is written. A missing or
+   * malformed file removes no entry, and its well-formed lines count. Calls must not overlap.
+   * Throws THEMIS_CERTIFICATE_INVALID, and changes nothing, if the file is no text.
    */
-  update(path: string, text: string | null): boolean {
-    const before = this.#entries;
-    const previous = this.#newest;
-    if (text === null) {
+  async update({ path, bytes }: RevokedFile): Promise<boolean> {
+    if (bytes === null) {
       const advice = 'restore it, empty if no certificate is revoked';
-      if (this.#text !== null) this.#failure = invalidFile({ path }, `is gone; ${advice}`);
+      if (this.#bytes !== null) this.#gone = invalidFile({ path }, `is gone; ${advice}`);
       return false;
     }
-    if (text !== this.#text || this.#failure !== null) {
-      const { entries, failure } = parse(path, text);
-      this.#newest = failure === null ? entries : new Set([...previous, ...entries]);
-      this.#failure = failure;
+    const [oldest, previous] = [this.#previous, this.#newest];
+    if (this.#bytes === null || Buffer.compare(bytes, this.#bytes) !== 0) {
+      const { entries, failure } = await this.#parse(path, bytes);
+      this.#newest = entries;
+      this.#malformed = failure;
+      this.#bytes = bytes;
     }
-    this.#text = text;
-    this.#entries = previous === this.#newest ? previous : new Set([...previous, ...this.#newest]);
-    return (
-      before.size !== this.#entries.size || ![...before].every((one) => this.#entries.has(one))
-    );
+    this.#gone = null;
+    this.#previous = previous;
+    const isNews = (set: EntrySet): boolean => set !== previous && !set.isEmpty;
+    return isNews(oldest) || isNews(this.#newest);
+  }
+
+  /** A line that is no entry is a failure: a typo must not leave a certificate valid unnoticed. */
+  async #parse(path: string, bytes: Uint8Array) {
+    const nextTick = () => new Promise<void>((resolve) => this.#timers.defer(resolve));
+    const builder = new EntrySetBuilder();
+    let failure: ThemisError | null = null;
+    let number = 0;
+    for (const lines of lineSlices(path, bytes)) {
+      if (number > 0) await nextTick();
+      for (const line of lines) {
+        number += 1;
+        const entry = revocationIn(line);
+        if (entry !== null) builder.add(entry);
+        else if (line.includes(crlStart)) failure = crlFailure(path);
+        else if (failure === null && withoutComment(line) !== '') {
+          const why = 'is no serial number in hexadecimal; correct the line';
+          failure = invalidFile({ path: `${path}:${number}` }, why);
+        }
+      }
+    }
+    const entries = await builder.build(failure === null ? null : this.#newest, nextTick);
+    return { entries, failure };
   }
 }
 
@@ -72,21 +118,23 @@ function normalForm(text: string): string {
   return digits.length === fingerprintDigits ? digits : digits.replace(/^0+(?=.)/, '');
 }
 
-/** A line that is no entry is a failure: a typo must not leave a certificate valid unnoticed. */
-function parse(path: string, text: string) {
-  const entries = new Set<string>();
-  let failure: ThemisError | null = null;
-  if (text.includes('-----BEGIN X509 CRL-----')) {
-    const convert = "openssl storeutl -crls -noout -text FILE | sed -n 's/.*Serial Number: //p'";
-    failure = invalidFile({ path }, `is a CRL; write its serial numbers there (${convert})`);
-  }
-  for (const [index, line] of text.split('\n').entries()) {
-    const entry = revocationIn(line);
-    if (entry !== null) entries.add(entry);
-    else if (withoutComment(line) !== '') {
-      const why = 'is no serial number in hexadecimal; correct the line';
-      failure ??= invalidFile({ path: `${path}:${index + 1}` }, why);
+/** The lines of the file, a bounded number of bytes at a time. */
+function* lineSlices(path: string, bytes: Uint8Array): Generator<string[]> {
+  let lines = [''];
+  try {
+    for (const text of decodeFileSlices(bytes, limits.revokedSliceBytes)) {
+      const begun = lines.pop() ?? '';
+      if (lines.length > 0) yield lines;
+      lines = text.split('\n');
+      lines[0] = begun + lines[0];
     }
+  } catch (error) {
+    throw unreadableFile(path, error);
   }
-  return { entries, failure };
+  yield lines;
+}
+
+function crlFailure(path: string): ThemisError {
+  const convert = "openssl storeutl -crls -noout -text FILE | sed -n 's/.*Serial Number: //p'";
+  return invalidFile({ path }, `is a CRL; write its serial numbers there (${convert})`);
 }

@@ -48,6 +48,11 @@ export async function trialHandshake(
   }
 }
 
+/** OpenSSL reports a wrong signature by a code, or by an error of the connection. */
+export function isSignatureRefusal(refusal: string): boolean {
+  return /CERT_SIGNATURE_FAILURE|:error:[0-9A-F]{8}:(?:asn1|rsa|elliptic)/.test(refusal);
+}
+
 function streamTo(other: () => Duplex): Duplex {
   return new Duplex({
     read: () => undefined,

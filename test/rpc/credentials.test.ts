@@ -75,7 +75,7 @@ async function failure(promise: Promise<unknown>): Promise<string> {
 /** Of a client that trusts every server, so that the server has to refuse it. */
 function trusting(identity: CertificateIdentity, changes = {}, issuer = authority): Certificates {
   const issued = issueFor(identity, changes, issuer);
-  const verified = { identity: node(1), expiresMs: Number.POSITIVE_INFINITY };
+  const verified = { ...serverFolder.material, identity: node(1), expiresMs: Infinity };
   return {
     material: { ...serverFolder.material, ...issued, ca: bothCas },
     identify: () => verified,

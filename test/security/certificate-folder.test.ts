@@ -74,7 +74,11 @@ const refused: readonly [why: string, files: Record<string, string>, message: Re
     { ...both(other), revoked: serialOf(other.certificate) },
     /node\.crt is revoked/,
   ],
-  ['a file without end', { 'node.crt': 'x'.repeat(limits.certificateFileBytesMax + 1) }, /EFBIG/],
+  [
+    'a file without end',
+    { 'node.crt': 'x'.repeat(limits.certificateFileBytesMax + 1) },
+    /than 1 MiB/,
+  ],
   ['too many', { 'ca.crt': authority.certificate.repeat(17) }, /ca\.crt holds more than 16/],
 ];
 
@@ -202,6 +206,19 @@ test('a revoked list that is gone or malformed keeps what it said', async () => 
   assert.ok(isRevoked(opened, web));
 });
 
+test('a long list of revocations counts whole, and one above the limit names it', async () => {
+  const { folder, opened } = await start();
+  const lines = Array.from({ length: 30_000 }, (_, at) => `${at}`.padStart(40, 'A'));
+  folder.write({ revoked: [...lines, serialOf(web.certificate)].join('\n') });
+  await opened.refresh();
+  assert.equal([isRevoked(opened, web), isRevoked(opened, other)], [true, false]);
+  assert.equal(opened.findings(), []);
+  folder.write({ revoked: '#'.repeat(limits.revokedFileBytesMax + 1) });
+  await opened.refresh();
+  assert.match(opened.findings().join(), /revoked is longer than 32 MiB/);
+  assert.ok(isRevoked(opened, web));
+});
+
 test('mapped names identify a peer whole, and never add to what its certificate says', async () => {
   const { folder, opened } = await start();
   const lines = [
@@ -302,7 +319,10 @@ test('expiry is counted, and reported from seven days on', async () => {
     assert.match(opened.findings().join(), finding);
   }
   await opened.refresh();
-  assert.match(opened.findings().join(), /^\/certs\/node\.crt has expired; issue it again\.$/);
+  assert.match(
+    opened.findings().join(),
+    /^\/certs\/node\.crt has expired; .*ca\.crt has expired; /,
+  );
 });
 
 async function start(): Promise<{

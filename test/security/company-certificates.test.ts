@@ -173,6 +173,39 @@ check('a CA that is renewed with its key keeps its peers', async () => {
   assert.equal(opened.findings(), []);
 });
 
+check('an old copy of a CA in ca.crt is named only if no renewed one is sent', async () => {
+  const key = createPrivateKey(region.key);
+  const ending = ca('region', { issuer: root, key, flags: ['-days', '1'] });
+  const own = leaf(region, asNode);
+  const ofOld = /^The CA "CN=region" in \/certs\/ca\.crt expires in/;
+  for (const [sent, finding] of [
+    [pem(own), ofOld],
+    [pem(own, region), /^$/],
+  ] as const) {
+    const folder = new TestFolder('node', { ...own, certificate: sent });
+    folder.clock.jumpWall(dayMs / 2);
+    folder.write({ 'ca.crt': pem(root, ending) });
+    const opened = await folder.open();
+    assert.match(opened.findings().join(), finding);
+    folder.clock.jumpWall(dayMs);
+    await opened.refresh();
+    assert.is(opened.material.ca, root.certificate);
+    assert.is(opened.expirySeconds() > 0, finding !== ofOld);
+  }
+});
+
+check('CAs of one name that TLS cannot tell apart are named', async () => {
+  const namesake = ca('root');
+  const own = leaf(root, asNode, 'authorityKeyIdentifier=none');
+  for (const trusted of [
+    [root, namesake],
+    [namesake, root],
+  ]) {
+    const { out } = await machineWith(secret(trusted, own)).run(['cert', 'show']);
+    assert.match(out, /ca\.crt holds a CA "CN=root" .* give the new CA another name/);
+  }
+});
+
 /** The answers of a server to two connections of a client, the second with the first's ticket. */
 async function verdicts(certificates: CertificateFolder, cert: string, key: string) {
   const server = createServer(serverTls(certificates), (socket) => {

@@ -4,6 +4,7 @@ import { isIP } from 'node:net';
 import { basename, join } from 'node:path';
 import { messageOf, must, ThemisError } from '../../../base/index.js';
 import { limits } from '../../../config/index.js';
+import { SystemError } from '../../../io/index.js';
 import {
   CertificateFolder,
   type CertificateIdentity,
@@ -154,9 +155,11 @@ async function checkUsable(
   written: Readonly<Record<string, string>>,
 ): Promise<void> {
   const { fileSystem, clock, timers } = environment;
-  const read = async (file: string): Promise<Uint8Array | null> => {
+  const read = async (file: string, bytesMax: number): Promise<Uint8Array | null> => {
     const text = written[basename(file)] ?? readText(fileSystem, file);
-    return text === null ? null : Buffer.from(text);
+    if (text === null) return null;
+    if (Buffer.byteLength(text) > bytesMax) throw new SystemError('EFBIG', 'read', file);
+    return Buffer.from(text);
   };
   try {
     (await CertificateFolder.open({ path, kind, files: { read }, clock, timers })).close();

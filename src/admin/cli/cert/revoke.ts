@@ -2,7 +2,14 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { messageOf, ThemisError } from '../../../base/index.js';
-import { certificatesIn, identityOf, identityText, revocationIn } from '../../../security/index.js';
+import { limits } from '../../../config/index.js';
+import {
+  certificatesIn,
+  identityOf,
+  identityText,
+  revocationIn,
+  revokedTooLong,
+} from '../../../security/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { writeText } from '../object/target-file.js';
@@ -20,7 +27,12 @@ export async function run(context: CommandContext): Promise<Answer> {
   const path = join(certsFolder(context), 'revoked');
   const { serial, entry, holder } = revokedBy(context, word);
   const before = readText(fileSystem, path) ?? revokedHeader;
-  writeText(fileSystem, path, withLines(before, [`${entry}${holder}\n`]));
+  const after = withLines(before, [`${entry}${holder}\n`]);
+  if (Buffer.byteLength(after) > limits.revokedFileBytesMax) {
+    const message = `Nothing was revoked: with the new line, ${path} ${revokedTooLong}.`;
+    throw new ThemisError('THEMIS_CERTIFICATE_INVALID', message);
+  }
+  writeText(fileSystem, path, after);
   const why = `its fingerprint, since another certificate of the folder has the serial number`;
   const what = entry === serial ? serial : `${why} ${serial},`;
   return { value: { path, serial }, text: `Added ${what} to ${path}.` };
