@@ -45,6 +45,11 @@ export async function optionalFile(place: FolderPlace, name: string): Promise<Te
   const bytesMax = limits.certificateFileBytesMax;
   const tooLong = `is longer than ${bytesMax / MiB} MiB, which is the limit; shorten it`;
   const bytes = await bytesOf(place, path, bytesMax, tooLong);
+  // An ASN.1 sequence with a long length; these two bytes are no text.
+  if (bytes?.[0] === 0x30 && (bytes[1] === 0x81 || bytes[1] === 0x82)) {
+    const command = name.endsWith('.key') ? 'pkey' : 'x509';
+    throw invalidFile({ path }, `is in DER; convert it to PEM (openssl ${command} -inform der)`);
+  }
   try {
     return bytes === null ? null : { path, text: decodeFileText(bytes) };
   } catch (error) {

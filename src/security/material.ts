@@ -94,6 +94,10 @@ export async function readMaterial(
   };
   const refusal = await trialHandshake(tlsContextOf(material), identity.kind);
   if (refusal === null) return material;
+  if (refusal.includes('no protocols available')) {
+    const why = 'cannot be used, since TLS 1.3 is turned off; start Node without --tls-max-v1.2';
+    throw invalidFile(certificate, why);
+  }
   if (material.ambiguity !== null && isSignatureRefusal(refusal)) {
     throw invalidFile(files.ca, material.ambiguity);
   }

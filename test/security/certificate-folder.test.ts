@@ -1,10 +1,12 @@
 /** Folders of certificates: what is refused at the start, and how files are replaced later. */
 import { X509Certificate } from 'node:crypto';
+import tls from 'node:tls';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import type { Issued } from '../../src/admin/cli/cert/issue-certificate.js';
 import { isThemisError } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
+import { backgroundFilesOver } from '../../src/io/index.js';
 import type { CertificateFolder, CertificateIdentity } from '../../src/security/index.js';
 import {
   authority,
@@ -99,6 +101,19 @@ test('refused at the start: a file that is missing', async () => {
     folder.files.unlink(`/certs/${name}`);
     assert.match(String(await rejection(folder.open())), `/certs/${name} is missing`);
   }
+});
+
+test('refused at the start: a file in DER, or a process without TLS 1.3', async () => {
+  const folder = new TestFolder();
+  const before = tls.DEFAULT_MAX_VERSION;
+  tls.DEFAULT_MAX_VERSION = 'TLSv1.2';
+  const refusal = await rejection(folder.open()).finally(() => {
+    tls.DEFAULT_MAX_VERSION = before;
+  });
+  assert.match(String(refusal), /without --tls-max-v1\.2/);
+  const { raw } = new X509Certificate(authority.certificate);
+  await backgroundFilesOver(folder.files).replace('/certs/ca.crt', raw);
+  assert.match(String(await rejection(folder.open())), /ca\.crt is in DER; convert it/);
 });
 
 test('one of several CAs is enough', async () => {
