@@ -124,7 +124,7 @@ export class GrpcLinks implements NodeLinks {
     const methods = [
       ...metadataService(handlers),
       ...shardingService({
-        ...dataHandlers(handlers.store, clock),
+        ...dataHandlers(handlers.store, clock, timers),
         status: handlers.status,
         session: (messages, call) => {
           handlers.session(messages, sessionGuard(call, this.#audit), startOf(call.start));

@@ -1,14 +1,15 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
 
-import { bufferOf, ThemisError } from '../base/index.js';
+import { bufferOf } from '../base/index.js';
 import { valueOfKey } from '../blob/index.js';
 import type { NodeData } from '../cluster/index.js';
-import type { Clock } from '../io/index.js';
+import type { Clock, Timers } from '../io/index.js';
 import { peerText, type ShardingHandlers } from '../rpc/index.js';
-import { type ChangeStream, LeasedCursor } from '../shard/index.js';
+import { LeasedCursor } from '../shard/index.js';
 import { type KeyRange, ownRange } from '../state/index.js';
 import { writeOnce } from './idempotent-write.js';
 import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
+import { watchAnswers } from './watch-answers.js';
 
 export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
 
@@ -17,7 +18,7 @@ const pageEntries = 256;
 const pageBytes = 256 * 1024;
 
 /** Calls `store` for each request. Throws the store's errors, and THEMIS_MESSAGE_INVALID. */
-export function dataHandlers(store: () => NodeData, clock: Clock): DataHandlers {
+export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers): DataHandlers {
   const write = (operations: readonly RequestedWrite[], idempotencyKey?: string): Promise<void> => {
     if (idempotencyKey === undefined) return store().write(writesOf(operations, clock));
     return writeOnce(store(), { idempotencyKey, operations, conditions: [] }, clock);
@@ -36,7 +37,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock): DataHandlers 
     batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
     watch: ({ range, since }, { signal }) => {
       const position = since === '' ? undefined : since;
-      return commitsOf(store().watches.open(rangeOf(range), { position }), signal);
+      return watchAnswers(store().watches.open(rangeOf(range), { position }), timers, signal);
     },
     scan: async function* ({ range, limit, reverse }, { peer }) {
       const found = store().iterate({ ...rangeOf(range), reverse });
@@ -75,27 +76,4 @@ function rangeOf(range: { readonly start: Buffer; readonly end: Buffer } | undef
     ...(range?.start.length ? { gte: range.start } : {}),
     ...(range?.end.length ? { lt: range.end } : {}),
   });
-}
-
-async function* commitsOf(
-  stream: ChangeStream,
-  signal: AbortSignal,
-): ReturnType<DataHandlers['watch']> {
-  signal.addEventListener('abort', () => stream.close());
-  try {
-    await stream.whenStarted();
-    const { position } = stream;
-    if (position !== undefined) yield { position, version: 0, changes: [] };
-    for (let commit = await stream.next(); commit !== null; commit = await stream.next()) {
-      const changes = commit.changes.map((change) => ({
-        key: bufferOf(change.key),
-        value: change.type === 'put' ? change.value && bufferOf(change.value) : undefined,
-        isDeleted: change.type === 'del',
-      }));
-      yield { ...commit, changes };
-    }
-    throw new ThemisError('THEMIS_UNAVAILABLE', 'This node stops; go on watching at another one.');
-  } finally {
-    stream.close();
-  }
 }
