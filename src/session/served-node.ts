@@ -159,7 +159,7 @@ export class ServedNode {
 
   /** Ends all connections with an error that sends callers to other nodes. */
   close(): void {
-    const message = 'The node is stopping; another one answers.';
+    const message = 'The node is stopping; repeat the call, at a new snapshot if it had one.';
     const error = new ThemisError('THEMIS_UNAVAILABLE', message);
     for (const { transactions } of this.#shards.values()) transactions.close();
     for (const answerer of [...this.#open]) answerer.close(error);

@@ -29,7 +29,7 @@ export interface CapacityLimit {
   readonly limit: 'disk_80' | 'disk_90' | 'disk_full' | 'event_loop';
   /** The node that reaches it first. */
   readonly node: number;
-  /** 0: reached. Null: nothing grows towards it. */
+  /** 0: reached. Null: the history, which may be too short, has no trend towards it. */
   readonly days: number | null;
 }
 

@@ -138,7 +138,7 @@ export const shardsSchema = object({
       committed: whole,
       is_readable: flag,
       is_writable: flag,
-      may_fail: whole,
+      may_fail: { ...whole, description: 'Negative while replicas of a majority are missing.' },
       replicas: listOf(replica),
     }),
   ),

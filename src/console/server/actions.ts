@@ -74,7 +74,11 @@ export class ConsoleActions {
   async plan(action: ConsoleAction): Promise<ActionPlan> {
     const forecast = await this.#forecast(action);
     const { words, ...shown } = forecast;
-    const command = ['themis', ...words, ...this.#deps.target.flags].map(shellWord).join(' ');
+    const { flags } = this.#deps.target;
+    // An id or a folder may look like a flag.
+    const last = words.at(-1)?.startsWith('-') ? ['--', ...words.slice(-1)] : [];
+    const first = last.length === 0 ? words : words.slice(0, -1);
+    const command = ['themis', ...first, ...flags, ...last].map(shellWord).join(' ');
     if (forecast.refusal !== null) return { ...shown, command, id: null };
     const id = newSecret();
     this.#plans = [...this.#plans, { id, action, forecast }].slice(-limits.consoleRecordsMax);

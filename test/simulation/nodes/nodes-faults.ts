@@ -200,6 +200,8 @@ export class NodesFaults {
     this.#later(sayingMs + draw.below(2_000), () => {
       // A node that received the original's messages must be running, or none could detect it.
       if (twin.isKnown || machines.some(({ clock }, at) => clock !== lives[at])) return;
+      // Only one disk at a time loses what it had.
+      if (this.#weak !== machine) return;
       machine.end('killed');
       machine.healing.suffered('files');
       machine.disk.putBack(location, copy);
