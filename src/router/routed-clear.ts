@@ -73,7 +73,9 @@ function throwUnfinished(error: unknown): never {
 async function markAll(shards: ClearedShards): Promise<Marks> {
   const marked = shards.all().map(async ({ leader, writer }) => {
     await Promise.all([writer.whenEnded(), writer.gate()]);
-    return [leader.group, await repeated(leader, (service) => service.mark())] as const;
+    // A released node marks without waiting for commits that others have decided; `confirm` waits.
+    const mark = (service: ShardService) => service.confirm().then(() => service.mark());
+    return [leader.group, await repeated(leader, mark)] as const;
   });
   const marks = new Map(await Promise.all(marked));
   shards.marked();
