@@ -1,4 +1,5 @@
 /** Scenarios in which an operator changes the cluster while clients work. */
+import { messageOf } from '../../base/index.js';
 import type { GroupStatus } from '../../shard/index.js';
 import { firstShards, founders, numberOfNode } from '../rig/own-cluster.js';
 import { killNode } from './process-faults.js';
@@ -30,7 +31,10 @@ export async function splitShard(stage: Stage, meanwhile?: (shard: number) => Pr
   };
   const before = await filled();
   await stage.act(`split shard ${shard}`, [], async () => {
-    await stage.operate('shard', 'split', shard);
+    // Faults may delay the answer; the wait below tells whether the split has begun.
+    await stage.operate('shard', 'split', shard).catch((error: unknown) => {
+      if (!messageOf(error).includes('THEMIS_OUTCOME_UNKNOWN')) throw error;
+    });
     await meanwhile?.(shard);
     await stage.site.until(`shard ${shard} is split`, async () => (await filled()) > before);
   });
