@@ -38,13 +38,14 @@ export class Pace {
   readonly #rate: ByteRate;
   readonly #release = () => this.#rate.release();
 
-  /** Throws THEMIS_CONFIG_INVALID. */
+  /** Throws THEMIS_CONFIG_INVALID and THEMIS_ABORTED. */
   constructor({ clock, timers }: PacePorts, options: BackupOptions) {
     const { bytesPerSecond, signal } = options;
     if (bytesPerSecond !== undefined && !(bytesPerSecond > 0)) {
       const message = `bytesPerSecond is ${bytesPerSecond}; it must be a number above 0.`;
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
     }
+    checkAborted(signal);
     this.#options = options;
     this.#rate = new ByteRate(clock, timers);
     signal?.addEventListener('abort', this.#release);
@@ -55,8 +56,7 @@ export class Pace {
     return {
       pace: async (bytes: number) => {
         await this.#rate.take(bytes, bytesPerSecond);
-        if (signal?.aborted !== true) return;
-        throw new ThemisError('THEMIS_ABORTED', 'The copy was aborted.', signal.reason);
+        checkAborted(signal);
       },
       onProgress: (progress: MirrorProgress) => onProgress?.({ ...progress, phase }),
     };
@@ -65,4 +65,9 @@ export class Pace {
   end(): void {
     this.#options.signal?.removeEventListener('abort', this.#release);
   }
+}
+
+function checkAborted(signal: AbortSignal | undefined): void {
+  if (signal?.aborted !== true) return;
+  throw new ThemisError('THEMIS_ABORTED', 'The copy was aborted.', signal.reason);
 }
