@@ -5,14 +5,8 @@ import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
-import {
-  abortable,
-  optionNames,
-  runOwnTransaction,
-  sendCommit,
-  type WriteConditions,
-} from '../level/index.js';
-import type { Lifetime, PublicStore } from '../shard/index.js';
+import { abortable, optionNames, runOwnTransaction, sendCommit } from '../level/index.js';
+import type { PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import {
   type Attempt,
@@ -71,7 +65,7 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
   optionNames.transaction.warnOf(call.options);
-  if (!(soleUpdate in callback)) refuseWriteOptions(call.options);
+  if (!(soleUpdate in callback)) refuseCallOptions(call.options);
   const { signal, lease } = call.options;
   if (lease !== undefined) checkFence(lease);
   const isSerializable = commitProtocols[protocol].isolation === 'serializable';
@@ -121,11 +115,16 @@ export function readEntry<K, V>(
   return runOwnTransaction(transactions, { run, commit });
 }
 
-function refuseWriteOptions(options: TransactionOptions & Lifetime & WriteConditions): void {
-  const { ttlMs, expiresMs, ifAbsent, ifVersion } = options;
-  if ((ttlMs ?? expiresMs ?? ifAbsent ?? ifVersion) === undefined) return;
-  const message = 'A transaction takes no lifetime and no condition; give them to its writes.';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
+const ofItsCalls = [
+  ...['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion'],
+  ...['sublevel', 'keyEncoding', 'valueEncoding', 'snapshot'],
+];
+
+function refuseCallOptions(options: TransactionOptions): void {
+  const given = ofItsCalls.find((name) => (Reflect.get(options, name) ?? null) !== null);
+  if (given === undefined) return;
+  const advice = given === 'snapshot' ? 'db.get and iterators do' : 'give it to the calls of tx';
+  throw new ThemisError('THEMIS_CONFIG_INVALID', `A transaction takes no ${given}; ${advice}.`);
 }
 
 function checkedBudget(options: TransactionOptions): TransactionBudget {

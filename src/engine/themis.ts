@@ -27,6 +27,7 @@ import {
   levelManifest,
   type OpenFlags,
   openedStore,
+  openVersion,
   optionNames,
   optionsOf,
   orderedWrites,
@@ -35,6 +36,7 @@ import {
   prefixed,
   ReportingLevel,
   refuseConditions,
+  refuseSnapshot,
   runningCalls,
   type SignalOptions,
   type StreamOptions,
@@ -165,6 +167,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
 
   /** The length of a value, and its layout if it is large; undefined for no value. */
   async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
+    refuseSnapshot('stat', options);
     const own = ownKey(this.#encoded(key, options));
     return this[callStore](options, (store) => store.stat(own), optionNames.read);
   }
@@ -175,6 +178,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     end: K | Uint8Array,
     options?: KeyOptions,
   ): Promise<number> {
+    refuseSnapshot('approximateSize', options);
     const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
     return this[callStore](
       options,
@@ -191,6 +195,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     end: K | Uint8Array,
     options?: KeyOptions,
   ): Promise<void> {
+    refuseSnapshot('compactRange', options);
     const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
     await this[callStore](options, ({ space }) => space.compact(from, to), optionNames.read);
   }
@@ -445,7 +450,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const store = await this.#ready();
     const own = ownKey(this.#encoded(key, options));
     checkStreamEncoding(levelIn(this, options), options);
-    const chunks = store.getStream(own, { start, end }, snapshot?.versionIn(store));
+    const chunks = store.getStream(own, { start, end }, openVersion(snapshot, store));
     yield* leasedChunks(store.leases, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
   }
 

@@ -21,7 +21,9 @@ export { levelManifest } from './level-manifest.js';
 export {
   checkedRange,
   checkStreamEncoding,
+  openVersion,
   type PutStreamOptions,
+  refuseSnapshot,
   type StreamOptions,
 } from './level-options.js';
 export {

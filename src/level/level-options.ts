@@ -5,8 +5,9 @@ import type { ByteRange } from '../blob/index.js';
 import type { Lifetime, SourceOptions } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import type { Attempt } from '../transaction/index.js';
-import type { AnyLevel, KeyOptions } from './levels.js';
+import { type AnyLevel, type KeyOptions, optionsOf } from './levels.js';
 import type { SignalOptions } from './signals.js';
+import { ThemisSnapshot } from './snapshot.js';
 
 export interface ReadOptions extends SignalOptions {
   /** The transaction that reads. */
@@ -49,6 +50,24 @@ export function checkedRange(options: StreamOptions): StreamOptions {
     throw new ThemisError('THEMIS_CONFIG_INVALID', message);
   }
   return options;
+}
+
+/** For reads that abstract-level does not check. Throws LEVEL_SNAPSHOT_NOT_OPEN. */
+export function openVersion(snapshot: ReadOptions['snapshot'], store: object): number | undefined {
+  if (snapshot === undefined || snapshot === null) return undefined;
+  if (!(snapshot instanceof ThemisSnapshot)) {
+    throw new ThemisError('THEMIS_CONFIG_INVALID', 'snapshot is none; give one of db.snapshot().');
+  }
+  snapshot.ref();
+  snapshot.unref();
+  return snapshot.versionIn(store);
+}
+
+/** Throws THEMIS_CONFIG_INVALID. */
+export function refuseSnapshot(method: string, options: object | undefined): void {
+  if ((optionsOf<ReadOptions>(options).snapshot ?? null) === null) return;
+  const message = `${method} takes no snapshot; get, getStream and iterators do.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** Encodings that store text and bytes unchanged. */

@@ -27,6 +27,13 @@ function stalled(): PassThrough {
 }
 
 export const streams: Topic = {
+  'getStream refuses a closed snapshot': async ({ db, keys: [a], takeSnapshot }) => {
+    await db.put(a, 'v');
+    const snapshot = await takeSnapshot(db);
+    await snapshot.close();
+    await refused('LEVEL_SNAPSHOT_NOT_OPEN', text(db.getStream(a, { snapshot })));
+  },
+
   'a source is a Readable, a web stream or an async iterable, of bytes or text': async ({
     db,
     keys: [a],
