@@ -68,6 +68,8 @@ export class NodeObserver {
   #skippedRounds = 0;
   /** Those since the last collection. */
   #pausedRounds = 0;
+  /** Consecutive rounds in which the node was not ready. */
+  #unreadyRounds = 0;
 
   constructor(deps: NodeObserverDeps) {
     const { environment, record } = deps;
@@ -254,7 +256,16 @@ export class NodeObserver {
   publishServing(): void {
     const { environment, record, node } = this.#deps;
     const isOut = hasLeft(this.#self, record.current?.nodes ?? []);
-    environment.links.setServing(node.phase === 'ready' && !isOut);
+    const isUnready = this.#unreadyRounds >= limits.unreadyRounds;
+    environment.links.setServing(node.phase === 'ready' && !isOut && !isUnready);
+  }
+
+  /** A node that catches up after its start counts as serving: it asks the leaders. */
+  #followReadiness(): void {
+    const { reasons } = readinessOf(this.checks().filter(({ name }) => name !== 'caught-up'));
+    const isUnready = this.#state.phase === 'ready' && reasons.length > 0;
+    this.#unreadyRounds = isUnready ? this.#unreadyRounds + 1 : 0;
+    this.publishServing();
   }
 
   /** `only`: the one group that has changed. */
@@ -276,6 +287,7 @@ export class NodeObserver {
       this.#watch.resume();
     }
     this.groupsChanged();
+    this.#followReadiness();
     const { environment, record } = this.#deps;
     if (environment.isObserved)
       void this.#restore.poll(this.#state.engine, record.current?.slots ?? null);

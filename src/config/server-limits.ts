@@ -13,7 +13,12 @@ export const metricConnectionsMax = 32;
 export const metricClientMs = 5_000;
 /** Interval at which a node checks whether it is ready for clients. */
 export const nodeWatchMs = 1_000;
-/** Interval at which a gRPC watch without commits gets its position, if that has advanced. */
+/** Consecutive rounds without readiness before gRPC's health says so; an election takes fewer. */
+export const unreadyRounds = 3;
+/**
+ * Interval at which a gRPC watch without commits gets its position, if that has advanced, and at
+ * which the leaders of its shards must answer.
+ */
 export const watchProgressMs = 5_000;
 /** Poll interval and timeout of a draining node's wait for open calls. */
 export const answersPollMs = 10;

@@ -1,6 +1,6 @@
 /** ShardingService over the store of a cluster; any node answers any call. */
 
-import { bufferOf } from '../base/index.js';
+import { bufferOf, must } from '../base/index.js';
 import { valueOfKey } from '../blob/index.js';
 import type { NodeData } from '../cluster/index.js';
 import type { Clock, Timers } from '../io/index.js';
@@ -10,6 +10,7 @@ import { type KeyRange, ownRange } from '../state/index.js';
 import { writeOnce } from './idempotent-write.js';
 import { checkedKey, type RequestedWrite, writesOf } from './requested-writes.js';
 import { watchAnswers } from './watch-answers.js';
+import { WatchedLeaders } from './watched-leaders.js';
 
 export type DataHandlers = Omit<ShardingHandlers, 'session' | 'status'>;
 
@@ -23,6 +24,7 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     if (idempotencyKey === undefined) return store().write(writesOf(operations, clock));
     return writeOnce(store(), { idempotencyKey, operations, conditions: [] }, clock);
   };
+  const leaders = new WatchedLeaders(timers);
   return {
     put: (value) => write([{ operation: { $case: 'put', value } }], value.idempotencyKey),
     get: async ({ key, maxStalenessMs }) => {
@@ -37,7 +39,14 @@ export function dataHandlers(store: () => NodeData, clock: Clock, timers: Timers
     batch: ({ operations, idempotencyKey }) => write(operations, idempotencyKey),
     watch: ({ range, since }, { signal }) => {
       const position = since === '' ? undefined : since;
-      return watchAnswers(store().watches.open(rangeOf(range), { position }), timers, signal);
+      const [{ watches }, keys] = [store(), rangeOf(range)];
+      const logs = must(watches.logs, 'a node reads the logs itself');
+      return watchAnswers(watches.open(keys, { position }), timers, signal, (lost) => {
+        return leaders.follow(
+          { shards: () => logs.shardsOf(keys), ask: (shard) => logs.newestOf(shard) },
+          lost,
+        );
+      });
     },
     scan: async function* ({ range, limit, reverse }, { peer }) {
       const found = store().iterate({ ...rangeOf(range), reverse });

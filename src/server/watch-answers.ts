@@ -9,6 +9,7 @@ export async function* watchAnswers(
   stream: Pick<ChangeStream, 'whenStarted' | 'position' | 'next' | 'close'>,
   timers: Timers,
   signal: AbortSignal,
+  followLeaders: (lost: () => void) => () => void,
 ): ReturnType<ShardingHandlers['watch']> {
   signal.addEventListener('abort', () => stream.close());
   const woken = new Waiters();
@@ -17,6 +18,11 @@ export async function* watchAnswers(
   const timer = timers.every(limits.watchProgressMs, () => {
     quiet = stream.position;
     woken.wake();
+  });
+  let why = 'This node stops';
+  const unfollow = followLeaders(() => {
+    why = 'This node reaches no leader of a watched shard';
+    stream.close();
   });
   try {
     await stream.whenStarted();
@@ -46,8 +52,9 @@ export async function* watchAnswers(
       }));
       yield { ...commit, changes };
     }
-    throw new ThemisError('THEMIS_UNAVAILABLE', 'This node stops; go on watching at another one.');
+    throw new ThemisError('THEMIS_UNAVAILABLE', `${why}; go on watching at another node.`);
   } finally {
+    unfollow();
     timer.cancel();
     stream.close();
   }

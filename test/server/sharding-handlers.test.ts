@@ -4,6 +4,10 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { must } from '../../src/base/index.js';
 import { nodeTimers } from '../../src/io/index.js';
+import {
+  HealthCheckResponse_ServingStatus,
+  HealthDefinition,
+} from '../../src/rpc/generated/grpc/health/v1/health.js';
 import * as sharding from '../../src/rpc/generated/themis/v1/sharding.js';
 import { TransactionServiceDefinition } from '../../src/rpc/generated/themis/v1/transaction.js';
 import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
@@ -159,6 +163,22 @@ test('idempotency keys and watches outlast a leader, and stale reads a quorum', 
     await nodes[at(1)]?.stop();
     assert.is(await get(third, 'b', 60_000), 'later');
     client.close();
+  });
+});
+
+test('health says NOT_SERVING at a node that has lost its leaders', async () => {
+  await onSockets(2, async ([address = ''], [, other]) => {
+    const channel = new RpcClient({ certificates: null, timers: nodeTimers() }).channel(address);
+    const { SERVING, NOT_SERVING } = HealthCheckResponse_ServingStatus;
+    const { watch } = HealthDefinition.methods;
+    const answers = channel.list(HealthDefinition, watch, { service: '' }, { timeoutMs: 60_000 });
+    const seen: number[] = [];
+    for await (const { status } of answers) {
+      if (seen.push(status) === 2) break;
+      await other?.stop();
+    }
+    channel.close();
+    assert.equal(seen, [SERVING, NOT_SERVING]);
   });
 });
 

@@ -4,9 +4,11 @@ import * as assert from 'uvu/assert';
 import { Deferred } from '../../src/cluster/deferred.js';
 import { limits } from '../../src/config/index.js';
 import { watchAnswers } from '../../src/server/watch-answers.js';
+import { WatchedLeaders } from '../../src/server/watched-leaders.js';
 import type { ChangeStream } from '../../src/shard/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 
+const { signal } = new AbortController();
 const nextTick = () => new Promise((resolve) => setImmediate(resolve));
 
 test('a position is sent when it has advanced, and never ahead of a commit', async () => {
@@ -18,7 +20,7 @@ test('a position is sent when it has advanced, and never ahead of a commit', asy
     next: () => commit.promise,
     close: () => undefined,
   };
-  const answers = watchAnswers(stream, memoryTimers(clock), new AbortController().signal);
+  const answers = watchAnswers(stream, memoryTimers(clock), signal, () => () => undefined);
   const iterator = answers[Symbol.asyncIterator]();
   const after = async (...steps: (() => void)[]) => {
     const answer = iterator.next();
@@ -34,6 +36,48 @@ test('a position is sent when it has advanced, and never ahead of a commit', asy
   await nextTick().then(reach('beyond')).then(pass);
   assert.is(await after(), 'commit');
   await iterator.return?.();
+});
+
+test('a watch ends when a leader of its shards stays silent, and no other watch does', async () => {
+  const clock = new ManualClock();
+  const timers = memoryTimers(clock);
+  const leaders = new WatchedLeaders(timers);
+  const asked: number[] = [];
+  const ended: string[] = [];
+  let silent = 1;
+  const ask = async (shard: number) => {
+    asked.push(shard);
+    if (shard === silent) await new Promise(() => undefined);
+  };
+  const watch = (...shards: number[]) => {
+    const closed = new Deferred<null>();
+    const stream = {
+      position: undefined,
+      whenStarted: async () => void (await closed.promise),
+      next: () => closed.promise,
+      close: () => closed.resolve(null),
+    };
+    const follow = (lost: () => void) => leaders.follow({ shards: () => shards, ask }, lost);
+    const answers = watchAnswers(stream, timers, signal, follow)[Symbol.asyncIterator]();
+    answers.next().catch(({ code }) => ended.push(`${shards} ${code}`));
+  };
+  const pass = async (rounds: number) => {
+    for (let left = rounds; left > 0; left--) {
+      clock.advance(limits.watchProgressMs);
+      await nextTick();
+    }
+  };
+  watch(0);
+  watch(0, 1);
+  await pass(1);
+  assert.equal(asked, [0, 1]);
+  silent = -1;
+  await pass(4);
+  silent = 1;
+  await pass(2);
+  assert.equal(ended, []);
+  await pass(1);
+  assert.equal(ended, ['0,1 THEMIS_UNAVAILABLE']);
 });
 
 test.run();
