@@ -120,3 +120,5 @@ assert(commandBytesMax * 3 <= ringBytes, 'the ring holds a command wherever it w
 assert(commandBytesMax + batchBytesMax + 64 * KiB <= segmentBytes, 'a command fits a segment');
 assert(segmentBytes % blockBytes === 0, 'segments are whole blocks');
 assert(blockBytes % sectorBytes === 0, 'blocks are whole sectors');
+/** Three-phase transactions whose end a leader remembers for coordinators that did not end them. */
+export const recentVerdictsMax = 1_024;

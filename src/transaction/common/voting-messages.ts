@@ -12,6 +12,12 @@
 /** The number of the only attempt that needs no election. */
 export const coordinatorNumber = 1;
 
+/**
+ * The coordinator's question how its transaction has ended. No shard agrees to this number, so it
+ * changes no vote, also at earlier releases; only it is answered with `aborted`.
+ */
+export const outcomeQuestion = { kind: 'elect', number: 0 } as const;
+
 export type CommitVerdict = 'commit' | 'abort';
 
 /** A shard's logged vote on a prepared transaction. */
@@ -55,4 +61,6 @@ export type VotingAnswer =
   | { readonly kind: 'refused'; readonly elected: number }
   /** It has no part, and never will: the transaction is not committed. */
   | { readonly kind: 'absent' }
-  | { readonly kind: 'written' };
+  | { readonly kind: 'written' }
+  /** It was prepared, and has logged the abort. */
+  | { readonly kind: 'aborted' };

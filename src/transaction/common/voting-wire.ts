@@ -46,7 +46,14 @@ export const votingMessage = kindsOf<VotingMessage>(
 );
 
 export const votingAnswer = kindsOf<VotingAnswer>(
-  { done: {}, agreed: { vote }, refused: { elected: varint }, absent: {}, written: {} },
+  {
+    done: {},
+    agreed: { vote },
+    refused: { elected: varint },
+    absent: {},
+    written: {},
+    aborted: {},
+  },
   0,
   unknownKind,
 );

@@ -17,7 +17,12 @@ import {
   ignoreThemisError,
   nothingWritten,
 } from '../common/cross-shard-commit.js';
-import { coordinatorNumber, type VotingMessage } from '../common/voting-messages.js';
+import {
+  coordinatorNumber,
+  outcomeQuestion,
+  type VotingAnswer,
+  type VotingMessage,
+} from '../common/voting-messages.js';
 import { answersOf, elect, isLogged, type Voters } from '../three-phase/recovery.js';
 import { commitOverShards } from './two-phase.js';
 
@@ -77,6 +82,15 @@ async function resolveOutcome(voters: Voters): Promise<void> {
     else if (ending.verdict === 'commit') return;
     else throw abortedByShards();
   }
+  const has = (answers: ReadonlyMap<number, VotingAnswer>, kind: VotingAnswer['kind']): boolean =>
+    [...answers.values()].some((answer) => answer.kind === kind);
+  const ends = await answersOf(
+    voters,
+    outcomeQuestion,
+    (some) => has(some, 'written') || has(some, 'aborted'),
+  );
+  if (has(ends, 'written')) return;
+  if (has(ends, 'aborted')) throw abortedByShards();
   const message =
     'Too few shards answered whether the transaction is committed; all of it is written, or ' +
     'nothing. Read before you write again.';
@@ -88,6 +102,7 @@ function sendToAll(shards: readonly CommittingShard[], name: string, message: Vo
 }
 
 function abortedByShards(): ThemisError {
-  const message = 'Shards gave the transaction up because it took so long; nothing was written.';
+  const message =
+    'Shards gave the transaction up: it took too long, or was resolved. Nothing was written.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
 }

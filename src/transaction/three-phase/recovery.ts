@@ -54,6 +54,7 @@ export function findingOf(answers: AnswersByShard, shards: number): ElectionFind
         if (attempt !== null && attempt.number > last.number) last = attempt;
         break;
       }
+      case 'aborted':
       case 'done':
         break;
       default:

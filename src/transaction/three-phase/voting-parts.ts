@@ -24,6 +24,7 @@ import {
 } from '../common/voting-messages.js';
 import type { VotingMeter } from '../metrics/voting-metrics.js';
 import { absent, step } from './participant.js';
+import { RecentVerdicts } from './recent-verdicts.js';
 import { answersOf, elect, isLogged, type Voters, verdictOf } from './recovery.js';
 
 /** Sends a message to a shard's current leader. */
@@ -103,6 +104,7 @@ const firstState: VotingState = {
 export class VotingParts {
   readonly #deps: VotingPartsDeps;
   readonly #parts = new Map<string, VotingPart>();
+  readonly #verdicts = new RecentVerdicts();
   #ask: AskShard | null = null;
   #sweeps: TimerHandle | null = null;
   /** The states for which a sweep is running. */
@@ -159,6 +161,7 @@ export class VotingParts {
     this.#ending = new Set();
     this.#deps.active(-this.#parts.size);
     this.#parts.clear();
+    this.#verdicts.clear();
     this.#sweeps?.cancel();
     this.#sweeps = null;
   }
@@ -173,8 +176,9 @@ export class VotingParts {
       const before = part?.state ?? this.#lockedOrAbsent(transaction);
       const { state, answer } = step(before, message);
       if (state === before) {
+        const known = this.#verdicts.answer(transaction, message);
         await this.#deps.confirm();
-        return answer;
+        return known ?? answer;
       }
       const isChanged =
         part === undefined
@@ -292,6 +296,10 @@ export class VotingParts {
       part.state = state;
       part.operations = [];
       if (!isWritten) this.#drop(transaction);
+      // Without an election, a commit is the coordinator's own.
+      if (!isWritten || before.vote.elected > coordinatorNumber) {
+        this.#verdicts.add(transaction, isWritten ? 'commit' : 'abort');
+      }
       endsAt = nextIndex();
       return true;
     };
