@@ -1,5 +1,5 @@
 /** Options of a node, checked once. */
-import { type HostPort, hostPortOf, isLoopback, isWildcard, ThemisError } from '../base/index.js';
+import { hostPortOf, isLoopback, isWildcard, ThemisError } from '../base/index.js';
 import { limits, validateOptions } from '../config/index.js';
 import { etcdAddressOf } from '../discovery/index.js';
 import { checkFailoverOptions, failoverOptionNames } from './failover/failover-options.js';
@@ -44,12 +44,13 @@ export function validateNodeOptions(options: NodeOptions): NodeOptions {
 
 function checkAdvertise({ advertise, listen, peers = [], certificates }: NodeOptions): void {
   if (advertise === undefined) return;
-  const { host, port } = checkAddress('advertise', advertise, certificates);
-  if (isWildcard(host) || port === 0) {
+  const parts = typeof advertise === 'string' ? hostPortOf(advertise) : null;
+  if (parts !== null && (isWildcard(parts.host) || parts.port === 0)) {
     throw invalid(
       `advertise is ${advertise}; give the host and port at which others call this node.`,
     );
   }
+  checkAddress('advertise', advertise, certificates);
   if (listen === undefined || hostPortOf(listen)?.port === 0) {
     throw invalid('advertise needs listen, with the port that it leads to.');
   }
@@ -115,12 +116,12 @@ function checkNames(what: string, given: unknown, names: readonly string[]): voi
   );
 }
 
-function checkAddress(option: string, address: unknown, certificates: string | null): HostPort {
+function checkAddress(option: string, address: unknown, certificates: string | null): void {
   const parts = typeof address === 'string' ? hostPortOf(address) : null;
   if (parts === null) {
     throw invalid(`${option}: ${String(address)} is no address; write host:port or [IPv6]:port.`);
   }
-  if (certificates !== null || isLoopback(parts.host)) return parts;
+  if (certificates !== null || isLoopback(parts.host)) return;
   const advice = 'Give certificates, or use 127.0.0.1.';
   throw invalid(`${option}: ${String(address)} would be served without encryption. ${advice}`);
 }

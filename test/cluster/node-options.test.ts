@@ -30,6 +30,7 @@ const refused: readonly (readonly [Readonly<Record<string, unknown>>, RegExp])[]
   [{ advertise: 'db.example.org:7101' }, /advertise: .*without encryption/],
   [{ advertise: '[::]:7101', certificates: 'tls' }, /advertise is \[::\]:7101; give the host/],
   [{ advertise: '127.0.0.1:0' }, /advertise is 127\.0\.0\.1:0/],
+  [{ advertise: '0.0.0.0:7101' }, /advertise is 0\.0\.0\.0:7101; give the host/],
   [{ advertise: '127.0.0.1:7102', listen: '127.0.0.1:0' }, /advertise needs listen/],
   [{ advertise: '127.0.0.1:9' }, /peers names this node as 127\.0\.0\.1:7101/],
   [{ zone: 'a/b' }, /zone is "a\/b"/],
