@@ -49,6 +49,8 @@ export class Coordinator<Tx> {
   readonly #steps: readonly AnyStep<Tx>[];
   #record: SagaRecord;
   #beatenTurn = 0;
+  /** Interrupts the function that is being called. */
+  #stop: AbortController | null = null;
   #lastThrown: unknown;
   #cause: unknown;
 
@@ -83,17 +85,26 @@ export class Coordinator<Tx> {
     }
   }
 
-  /** Writes a heartbeat for other processes, unless the saga has advanced since the last call. */
+  /**
+   * Writes a heartbeat for other processes, unless the saga has advanced since the last call.
+   * Interrupts the function if another process has taken the saga over.
+   */
   async beat(): Promise<void> {
-    const { id, turn } = this.#record;
+    const [own, stop] = [this.#record, this.#stop];
+    const { id, turn } = own;
     const hasMoved = turn !== this.#beatenTurn;
     this.#beatenTurn = turn;
     if (hasMoved) return;
-    await this.#deps.database.update(async (records) => {
+    const isOwn = await this.#deps.database.update(async (records) => {
       const record = await readOpen(records, id);
-      if (record === null || !isTurnOf(this.#record, record)) return;
+      if (record === null || !isTurnOf(own, record)) return false;
       records.put(openKey(id), encodeRecord({ ...record, beats: record.beats + 1 }, 'notes'));
+      return true;
     });
+    // If that call has ended meanwhile, this process may have advanced the record itself.
+    if (isOwn || stop !== this.#stop) return;
+    const message = `Another process has taken saga ${id} over; end this call.`;
+    stop?.abort(new ThemisError('THEMIS_TRANSACTION_ENDED', message));
   }
 
   #countEnd(): void {
@@ -117,6 +128,7 @@ export class Coordinator<Tx> {
       const message = `It took longer than ${timeoutMs} ms.`;
       stop.abort(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
     });
+    this.#stop = stop;
     this.#lastThrown = undefined;
     try {
       const running = new Set<Promise<unknown>>();
@@ -131,6 +143,7 @@ export class Coordinator<Tx> {
       this.#lastThrown = error;
       return { kind: 'failed', ...storedFailure(what, error), isInDoubt: stop.signal.aborted };
     } finally {
+      this.#stop = null;
       timer.cancel();
       ignore();
     }

@@ -14,7 +14,7 @@ export interface SagaContext<Input, Results, Tx> {
   readonly results: Readonly<Partial<Results>>;
   /** The same each time this function is called for this saga: an idempotency key for services. */
   readonly key: string;
-  /** Fires when the function has taken too long, or the database closes. */
+  /** Fires when the function takes too long, the saga is taken over, or the database closes. */
   readonly signal: AbortSignal;
   /**
    * Runs a transaction that takes effect once, however often this function is called, and returns

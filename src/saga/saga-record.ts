@@ -12,6 +12,8 @@ export type Direction = 'running' | 'compensating';
 export interface ThrownError {
   readonly name: string;
   readonly code?: string | number;
+  /** Where its message begins in `error`, behind the name of the step. */
+  readonly messageAt?: number;
 }
 
 export type SagaState =

@@ -13,9 +13,11 @@ export function storedFailure(
 ): { readonly error: string; readonly thrown: ThrownError } {
   const { name, code, message }: Record<string, unknown> = Object(error);
   const text = typeof message === 'string' ? message : textOf(error);
+  const prefix = `${where}: `;
   return {
-    error: `${where}: ${text}`.slice(0, errorCharactersMax),
+    error: (prefix + text).slice(0, errorCharactersMax),
     thrown: {
+      messageAt: prefix.length,
       name: typeof name === 'string' ? name.slice(0, nameCharactersMax) : 'Error',
       ...(typeof code === 'string' && { code: code.slice(0, nameCharactersMax) }),
       ...(typeof code === 'number' && Number.isFinite(code) && { code }),
@@ -25,8 +27,8 @@ export function storedFailure(
 
 /** Stands in for the application's own error, so it has that name and code, not those of Themis. */
 export class RestoredError extends Error {
-  constructor(message: string, thrown: ThrownError) {
-    super(message);
+  constructor(error: string, { messageAt = 0, ...thrown }: ThrownError) {
+    super(error.slice(messageAt));
     Object.assign(this, thrown);
   }
 }

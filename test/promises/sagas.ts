@@ -257,6 +257,7 @@ export const sagas: Topic = {
     const [first, later] = [await run().catch((one) => one), await run().catch((one) => one)];
     assert.is(first.cause, declined);
     assert.equal([later.code, codeOf(later.cause)], [compensated, 'DECLINED']);
+    assert.is(later.cause.message, declined.message);
     assert.is((await db.sagas.get(prefix))?.errorCode, 'DECLINED');
   },
 

@@ -198,6 +198,26 @@ test('of several users one runs a saga, and another one goes on when it stops', 
   assert.is(await db.get('by'), 'second');
 });
 
+test('the signal of a call fires when another user has taken its saga over', async () => {
+  const world = new SagaWorld();
+  const { database, until } = await world.begin();
+  const process = pausable(database);
+  const [first, second] = [world.runner(process.database, false), world.runner(database, false)];
+  const signals: AbortSignal[] = [];
+  const endless: Step['run'] = ({ signal }) => new Promise(() => signals.push(signal));
+  first.register('order', one({ run: endless, timeoutMs: 1_000_000 }));
+  second.register('order', one({}));
+  const begun = first.run('order', 1, 's');
+  while (signals.length === 0) await until(second.list());
+  await world.pass(3 * limits.sagaPollMs);
+  assert.is(signals[0]?.aborted, false);
+  process.pause();
+  await until(second.run('order', 1, 's'));
+  process.wake();
+  assert.equal(await until(begun), { only: 'done' });
+  assert.is(codeOf(signals[0]?.reason), 'THEMIS_TRANSACTION_ENDED');
+});
+
 test('a saga is taken over when its time is up, however the reads of the polls vary', async () => {
   const world = new SagaWorld();
   const { database, sagas, until } = await world.begin();
