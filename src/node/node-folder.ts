@@ -76,6 +76,16 @@ export class NodeFolder {
     return new NodeFolder(directory, machine, unlock);
   }
 
+  /** Frees all that a closed folder keeps back or has left over. Throws like `open`. */
+  static async releaseReserve(directory: string, machine: NodeMachine): Promise<void> {
+    const folder = await NodeFolder.open(directory, machine);
+    try {
+      releaseReserve(machine.fileSystem, directory, Number.POSITIVE_INFINITY);
+    } finally {
+      await folder.close();
+    }
+  }
+
   private constructor(directory: string, machine: NodeMachine, unlock: () => Promise<void>) {
     this.directory = directory;
     this.#machine = machine;

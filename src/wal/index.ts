@@ -46,7 +46,7 @@ export {
 export { type LogIdentity, segmentSequence } from './segment.js';
 export { segmentBytesOf } from './segment-files.js';
 export { historySequence } from './segment-history.js';
-export { logDirectory, releaseReserve, withWholeReserve } from './segment-store.js';
+export { isShortOfSpace, logDirectory, releaseReserve, withWholeReserve } from './segment-store.js';
 export { serveLogs } from './serve-logs.js';
 export type { SnapshotHeader, SnapshotManifest } from './snapshot-file.js';
 export {

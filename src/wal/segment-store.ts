@@ -67,8 +67,14 @@ export function logDirectory(directory: string): string {
  * Deletes the log's reserve files, the ballast first, until the folder can be opened. The caller
  * holds the lock of the folder, and its log is not open.
  */
-export function releaseReserve(fileSystem: FileSystem, directory: string): void {
-  release(fileSystem, directory, openBytes);
+export function releaseReserve(fileSystem: FileSystem, directory: string, bytes = openBytes): void {
+  release(fileSystem, directory, bytes);
+}
+
+/** Whether the disk is full, and may lack the space to open that many folders at once. */
+export function isShortOfSpace(fileSystem: FileSystem, directory: string, opens: number): boolean {
+  const space = spaceOf(fileSystem, directory);
+  return space !== null && space.freeBytes < Math.min(stateSpaceOf(space), opens * openBytes);
 }
 
 /** Repeats an open that found no space without any reserve file, whatever is reported as free. */

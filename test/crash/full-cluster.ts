@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../src/base/index.js';
-import { connect, type RunningNode, startNode, type Themis } from '../../src/index.js';
+import { connect, open, type RunningNode, startNode, type Themis } from '../../src/index.js';
 import { folderBytes } from '../../src/io/index.js';
 import { del, numbered, outcome, protocols, put, refused, until } from '../promises/trial.js';
 import { freeAddresses } from '../server/free-ports.js';
@@ -135,6 +135,36 @@ test(singleName, async () => {
   };
   const isDone = await withDisks(3, work, 120);
   if (!isDone) console.log(`skip: ${singleName}: needs the right to mount`);
+});
+
+const replicasName = 'a store with replicas that has filled its disk opens, again and again';
+
+test(replicasName, async () => {
+  const isDone = await withSmallDisk('tmpfs', 120, async (mount) => {
+    const reopen = () => open(join(mount, 'store'), { ...engine, replicas: 3, shards: 4 });
+    let db = await reopen();
+    try {
+      const written: string[] = [];
+      for (let isFull = false; !isFull; ) {
+        const key = `key ${written.length}`;
+        isFull = (await outcome(db.put(key, value()))) === full;
+        if (!isFull) written.push(key);
+      }
+      for (let round = 0; round < 4; round++) {
+        await db.close();
+        // Another program takes what the logs have left.
+        const { bavail, bsize } = statfsSync(mount);
+        if (round === 3) writeFileSync(join(mount, 'filler'), Buffer.alloc(bavail * bsize));
+        db = await reopen();
+        await checkFull(db, written);
+      }
+      await db.clear();
+      await until('puts are taken', async () => (await outcome(db.put('a', value()))) === 'ok');
+    } finally {
+      await db.close();
+    }
+  });
+  if (!isDone) console.log(`skip: ${replicasName}: needs the right to mount`);
 });
 
 test.run();

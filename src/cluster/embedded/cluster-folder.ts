@@ -20,6 +20,7 @@
  * All integers are little-endian. `cluster` has the same fields in formats 1 and 2; the version
  * locks out releases that would read `member`.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { bufferOf, codeOf, readU64, viewOf, writeU64 } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type FileSystem, isIgnoredName } from '../../io/index.js';
@@ -109,6 +110,12 @@ export function readCluster(ports: ClusterPorts, location: string): ClusterManif
     starts: startsIn(view, startsOffset, shape),
     isTakenOver: view.getUint32(36, true) === 1,
   };
+}
+
+/** Whether the file holds this manifest, in the current format. */
+export function isWritten(ports: ClusterPorts, location: string, wanted: ClusterManifest): boolean {
+  const isCurrent = readBlock(ports, `${location}/${clusterName}`, clusterFormat) !== null;
+  return isCurrent && isDeepStrictEqual(readCluster(ports, location), wanted);
 }
 
 export function writeCluster(

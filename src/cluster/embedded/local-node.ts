@@ -7,6 +7,7 @@ import type { NodeEnvironment, NodeOwner } from '../node-links.js';
 import type { NodeProcess } from '../node-process.js';
 import { startNodeOn } from '../start-node-on.js';
 import { nodeFolder, nodeName } from './cluster-folder.js';
+import type { NodeReserves } from './node-reserves.js';
 
 export type StartStage =
   | { readonly kind: 'opening' }
@@ -25,6 +26,7 @@ export interface LocalNodeDeps {
   readonly shared: Pick<NodeEngineDeps, 'others' | 'telemetry'>;
   /** The node stores and announces its start only after this resolves. */
   readonly admitted: Promise<void>;
+  readonly reserves: Pick<NodeReserves, 'inTurn'>;
   readonly changed: () => void;
   readonly committed: NodeOwner['committed'];
 }
@@ -65,7 +67,8 @@ export class LocalNode implements NodeOwner {
   }
 
   async openEngine(deps: NodeEngineDeps): Promise<NodeEngine> {
-    const engine = await NodeEngine.open({ ...deps, ...this.#deps.shared, timing });
+    const { reserves, shared } = this.#deps;
+    const engine = await reserves.inTurn(() => NodeEngine.open({ ...deps, ...shared, timing }));
     this.storage = engine.node;
     this.#reach({ kind: 'opened' });
     await Promise.race([this.#deps.admitted, this.#stopping.promise]);

@@ -7,10 +7,10 @@
  *   3  admit    they announce their starts and participate; lost nodes join as new incarnations
  */
 
-import { messageOf, Waiters } from '../../base/index.js';
+import { isThemisError, messageOf, type ThemisError, Waiters } from '../../base/index.js';
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import { EventLog } from '../../events/index.js';
-import { type Network, RunDeadline } from '../../io/index.js';
+import { type Network, RunDeadline, systemFailure } from '../../io/index.js';
 import type { NodeMembership } from '../../metadata/index.js';
 import {
   canContinue,
@@ -29,9 +29,16 @@ import { newestStarts } from '../handshake.js';
 import { MemoryLinks } from '../memory-links.js';
 import { majorityLost, recoverNodes } from '../recover-nodes.js';
 import type { Cluster } from './cluster.js';
-import { type ClusterManifest, memberName, nodeFolder, writeCluster } from './cluster-folder.js';
+import {
+  type ClusterManifest,
+  isWritten,
+  memberName,
+  nodeFolder,
+  writeCluster,
+} from './cluster-folder.js';
 import { type FoundNodes, findNodes } from './found-cluster.js';
 import { LocalNode, type StartStage } from './local-node.js';
+import { NodeReserves } from './node-reserves.js';
 
 export interface ClusterStartDeps {
   readonly options: ValidatedOptions;
@@ -55,6 +62,7 @@ interface StartAttempt {
 export class ClusterStart {
   readonly #deps: ClusterStartDeps;
   readonly #changes = new Waiters();
+  readonly #reserves: NodeReserves;
   #manifest: ClusterManifest;
   /** Acknowledged writes may have been discarded. */
   wasUnsafe = false;
@@ -62,15 +70,19 @@ export class ClusterStart {
   constructor(deps: ClusterStartDeps) {
     this.#deps = deps;
     this.#manifest = deps.manifest;
+    this.#reserves = new NodeReserves(deps.machine, deps.options.location, deps.manifest.nodes);
   }
 
   /** Resolves when every group has a leader. The caller closes the cluster after a failure. */
   async run(): Promise<void> {
     const { cluster } = this.#deps;
-    const found = this.#findOrUseCopies();
+    const seen = this.#find();
+    await this.#reserves.releaseIfShort();
+    const found = this.#orCopies(seen);
     const { nodes, isTakenOver } = this.#manifest;
     const mayElect = 2 * found.present.length > nodes && !isTakenOver;
     const first = mayElect ? await this.#open(found, nodes) : null;
+    if (first !== null) this.#checkRoom(first.nodes, nodes);
     const { attempt, missing, voters } =
       first !== null && this.#canElect(first)
         ? { attempt: first, missing: found.missing, voters: nodes }
@@ -80,6 +92,7 @@ export class ClusterStart {
     const joining = await Promise.all(lost.map((node) => this.#rejoin(attempt, node)));
     await this.#untilPast(attempt.nodes, voters, ['opening', 'opened']);
     if (!this.#hasMajority(attempt.nodes, voters)) {
+      this.#checkRoom(attempt.nodes, voters);
       throw majorityLost(nodes, [...missing, ...attempt.nodes.flatMap(missingOf)]);
     }
     await Promise.all(cluster.numbers.map((group) => cluster.whenServed(group)));
@@ -90,7 +103,10 @@ export class ClusterStart {
       return { ...storage.self, boot: storage.report.boot };
     });
     const newest = newestStarts(this.#manifest.starts, starts);
-    this.#write({ state: 'created', isTakenOver: false, starts: newest });
+    const isSettled = this.#manifest.state === 'created' && !this.#manifest.isTakenOver;
+    const full = this.#writeIfRoom({ state: 'created', isTakenOver: false, starts: newest });
+    // The nodes have stored these starts, too.
+    if (full !== null && !isSettled) throw full;
   }
 
   #find(manifest = this.#manifest): FoundNodes {
@@ -99,8 +115,7 @@ export class ClusterStart {
   }
 
   /** Where only old copies are left, an unsafe recovery uses them and gives up the other nodes. */
-  #findOrUseCopies(): FoundNodes {
-    const found = this.#find();
+  #orCopies(found: FoundNodes): FoundNodes {
     if (found.present.length > 0) return found;
     const { present, missing } = this.#find({ ...this.#manifest, starts: [] });
     if (present.length === 0) return found;
@@ -124,10 +139,32 @@ export class ClusterStart {
     writeCluster(portsOf(backend), options.location, this.#manifest);
   }
 
+  /** Returns the error of a full disk, which leaves the old file. */
+  #writeIfRoom(change: Partial<ClusterManifest>): ThemisError | null {
+    try {
+      this.#write(change);
+      return null;
+    } catch (error) {
+      const failure = systemFailure(`Opening ${this.#deps.options.location}`, error);
+      if (isThemisError(failure, 'THEMIS_DISK_FULL')) return failure;
+      throw error;
+    }
+  }
+
+  /** The file may lie on another disk than the nodes; one that is up to date needs no space. */
+  async #writeBeforeNodes(): Promise<void> {
+    if (this.#writeIfRoom({}) === null) return;
+    await this.#reserves.release();
+    const full = this.#writeIfRoom({});
+    if (full === null) return;
+    const { backend, options } = this.#deps;
+    if (!isWritten(portsOf(backend), options.location, this.#manifest)) throw full;
+  }
+
   /** Step 1. Ends early when no majority of `voters` nodes remains. */
   async #open({ present }: FoundNodes, voters: number): Promise<StartAttempt> {
     const { backend, network } = this.#deps;
-    this.#write({});
+    await this.#writeBeforeNodes();
     // All nodes answer the first round of gossip, so that none waits for a second.
     const listening = new Deferred<void>();
     const links = new MemoryLinks(network, backend.timers, listening.promise);
@@ -155,6 +192,7 @@ export class ClusterStart {
   async #recover(found: FoundNodes) {
     const { cluster, machine, options, notes } = this.#deps;
     await cluster.stopNodes();
+    await this.#reserves.releaseIfShort();
     const before = await recoverNodes({
       machine,
       folderOf: (node) => nodeFolder(options.location, node),
@@ -166,6 +204,7 @@ export class ClusterStart {
       notes,
     });
     this.wasUnsafe ||= options.recovery === 'unsafe-recover' && !this.#manifest.isTakenOver;
+    await this.#reserves.releaseIfShort();
     const after = this.#find();
     const missing = after.missing.map((now) => {
       return { ...now, why: before.find(({ node }) => node === now.node)?.why ?? now.why };
@@ -199,6 +238,7 @@ export class ClusterStart {
       environment: { links: links.add(), machine, clock, timers, random, events, nodeLostMs },
       shared: { telemetry, others: () => cluster.fragmentsBeside(number) },
       admitted: admitted.promise,
+      reserves: this.#reserves,
       changed: () => this.#changes.wake(),
       committed: (group) => cluster.leaderOf(group)?.log.committedIndex ?? null,
     });
@@ -247,6 +287,16 @@ export class ClusterStart {
   #hasMajority(nodes: readonly LocalNode[], voters: number): boolean {
     this.#checkErrors(nodes);
     return 2 * nodes.filter((node) => missingOf(node).length === 0).length > voters;
+  }
+
+  /** Nodes without space have lost nothing: where they make the majority, space is the way out. */
+  #checkRoom(nodes: readonly LocalNode[], voters: number): void {
+    const full = nodes.flatMap(({ stage }) => {
+      const failure = stage.kind === 'stopped' ? systemFailure('Opening', stage.error) : null;
+      return isThemisError(failure, 'THEMIS_DISK_FULL') ? [failure] : [];
+    });
+    const left = nodes.filter((node) => missingOf(node).length === 0).length;
+    if (2 * left <= voters && 2 * (left + full.length) > voters) throw full[0];
   }
 
   #checkErrors(nodes: readonly LocalNode[]): void {
