@@ -36,7 +36,10 @@ test('a name that is taken refuses the open, which leaves nothing behind', async
   await (await open(folder)).close();
 });
 
-/** Registers a tracer that lists the spans that have ended. */
+/**
+ * Registers a tracer that lists the spans that have ended. As with another copy of the API, tracers
+ * from before do not reach it.
+ */
 function recordSpans(): string[] {
   const ended: string[] = [];
   const idle = new ProxyTracerProvider().getTracer('idle');
@@ -49,6 +52,7 @@ function recordSpans(): string[] {
   const startActiveSpan = (name: string, options: object, work: (span: Span) => unknown) => {
     return work(startSpan(name, options));
   };
+  trace.disable();
   trace.setGlobalTracerProvider({ getTracer: () => ({ startSpan, startActiveSpan }) as Tracer });
   return ended;
 }
@@ -71,6 +75,38 @@ test('with tracing each call is one span, without it none', async () => {
     [...calls, 'transaction themis', 'iterator themis'].map((one) => `themis.${one}`),
   );
   assert.not.ok(Object.hasOwn(plain, 'put'));
+});
+
+test('a call has one span and its error, at whichever level', async () => {
+  const db = await open(temporaryFolder(), { ...small, tracing: true });
+  const ended = recordSpans();
+  const json = { valueEncoding: 'json' };
+  const outer = () => db.sublevel('a', { ttlMs: 60_000 });
+  const asSub = (level: object) => level as ReturnType<typeof outer>;
+  const nested = () => asSub(outer().sublevel('b'));
+  const kept = nested();
+  for (const level of [() => asSub(db), () => kept, nested]) {
+    await level().put('k', 'no JSON');
+    await level().update('k', (value) => value);
+    await level().getEntry('k');
+    await level().get('k', json).catch(codeOf);
+    await level().iterator(json).all().catch(codeOf);
+    await level().values(json).next().catch(codeOf);
+    await level().keys({ signal: AbortSignal.abort() }).all().catch(codeOf);
+    for await (const _ of level().keys()) break;
+    assert.equal(ended.splice(0), [
+      'themis.put themis',
+      'themis.update themis',
+      'themis.getEntry themis',
+      'themis.get themis LEVEL_DECODE_ERROR',
+      'themis.iterator themis LEVEL_DECODE_ERROR',
+      'themis.iterator themis LEVEL_DECODE_ERROR',
+      'themis.iterator themis LEVEL_ABORTED',
+      'themis.iterator themis',
+    ]);
+  }
+  await db.close();
+  assert.equal(ended, []);
 });
 
 test.run();
