@@ -7,11 +7,14 @@
  * its time to live, and never shorter, whatever wall clocks do.
  *
  * Tokens: a token is the version of a record that this arbiter has written. Versions rise across
- * deletions, splits and restores, so a free lease needs no record.
+ * deletions, splits and restores, so a free lease needs no record. A token below the floor of the
+ * versions is from a history that a restore or a recovery has cut, where it may have been
+ * superseded. Such a lease runs out under the floor as its token, which no holder has.
  */
 import { must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type Clock, systemRandom, type TimerHandle, type Timers } from '../io/index.js';
+import { floorOf } from '../state/index.js';
 import {
   type Attempt,
   defaultBudget,
@@ -38,6 +41,8 @@ export interface LeaseArbiterDeps {
    * this process leads that shard. Null where the process is alone with the store.
    */
   readonly termOf: ((key: Uint8Array) => Promise<{ version: number; sinceMs: number }>) | null;
+  /** The record under `versionFloorKey` in the key's shard. */
+  readonly floorRecordOf: (key: Uint8Array) => Promise<Uint8Array | undefined>;
 }
 
 interface LeaseRecord extends LeaseState {
@@ -186,7 +191,14 @@ export class LeaseArbiter implements LeaseArbitration {
     else if (term === undefined) ageMs = Math.max(0, clock.wallMs() - record.wallMs);
     else if (version <= term.version) ageMs = nowMs - term.sinceMs;
     const ownVersion = isOwn ? version : null;
-    return { queue: new LeaseQueue(record, ageMs), record, ownVersion, nowMs };
+    const state = isOwn ? record : await this.#inherited(key, record);
+    return { queue: new LeaseQueue(state, ageMs), record, ownVersion, nowMs };
+  }
+
+  async #inherited(key: Uint8Array, { held, waiters }: LeaseState): Promise<LeaseState> {
+    if (held === null) return { held, waiters };
+    const floor = floorOf(await this.#deps.floorRecordOf(key));
+    return { held: { ...held, token: Math.max(held.token, floor) }, waiters };
   }
 
   #writesOf(name: string, { queue, record, nowMs }: StoredLease): TransactionOperation[] {

@@ -11,6 +11,7 @@ import {
 import type { Clock, Timers } from '../io/index.js';
 import { shownVersion } from '../metadata/index.js';
 import { notLeader, type ShardService } from '../shard/index.js';
+import { versionFloorKey } from '../state/index.js';
 import type { TransactionShard, Transactions } from '../transaction/index.js';
 import type { RouterForm } from './cut-taker.js';
 import type { FollowedSlots } from './followed-slots.js';
@@ -40,10 +41,13 @@ export class RoutedLeases implements LeaseArbitration {
         const { version, sinceMs } = await this.#led(shard).term();
         return { version: shownVersion(shard, version), sinceMs };
       });
+    const read = (service: ShardService) => service.getMany([versionFloorKey], { kind: 'newest' });
+    const floorRecordOf = async (key: Uint8Array) =>
+      (await followed.call(() => deps.leaderOf(shardOf(key)).call(read)))[0];
     this.#own =
       form === 'client'
         ? null
-        : new LeaseArbiter({ ...deps, termOf: form === 'embedded' ? null : termOf });
+        : new LeaseArbiter({ ...deps, floorRecordOf, termOf: form === 'embedded' ? null : termOf });
   }
 
   ask(request: LeaseRequest): Promise<LeaseAnswer> {

@@ -102,7 +102,14 @@ export class Store {
     this.transactions = new TransactionRunner({ ...deps.backend, attempts, conflicted });
     const { clock, timers } = deps.backend;
     const { transactions } = this;
-    this.arbitration = new LeaseArbiter({ transactions, clock, timers, termOf: null });
+    const floorRecordOf = () => this.get(versionFloorKey);
+    this.arbitration = new LeaseArbiter({
+      transactions,
+      clock,
+      timers,
+      termOf: null,
+      floorRecordOf,
+    });
     deps.log.listener = {
       committed: (index, position) => {
         this.feed.committed(index, position);

@@ -83,7 +83,9 @@ class World {
     };
     const term = { version: this.store.version, sinceMs: clock.monotonicMs() };
     const termOf = async () => term;
-    return new LeaseArbiter({ transactions: this.store, clock, timers: this.timers, termOf });
+    const { store: transactions, timers } = this;
+    const floorRecordOf = async () => undefined;
+    return new LeaseArbiter({ transactions, clock, timers, termOf, floorRecordOf });
   }
 }
 

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
+import { codeOf } from '../../src/base/index.js';
 import { type BackupProgress, open, restore, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { steady } from './forms.js';
@@ -135,7 +136,7 @@ export const backup: Topic = {
     );
   }),
 
-  'it keeps leases, and tokens after a restore are above all earlier ones': marked(
+  'it keeps leases, refuses their earlier tokens, and hands out higher ones': marked(
     { forms: steady },
     async ({ db, prefix }) => {
       const folder = newFolder();
@@ -145,7 +146,9 @@ export const backup: Topic = {
       await Promise.all([kept.release(), later.release()]);
       await restore(folder, `${folder}-restored`);
       await inCopy(`${folder}-restored`, async (copy) => {
-        assert.is((await copy.leases.get(kept.name))?.token, kept.token);
+        const lease = { name: kept.name, token: kept.token };
+        assert.is(await copy.put(prefix, 'late', { lease }).catch(codeOf), 'THEMIS_FENCED');
+        assert.is(await copy.lease(kept.name, { waitMs: 0 }).catch(codeOf), 'THEMIS_LEASE_HELD');
         assert.ok((await copy.lease(prefix)).token > later.token);
       });
     },

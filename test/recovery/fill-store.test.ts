@@ -85,7 +85,8 @@ test('a restore fills a cluster through an interruption and a lost node', async 
     const entry = await app.getEntry('large');
     assert.equal([entry?.value === large, entry?.expiresMs], [true, expiresMs]);
     assert.is((await app.sagas.get('first'))?.state, 'completed');
-    assert.is((await app.leases.get('held'))?.holder, 'cashier');
+    const held = must(await app.leases.get('held'), 'it was restored');
+    assert.equal([held.holder, Number(held.token) > highest], ['cashier', true]);
     assert.is(await outcome(app.lease('held', { waitMs: 0 })), 'THEMIS_LEASE_HELD');
     const versions = [...(await versionsIn(app)), (await app.lease('later')).token];
     versions.push(must((await watch.next()).value, 'it saw the restore').version);
