@@ -1,5 +1,6 @@
 /** Growth, the days until each limit, and the nodes that a load needs, all from measurements. */
 import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { Measurements, NodeObservation } from './observation.js';
 import { rounded, warningsOf } from './report.js';
 import { columns, kinds, sumOf, type Tally } from './tally.js';
@@ -228,6 +229,9 @@ function planOf(
   const nodes = Math.max(replicas, nodesForLoad, nodesForData);
   if (readsPerSecond + writesPerSecond > 10 * peakCallsPerSecond) {
     notes.push('The load is over ten times the measured peak; calls cost less under load.');
+  }
+  if (nodes > limits.nodeNumberMax) {
+    notes.push(`A cluster has at most ${limits.nodeNumberMax} nodes; plan for larger machines.`);
   }
   const other = nodesForLoad >= nodesForData ? 'load' : 'disk';
   const limitedBy = nodes === replicas ? 'replicas' : other;

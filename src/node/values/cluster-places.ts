@@ -56,11 +56,16 @@ export class ClusterPlaces implements FragmentPlaces {
     }
     const away = this.#deps
       .nodes()
-      .find(({ isLeaving, isReachable }) => !isLeaving && !isReachable);
-    if (away === undefined) return null;
+      .filter(({ isLeaving, isReachable }) => !isLeaving && !isReachable)
+      .map(({ node }) => node);
+    if (away.length === 0) return null;
+    const [subject, end] =
+      away.length === 1
+        ? [`Node ${away[0]} is`, 'it answers, or is']
+        : [`Nodes ${away.join(', ')} are`, 'the nodes answer, or are'];
     const message =
-      `Node ${away.node} is away and may have the missing fragments. They are rebuilt when it ` +
-      'answers, or is given up as lost.';
+      `${subject} away and may have the missing fragments. They are rebuilt when ${end} ` +
+      'given up as lost.';
     return new ThemisError('THEMIS_DEVICES_TOO_FEW', message);
   }
 

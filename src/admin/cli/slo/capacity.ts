@@ -25,9 +25,11 @@ export async function run(context: CommandContext): Promise<Answer> {
     (nodes) => capacityOf(nodes, load),
     (store) => store.capacity(load),
   );
+  const hasTrends = report.callsPerSecondPerDay !== null;
+  const limitRows = report.limits.map((limit) => limitRow(limit, hasTrends));
   const parts = [
     renderPairs([...growthPairs(report), ...planPairs(report)], terminal.columns),
-    renderTable(['LIMIT', 'REACHED', 'FIRST AT'], report.limits.map(limitRow)),
+    renderTable(['LIMIT', 'REACHED', 'FIRST AT'], limitRows),
     renderTable(['NODE', 'DATA', 'A DAY', 'DISK FREE', 'DISK', 'BUSY'], report.nodes.map(nodeRow)),
     report.notes.map((note) => `note: ${printable(Buffer.from(note))}`).join('\n'),
   ];
@@ -71,8 +73,12 @@ function nodeName(node: number): string {
   return node === 0 ? 'this store' : `node ${node}`;
 }
 
-function limitRow({ limit, node, days }: CapacityReport['limits'][number]): string[] {
-  if (days === null) return [limitNames[limit], 'no trend towards it', '-'];
+function limitRow(
+  { limit, node, days }: CapacityReport['limits'][number],
+  hasTrends: boolean,
+): string[] {
+  const never = hasTrends ? 'no trend towards it' : 'too little history';
+  if (days === null) return [limitNames[limit], never, '-'];
   const soon = days < 1 ? 'within a day' : `in ${plural(Math.floor(days), 'day')}`;
   return [limitNames[limit], days === 0 ? 'now' : soon, nodeName(node)];
 }
