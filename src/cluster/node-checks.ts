@@ -41,9 +41,14 @@ export function nodeChecks(node: CheckedNode): NodeCheck[] {
   const leaderless = used.filter(({ leader }) => leader === null).map(({ group }) => group);
   const learning = used.filter(({ role }) => role === 'learner').map(({ group }) => group);
   const away = awayNodes(node);
+  const others = awayNodes({ ...node, reachable: new Set() });
+  const isAlone = used.length === 0 && away.length > 0 && away.length === others.length;
+  const whyUnled = isAlone
+    ? 'it reaches no other node'
+    : sentence('no leader of shard', leaderless);
   return [
     check('serving', whyNotServing(node)),
-    check('leaders', sentence('no leader of shard', leaderless)),
+    check('leaders', whyUnled),
     check('caught-up', phase === 'ready' ? node.catchingUp : ''),
     check('storage', node.notStoring),
     check('certificate', node.isExpired ? 'its certificate has expired' : ''),
