@@ -1,4 +1,4 @@
-/** Detects the null device, which cron, systemd and `ssh -n` give a program as its stdin. */
+/** Detects the null device, which systemd and `ssh -n` give a program as its stdin. */
 import * as fs from 'node:fs';
 import { devNull } from 'node:os';
 
