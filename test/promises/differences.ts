@@ -71,12 +71,18 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     }
     return 'another length';
   },
-  'getEntry, update and tx.get of a value above 16 MiB': async ({ db, keys: [a] }) => {
+  'getEntry, update, and get, getMany, has and hasMany of tx, for a value above 16 MiB': async ({
+    db,
+    keys: [a],
+  }) => {
     await db.put(a, 'x'.repeat(16 * MiB + 1));
     const reads = [
       await worksOr(() => db.getEntry(a)),
       await worksOr(() => db.update(a, () => undefined)),
       await worksOr(() => db.transaction((tx) => tx.get(a))),
+      await worksOr(() => db.transaction((tx) => tx.getMany([a]))),
+      await worksOr(() => db.transaction((tx) => tx.has(a))),
+      await worksOr(() => db.transaction((tx) => tx.hasMany([a]))),
     ];
     await db.del(a);
     return [...new Set(reads)].join();

@@ -72,7 +72,7 @@ export const nodeFlags: readonly Flag[] = [
     key: 'zone',
     kind: 'text',
     placeholder: 'name',
-    description: 'copies are spread over zones, such as racks',
+    description: 'replicas and fragments are spread over zones, such as racks',
   },
   {
     key: 'announce',
