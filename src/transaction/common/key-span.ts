@@ -41,11 +41,12 @@ export function rangeOf({ low, high }: KeySpan): KeyRange {
   return high === null ? { gte: keyOf(low) } : { gte: keyOf(low), lte: keyOf(high) };
 }
 
-/** The same keys in ascending spans that do not overlap. */
+/** The same keys in ascending spans that do not overlap, none of them empty. */
 export function joined(spans: readonly KeySpan[]): KeySpan[] {
   const sorted = [...spans].sort((a, b) => (a.low < b.low ? -1 : a.low > b.low ? 1 : 0));
   const disjoint: KeySpan[] = [];
   for (const { low, high } of sorted) {
+    if (high !== null && high < low) continue;
     const last = disjoint.at(-1);
     if (last === undefined || (last.high !== null && low > last.high)) disjoint.push({ low, high });
     else if (last.high !== null && (high === null || high > last.high)) last.high = high;

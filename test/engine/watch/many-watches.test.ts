@@ -33,6 +33,18 @@ async function read(watcher: Watcher, count: number): Promise<void> {
   }
 }
 
+/** A range that ends before it begins shares a page of the past with another one. */
+const besideEmptyRange: (typeof action extends fc.Arbitrary<infer Action> ? Action : never)[] = [
+  { kind: 'open', gt: 'a', lte: 'a' },
+  { kind: 'wait', which: 0 },
+  { kind: 'open', gt: 'e', lte: 'a' },
+  { kind: 'open', gt: 'a', lte: 'c' },
+  { kind: 'write', keys: ['c'] },
+  { kind: 'idle' },
+  { kind: 'wait', which: 1 },
+  { kind: 'read', which: 2 },
+];
+
 test('each gets the commits of its range once, also when it resumes at its position', async () => {
   const actions = fc.array(action, { minLength: 30, maxLength: 40 });
   const property = fc.asyncProperty(actions, async (all) => {
@@ -69,7 +81,11 @@ test('each gets the commits of its range once, also when it resumes at its posit
     await Promise.all(watchers.map((watcher) => read(watcher, watcher.owed.length)));
     await db.close();
   });
-  await fc.assert(property, { numRuns: 12, includeErrorInReport: true });
+  await fc.assert(property, {
+    numRuns: 12,
+    examples: [[besideEmptyRange]],
+    includeErrorInReport: true,
+  });
 });
 
 test.run();
