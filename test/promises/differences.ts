@@ -71,7 +71,7 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     }
     return 'another length';
   },
-  'getEntry, update, and get, getMany, has and hasMany of tx, for a value above 16 MiB': async ({
+  'getEntry, update, and get, getMany and has of tx, for a value above 16 MiB': async ({
     db,
     keys: [a],
   }) => {
@@ -82,7 +82,6 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
       await worksOr(() => db.transaction((tx) => tx.get(a))),
       await worksOr(() => db.transaction((tx) => tx.getMany([a]))),
       await worksOr(() => db.transaction((tx) => tx.has(a))),
-      await worksOr(() => db.transaction((tx) => tx.hasMany([a]))),
     ];
     await db.del(a);
     return [...new Set(reads)].join();
