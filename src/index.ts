@@ -58,4 +58,9 @@ export type {
   UsageHistory,
   UsagePoint,
 } from './slo/index.js';
-export type { TransactionOutcome, TransactionStatus } from './transaction/index.js';
+export type {
+  TransactionListing,
+  TransactionListOptions,
+  TransactionOutcome,
+  TransactionStatus,
+} from './transaction/index.js';

@@ -14,7 +14,10 @@ export interface ConsoleViews {
   readonly usage: UsageHistory;
   readonly objectives: SloReport;
   readonly capacity: CapacityReport;
-  readonly transactions: readonly TransactionStatus[];
+  readonly transactions: {
+    readonly listed: readonly TransactionStatus[];
+    readonly missingShards: readonly number[];
+  };
   readonly sagas: readonly SagaRow[];
   readonly leases: readonly LeaseStatus[];
   readonly archive: { readonly status: ArchiveStatus | null };

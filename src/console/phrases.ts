@@ -10,3 +10,8 @@ export function numbered(noun: string, numbers: readonly number[]): string {
   if (numbers.length === 1) return `${noun} ${numbers[0]}`;
   return `${noun}s ${numbers.slice(0, -1).join(', ')} and ${numbers.at(-1)}`;
 }
+
+/** For a list of transactions that lacks these shards. */
+export function incompleteText(missingShards: readonly number[]): string {
+  return `The list is incomplete: no answer from ${numbered('shard', missingShards)}.`;
+}

@@ -3,6 +3,8 @@
 import { abortable, type SignalOptions } from '../level/index.js';
 import type { SagaStatus, Sagas } from '../saga/index.js';
 import type {
+  TransactionListing,
+  TransactionListOptions,
   TransactionOutcome,
   TransactionStatus,
   UnfinishedTransactions,
@@ -15,7 +17,7 @@ export interface SagaList {
 }
 
 export interface TransactionList {
-  list(options?: SignalOptions): Promise<TransactionStatus[]>;
+  list(options?: TransactionListOptions & SignalOptions): Promise<TransactionListing>;
   get(id: string, options?: SignalOptions): Promise<TransactionStatus | undefined>;
   resolve(id: string, options?: SignalOptions): Promise<TransactionOutcome>;
 }
@@ -30,7 +32,7 @@ export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
 
 export function transactionList(unfinished: UnfinishedTransactions): TransactionList {
   return {
-    list: (options) => abortable(options?.signal, () => unfinished.list()),
+    list: (options) => abortable(options?.signal, () => unfinished.list(options)),
     get: (id, options) => abortable(options?.signal, () => unfinished.get(id)),
     resolve: (id, options) => abortable(options?.signal, () => unfinished.resolve(id)),
   };

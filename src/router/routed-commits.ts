@@ -1,6 +1,7 @@
 /** The part of a shard in transactions over several, at whichever node leads it. */
 
 import { isThemisError, ThemisError } from '../base/index.js';
+import type { Timers } from '../io/index.js';
 import { groupOf } from '../metadata/index.js';
 import type { ShardService } from '../shard/index.js';
 import {
@@ -10,10 +11,12 @@ import {
 } from '../transaction/index.js';
 import type { ShardLeader } from './shard-leader.js';
 
-export function unfinishedAt(leaders: () => readonly ShardLeader[]): UnfinishedTransactions {
-  return unfinishedOver(() => {
-    return new Map(leaders().map((leader) => [groupOf(leader.group), shownParts(leader)]));
-  });
+export function unfinishedAt(
+  leaders: () => readonly ShardLeader[],
+  timers: Timers,
+): UnfinishedTransactions {
+  const shards = () => new Map(leaders().map((one) => [groupOf(one.group), shownParts(one)]));
+  return unfinishedOver(shards, timers);
 }
 
 /** Users see the numbers of groups only. */

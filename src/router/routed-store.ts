@@ -28,7 +28,11 @@ import {
 } from '../shard/index.js';
 import type { CallMeter } from '../slo/index.js';
 import { BlobReference, type KeyRange, type StoreCursor, versionFloorKey } from '../state/index.js';
-import type { TransactionPeer, Transactions } from '../transaction/index.js';
+import type {
+  TransactionPeer,
+  Transactions,
+  UnfinishedTransactions,
+} from '../transaction/index.js';
 import { coordinate, timedCommit } from './coordinated-commit.js';
 import type { RouterForm } from './cut-taker.js';
 import { FollowedSlots, type SlotSource } from './followed-slots.js';
@@ -105,7 +109,7 @@ export class RoutedStore implements Routed {
     outcomeOf: (name) => this.#commits.outcomeOf(name),
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
   };
-  readonly unfinished = unfinishedAt(() => this.leaders);
+  readonly unfinished: UnfinishedTransactions;
   readonly sagaMeter: SagaMeter;
   readonly leases: SnapshotLeases;
 
@@ -114,6 +118,7 @@ export class RoutedStore implements Routed {
     this.leases = deps.leases ?? new SnapshotLeases({ ...deps, secondsMax: 0 });
     this.sagaMeter = deps.sagaMeter ?? silentSagaMeter;
     const { form, clock, timers, source } = deps;
+    this.unfinished = unfinishedAt(() => this.leaders, timers);
     this.#commits = new RecentCommits(clock);
     this.#order = new ReadOrder({
       timers,

@@ -49,7 +49,7 @@ function adminNodeOf({ node, store, events, clock }: NodeAdminDeps): AdminNode {
     health: () => node.health(),
     repairCounts: () => node.observer.repairCounts(),
     repair: (request, onChange) => store().blobs.repair(request, onChange),
-    transactions: () => store().unfinished.list(),
+    transactions: () => store().unfinished.list({ allowEmpty: true }),
     sagas: (limit) => listSagas(store(), limit),
     events: (query) => node.observer.events(query),
   };

@@ -32,10 +32,13 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
       throw new ThemisError('THEMIS_VALUE_TOO_LARGE', `${message} Read fewer keys at once.`);
     },
     write: (request) => writeRequested(store(), request, clock),
-    listUnfinished: async ({ limit }) => {
-      const transactions = await store().unfinished.list();
+    listUnfinished: async ({ limit, allowEmpty }) => {
+      const transactions = await store().unfinished.list({ allowEmpty });
       const listed = limit === 0 ? transactions : transactions.slice(0, limit);
-      return { transactions: listed.map((one) => ({ ...one, shards: [...one.shards] })) };
+      return {
+        transactions: listed.map((one) => ({ ...one, shards: [...one.shards] })),
+        missingShards: [...transactions.missingShards],
+      };
     },
     resolve: async ({ id }) => {
       if (id === '') throw invalid('The id of the transaction is missing.');

@@ -43,6 +43,7 @@ import { RemoteReads } from './remote-reads.js';
 import { readChunks, sendChunks } from './remote-streams.js';
 import type { BlobsAnswer, QuestionName, StoreQuestions } from './store-questions.js';
 import { noSyncReads } from './sync-reads.js';
+import { remoteUnfinished } from './unfinished-of.js';
 
 /** Longer values are written in chunks, so that they do not hold up other calls. */
 const wholeBytesMax = 1 << 20;
@@ -82,12 +83,7 @@ export class RemoteStore implements PublicStore {
     this.#reads = new RemoteReads(caller, 0);
     this.transactions = this.#reads.transactions;
     this.arbitration = remoteArbiter(async (call) => call(caller), 0);
-    const list = () => ask(caller, 'unfinished', {});
-    this.unfinished = {
-      list,
-      get: async (id) => (await list()).find((transaction) => transaction.id === id),
-      resolve: (id) => ask(caller, 'resolveTransaction', { id }),
-    };
+    this.unfinished = remoteUnfinished((name, argument) => ask(caller, name, argument));
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {

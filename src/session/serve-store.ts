@@ -14,7 +14,7 @@ import { ServedCalls } from './served-calls.js';
 import { versionAt, wholeStoreAsShard } from './served-shard.js';
 import { valueHandlers } from './served-values.js';
 import type { QuestionName, StoreQuestions } from './store-questions.js';
-import { unfinishedOf } from './unfinished-of.js';
+import { answerUnfinished, unfinishedOf } from './unfinished-of.js';
 
 const timers = nodeTimers();
 
@@ -120,7 +120,7 @@ const questions: {
     await blobs.removeDevice(device);
     return null;
   },
-  unfinished: (store) => unfinishedOf(store).list(),
+  unfinished: answerUnfinished,
   resolveTransaction: (store, { id }) => unfinishedOf(store).resolve(id),
 };
 

@@ -3,7 +3,11 @@
 import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { DeviceStatus, Health, StoreStatus } from '../shard/index.js';
 import type { Measurements, SloQuestion } from '../slo/index.js';
-import type { TransactionOutcome, TransactionStatus } from '../transaction/index.js';
+import type {
+  TransactionListOptions,
+  TransactionOutcome,
+  TransactionStatus,
+} from '../transaction/index.js';
 
 export interface Greeting {
   /** Of Themis. */
@@ -39,7 +43,11 @@ export interface StoreQuestions {
   addDevice: Question<{ readonly path: string; readonly isSpare: boolean }, DeviceStatus>;
   replaceDevice: Question<{ readonly device: number; readonly path: string }, DeviceStatus>;
   removeDevice: Question<{ readonly device: number }, null>;
-  unfinished: Question<Nothing, TransactionStatus[]>;
+  /** Version 0.1 asks without `allowEmpty`, and gives and takes only a complete array. */
+  unfinished: Question<
+    TransactionListOptions,
+    TransactionStatus[] | { transactions: TransactionStatus[]; missingShards: readonly number[] }
+  >;
   resolveTransaction: Question<{ readonly id: string }, TransactionOutcome>;
 }
 

@@ -55,7 +55,10 @@ export {
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { recordKeys } from './common/record.js';
 export {
+  listingOf,
   type PartsWanted,
+  type TransactionListing,
+  type TransactionListOptions,
   type TransactionOutcome,
   type TransactionPart,
   type TransactionStatus,

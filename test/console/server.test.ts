@@ -12,6 +12,7 @@ import type { Themis } from '../../src/engine/index.js';
 import { nodeClock, nodeTimers } from '../../src/io/index.js';
 import { type Role, roles } from '../../src/security/index.js';
 import type { GroupHealth, Health, NodeHealth } from '../../src/shard/index.js';
+import { listingOf } from '../../src/transaction/index.js';
 import { Machine } from '../admin/cli/in-process.js';
 import { PageClient, type Sent } from './page-client.js';
 
@@ -70,7 +71,7 @@ const blocked = {
 function served(work: (served: Served) => Promise<void>): Promise<void> {
   const machine = new Machine();
   machine.transactions = {
-    list: async () => [blocked],
+    list: async () => listingOf([blocked], [3]),
     get: async (id) => (id === blocked.id ? blocked : undefined),
     resolve: async () => 'aborted',
   };
@@ -319,7 +320,7 @@ test('the plan to keep a node holds while its replicas move away', () => {
 test('a transaction is resolved as its plan says', () => {
   return served(async ({ page }) => {
     const action = { kind: 'resolve', id: blocked.id } as const;
-    assert.equal(await page.view('transactions'), [blocked]);
+    assert.equal(await page.view('transactions'), { listed: [blocked], missingShards: [3] });
     assert.match((await page.plan(action)).effects.join(' '), /Shard 2 decides.*shards 2 and 5/);
     assert.is((await page.perform(action)).text, 'It is aborted in all shards.');
   });

@@ -63,7 +63,7 @@ async function listed(channel: ReturnType<RpcClient['channel']>): Promise<number
   const { transactions } = await channel.call(
     service,
     methods.listUnfinished,
-    { limit: 0 },
+    { limit: 0, allowEmpty: false },
     inTime,
   );
   return transactions.length;

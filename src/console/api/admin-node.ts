@@ -5,7 +5,7 @@ import type { Clock } from '../../io/index.js';
 import type { SagaStatus } from '../../saga/index.js';
 import type { GatheredEvents } from '../../session/index.js';
 import type { Health } from '../../shard/index.js';
-import type { TransactionStatus } from '../../transaction/index.js';
+import type { TransactionListing } from '../../transaction/index.js';
 
 /** Methods throw THEMIS_UNAVAILABLE while the node starts or stops. */
 export interface AdminNode {
@@ -18,7 +18,7 @@ export interface AdminNode {
   /** Of this node, since its start. */
   repairCounts(): RepairCounts;
   repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob>;
-  transactions(): Promise<TransactionStatus[]>;
+  transactions(): Promise<TransactionListing>;
   sagas(limit: number): Promise<SagaStatus[]>;
   events(query: EventQuery): Promise<GatheredEvents>;
 }

@@ -66,7 +66,10 @@ export const adminRoutes: readonly AdminRoute[] = [
     ...{ method: 'GET', path: '/admin/transactions', name: 'listTransactions' },
     summary: 'Unfinished transactions over several shards, the oldest first.',
     answer: schemas.transactionsSchema,
-    run: async ({ node }) => ({ transactions: await node.transactions() }),
+    run: async ({ node }) => {
+      const transactions = await node.transactions();
+      return { transactions, missingShards: transactions.missingShards };
+    },
   },
   {
     ...{ method: 'GET', path: '/admin/sagas', name: 'listSagas' },

@@ -156,6 +156,7 @@ export const transactionsSchema = object({
       waiting: whole,
     }),
   ),
+  missing_shards: { ...listOf(whole), description: 'Did not answer, so the list is incomplete.' },
 });
 
 export const sagasSchema = object({

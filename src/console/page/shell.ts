@@ -108,7 +108,7 @@ function useTheme(): VNode {
 
 function Navigation({ current, health }: { current: string; health: Health | null }): VNode {
   const sagas = useView('sagas', 15_000).value ?? [];
-  const transactions = useView('transactions', 15_000).value ?? [];
+  const transactions = useView('transactions', 15_000).value?.listed ?? [];
   const { nodes = [], groups = [], devices = [] } = health ?? {};
   const problems: Readonly<Record<string, readonly unknown[]>> = {
     Nodes: nodes.filter(({ condition }) => condition !== 'ok' && condition !== 'draining'),

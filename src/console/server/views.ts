@@ -23,7 +23,10 @@ export function viewReaders(target: ConsoleTarget, jobs: () => readonly ConsoleJ
       const load = numbersOf(query, ['readsPerSecond', 'writesPerSecond', 'dataBytes']);
       return (await store()).capacity(load);
     },
-    transactions: async () => (await store()).transactions.list(),
+    transactions: async () => {
+      const listed = await (await store()).transactions.list({ allowEmpty: true });
+      return { listed, missingShards: listed.missingShards };
+    },
     sagas: async () => {
       const sagas = await (await store()).sagas.list();
       return sagas.map(({ input: _input, results: _results, ...row }) => row);

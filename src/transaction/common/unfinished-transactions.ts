@@ -2,7 +2,9 @@
  * Unfinished cross-shard transactions, assembled from each shard's parts. Shards are read at
  * different times, so the list is not a snapshot.
  */
-import { ThemisError } from '../../base/index.js';
+import { isThemisError, ThemisError } from '../../base/index.js';
+import { limits } from '../../config/index.js';
+import { RunDeadline, type Timers } from '../../io/index.js';
 import type { ProtocolName } from './cross-shard-commit.js';
 
 /** One shard's part of a transaction. */
@@ -54,9 +56,20 @@ export interface TransactionStatus {
 
 export type TransactionOutcome = 'committed' | 'aborted';
 
+/** The unfinished transactions of the shards that answer, the oldest first. */
+export interface TransactionListing extends Array<TransactionStatus> {
+  /** Shards that did not answer; the list is complete if there are none. Not enumerable. */
+  readonly missingShards: readonly number[];
+}
+
+export interface TransactionListOptions {
+  /** Also returns an empty list while shards are missing. By default an empty list is complete. */
+  readonly allowEmpty?: boolean | undefined;
+}
+
 export interface UnfinishedTransactions {
-  /** The oldest first, `unfinishedListed` at most. */
-  list(): Promise<TransactionStatus[]>;
+  /** Has `unfinishedListed` at most. */
+  list(options?: TransactionListOptions): Promise<TransactionListing>;
   /** Undefined for an unknown or ended transaction. */
   get(id: string): Promise<TransactionStatus | undefined>;
   /**
@@ -73,38 +86,87 @@ export const unfinishedPageParts = 1_000;
 /** Maximum transactions in a list. */
 const unfinishedListed = 10_000;
 
+export function listingOf(
+  transactions: readonly TransactionStatus[],
+  missingShards: readonly number[] = [],
+): TransactionListing {
+  const listing = Object.assign([...transactions], { missingShards });
+  return Object.defineProperty(listing, 'missingShards', { enumerable: false });
+}
+
+/** Without `timers`, calls wait until every shard has answered or failed. */
 export function unfinishedOver(
   shards: () => ReadonlyMap<number, PartsOfShard>,
+  timers?: Timers,
 ): UnfinishedTransactions {
-  const partsOf = async (id: string | null): Promise<TransactionStatus[]> => {
+  const partsOf = async (id: string | null, allowEmpty: boolean): Promise<TransactionListing> => {
     const found = new Map<string, TransactionStatus>();
-    const reads = Array.from(shards(), async ([shard, parts]) => {
+    const asked = shards();
+    const missing = new Set(asked.keys());
+    const reads = Array.from(asked, async ([shard, parts]) => {
       for await (const part of id === null ? allParts(parts) : await parts.parts({ id })) {
         found.set(part.id, withPart(found.get(part.id), shard, part));
       }
+      missing.delete(shard);
     });
-    await Promise.all(reads);
+    // Callers take an empty answer to mean that the transactions have ended.
+    const isEnough = (): boolean => allowEmpty || found.size > 0;
+    for (const failure of await failuresOf(reads, isEnough, timers)) {
+      if (!isEnough() || !isThemisError(failure, 'THEMIS_UNAVAILABLE')) throw failure;
+    }
     const oldest = [...found.values()].sort((a, b) => b.ageMs - a.ageMs);
-    return oldest.slice(0, unfinishedListed);
+    const missingShards = [...missing].sort((a, b) => a - b);
+    return listingOf(oldest.slice(0, unfinishedListed), missingShards);
   };
   return {
-    list: () => partsOf(null),
-    get: async (id) => (await partsOf(id))[0],
+    list: (options) => partsOf(null, options?.allowEmpty === true),
+    get: async (id) => (await partsOf(id, false))[0],
     resolve: async (id) => {
-      const answers = await Promise.allSettled(
-        Array.from(shards().values(), (shard) => shard.resolve(id)),
-      );
+      const answers = new Set<boolean>();
+      const calls = Array.from(shards().values(), async (shard) => {
+        const isCommitted = await shard.resolve(id);
+        if (isCommitted !== null) answers.add(isCommitted);
+      });
+      const failures = await failuresOf(calls, () => answers.size > 0, timers);
       // All shards with a part give the same answer. The others may lack a leader.
-      for (const answer of answers) {
-        if (answer.status === 'fulfilled' && answer.value !== null) {
-          return answer.value ? 'committed' : 'aborted';
-        }
-      }
-      for (const answer of answers) if (answer.status === 'rejected') throw answer.reason;
+      if (answers.size > 0) return answers.has(true) ? 'committed' : 'aborted';
+      if (failures.length > 0) throw failures[0];
       const message = `No shard has anything of transaction ${id}: it has ended, or never was.`;
       throw new ThemisError('THEMIS_TRANSACTION_ENDED', message);
     },
   };
+}
+
+/**
+ * Waits for all calls. After the time of a change of leader, it ends as soon as `isEnough` holds;
+ * the remaining calls end by their own deadline.
+ */
+function failuresOf(
+  calls: readonly Promise<void>[],
+  isEnough: () => boolean,
+  timers: Timers | undefined,
+): Promise<unknown[]> {
+  return new Promise((resolve) => {
+    const failures: unknown[] = [];
+    let open = calls.length;
+    const check = (): void => {
+      if (open > 0 && !(deadline?.isPassed && isEnough())) return;
+      deadline?.cancel();
+      resolve([...failures]);
+    };
+    const deadline = timers && new RunDeadline(timers, limits.leaderChangeMs, check);
+    const ended = (): void => {
+      open--;
+      check();
+    };
+    for (const call of calls) {
+      call.then(ended, (error: unknown) => {
+        failures.push(error);
+        ended();
+      });
+    }
+    check();
+  });
 }
 
 async function* allParts(shard: PartsOfShard): AsyncGenerator<TransactionPart> {

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../src/base/index.js';
-import type { TransactionStatus } from '../../../src/transaction/index.js';
+import { listingOf, type TransactionStatus } from '../../../src/transaction/index.js';
 import { Machine } from './in-process.js';
 
 const transaction: TransactionStatus = {
@@ -15,11 +15,14 @@ const transaction: TransactionStatus = {
   waiting: 3,
 };
 
-async function machineWith(transactions: readonly TransactionStatus[]): Promise<Machine> {
+async function machineWith(
+  transactions: readonly TransactionStatus[],
+  missingShards: readonly number[] = [],
+): Promise<Machine> {
   const machine = new Machine();
   await machine.use((store) => store.put('a', 'b'));
   machine.transactions = {
-    list: async () => [...transactions],
+    list: async () => listingOf(transactions, missingShards),
     get: async (id) => transactions.find((one) => one.id === id),
     resolve: async () => 'committed',
   };
@@ -37,6 +40,15 @@ test('transactions that have not ended are listed, shown and ended', async () =>
   assert.match(shown.out, /state +committed\ndecided by +shard 2\nshards +2, 5\n/);
   const resolved = await machine.run(['transaction', 'resolve', '2-17-4', '--dir', 'd']);
   assert.is(resolved.out, '2-17-4 is committed in all of its shards\n');
+});
+
+test('an incomplete list says so, and ends with 3', async () => {
+  for (const listed of [[transaction], []]) {
+    const machine = await machineWith(listed, [1, 4]);
+    const { exit, out, err } = await machine.run(['transaction', 'list', '--dir', 'd']);
+    assert.equal([exit, err], [3, 'The list is incomplete: no answer from shard 1, 4.\n']);
+    assert.match(out, listed.length > 0 ? '2-17-4' : 'The other shards have no');
+  }
 });
 
 test('a store with one shard has none', async () => {

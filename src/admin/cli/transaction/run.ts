@@ -1,20 +1,29 @@
 /** themis transaction list, show and resolve. */
 import { ThemisError } from '../../../base/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
+import { exitCodes } from '../common/exit-codes.js';
 import { readStore, withStore } from '../common/with-store.js';
 import { renderPairs, renderTable } from '../text/table.js';
 
 const titles = ['ID', 'PROTOCOL', 'STATE', 'SHARDS', 'AGE', 'WAITING'];
 
 export async function list(context: CommandContext): Promise<Answer> {
-  const transactions = await readStore(context, (store) => store.transactions.list());
-  if (transactions.length === 0) {
-    return { value: transactions, text: 'All transactions have ended.' };
-  }
+  const transactions = await readStore(context, (store) => {
+    return store.transactions.list({ allowEmpty: true });
+  });
   const rows = transactions.map(({ id, protocol, state, shards, ageMs, waiting }) => {
     return [id, protocol, state, shards.join(', '), `${ageMs} ms`, `${waiting}`];
   });
-  return { value: transactions, text: renderTable(titles, rows) };
+  const table = rows.length === 0 ? null : renderTable(titles, rows);
+  const { missingShards } = transactions;
+  if (missingShards.length === 0) {
+    return { value: transactions, text: table ?? 'All transactions have ended.' };
+  }
+  context.terminal.note(
+    `The list is incomplete: no answer from shard ${missingShards.join(', ')}.\n`,
+  );
+  const text = table ?? 'The other shards have no unfinished transactions.';
+  return { value: transactions, text, exitCode: exitCodes.unhealthy };
 }
 
 export async function show(context: CommandContext): Promise<Answer> {

@@ -1,6 +1,7 @@
 /** Work that has not ended: transactions over several shards, sagas and leases. */
 import type { VNode } from 'preact';
 import type { ConsoleViews } from '../../model.js';
+import { incompleteText } from '../../phrases.js';
 import { actionButton } from '../parts/action-dialog.js';
 import { useView } from '../parts/api.js';
 import { badge, el, empty, loaded, type Markup, panel, table } from '../parts/elements.js';
@@ -13,10 +14,12 @@ function cutNote({ length }: readonly unknown[]): Markup {
 }
 
 export function TransactionsView(): VNode {
-  const list = (all: ConsoleViews['transactions']): Markup => {
-    if (all.length === 0) return empty('All transactions have ended. None holds a lock.');
+  const list = ({ listed: all, missingShards }: ConsoleViews['transactions']): Markup => {
+    const gap = missingShards.length > 0 && el('p.notice.warn', incompleteText(missingShards));
+    if (all.length === 0) return gap || empty('All transactions have ended. None holds a lock.');
     const rows = all.toSorted((a, b) => b.waiting - a.waiting).slice(0, rowsMax);
     return [
+      gap,
       table(
         'Transactions',
         rows,
