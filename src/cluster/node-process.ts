@@ -14,7 +14,7 @@ import {
 import { CallPolicy } from '../resilience/index.js';
 import { peerPort, ServedNode } from '../session/index.js';
 import type { Health } from '../shard/index.js';
-import { type SloReport, sloOf } from '../slo/index.js';
+import { type SloOptions, type SloReport, sloOf } from '../slo/index.js';
 import { arenaText } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { Deferred } from './deferred.js';
@@ -215,8 +215,8 @@ export class NodeProcess implements RunningNode {
     return own + failover + (await this.#deps.environment.links.metricsText());
   }
 
-  async slo(): Promise<SloReport> {
-    return sloOf(this.#opened().monitor);
+  async slo(options?: SloOptions): Promise<SloReport> {
+    return sloOf(this.#opened().monitor, options);
   }
 
   async drain(): Promise<void> {

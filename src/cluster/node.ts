@@ -6,7 +6,7 @@ import type { CallFailure } from '../frames/index.js';
 import type { NodeRecord, ShardRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
 import type { Health } from '../shard/index.js';
-import type { SloReport } from '../slo/index.js';
+import type { SloOptions, SloReport } from '../slo/index.js';
 import type { FailoverOptions } from './failover/failover-options.js';
 
 /** Engine options that a node accepts; the cluster decides the others. */
@@ -102,7 +102,7 @@ export interface RunningNode {
   /** In Prometheus' text format. */
   metrics(): Promise<string>;
   /** The objectives as this node measures them. Rejects while its folder is not open. */
-  slo(): Promise<SloReport>;
+  slo(options?: SloOptions): Promise<SloReport>;
   /** Transfers this node's leaderships; new calls are redirected to other nodes. */
   drain(): Promise<void>;
   /** Stops at once, which is as safe as a crash. */

@@ -9,10 +9,11 @@
  *   /slo, /api/slo      the objectives as JSON
  */
 
-import { escapedLine, isThemisError } from '../base/index.js';
+import { escapedLine, isThemisError, ThemisError } from '../base/index.js';
 import { type NodeCheck, type RunningNode, readinessOf } from '../cluster/index.js';
 import { nearestWord } from '../config/index.js';
 import type { HttpPages, HttpReply } from '../io/index.js';
+import { type SloOptions, type SloReport, sloPage } from '../slo/index.js';
 
 type Observed = Pick<RunningNode, 'checks' | 'health' | 'status' | 'metrics' | 'slo'>;
 
@@ -28,18 +29,12 @@ export function nodePages(node: () => Observed | null): HttpPages {
     const families = text.split(/^(?=# HELP )/m).filter(isWanted);
     return { status: 200, type: metricsType, body: families.join('') };
   };
-  const slo = async (): Promise<HttpReply> => {
-    const type = 'application/json';
-    let { why } = opening;
-    try {
-      const report = await node()?.slo();
-      if (report !== undefined) return { status: 200, type, body: JSON.stringify(report) };
-    } catch (error) {
-      if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-      why = error.message;
-    }
-    return { status: 503, type, body: JSON.stringify({ error: why }) };
+  const report = async (options: SloOptions): Promise<SloReport> => {
+    const observed = node();
+    if (observed === null) throw new ThemisError('THEMIS_UNAVAILABLE', opening.why);
+    return observed.slo(options);
   };
+  const slo = (query: URLSearchParams) => sloPage(report, query);
   return {
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
     '/readyz': async (query) => {

@@ -15,6 +15,7 @@ export { diskFamilies, monitorFamilies } from './families.js';
 export { historyName } from './history-file.js';
 export { type MonitoredStore, type ProbedStates, type ShardStates, SloMonitor } from './monitor.js';
 export type { Durability, Measurements, Observable, SloQuestion } from './observation.js';
+export { sloPage } from './page.js';
 export {
   capacityOf,
   checkedQuestion,

@@ -82,6 +82,9 @@ for (const replicas of [undefined, 1]) {
     for (const probe of ['livez', 'readyz']) {
       assert.is((await fetch(`http://127.0.0.1:${port}/${probe}`)).status, 200, probe);
     }
+    const slo = (query: string) => fetch(`http://127.0.0.1:${port}/slo?${query}`);
+    assert.match(await (await slo('windowSeconds=120')).text(), '"window_duration_seconds":120,');
+    assert.is((await slo('windowSeconds=soon')).status, 400);
     await db.close();
     const refused = await fetch(address).then(
       () => null,

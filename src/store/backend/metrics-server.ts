@@ -1,5 +1,6 @@
 /** The optional port of a store for Prometheus and probes: GET /metrics, /slo, /livez, /readyz. */
 import { type HttpServer, serveHttpPages } from '../../io/index.js';
+import { type SloOptions, type SloReport, sloPage } from '../../slo/index.js';
 
 const metricsType = 'text/plain; version=0.0.4; charset=utf-8';
 
@@ -8,7 +9,7 @@ export interface MetricsServerOptions {
   readonly port: number;
   readonly host: string;
   readonly metricsText: () => Promise<string>;
-  readonly slo: () => Promise<object>;
+  readonly slo: (options: SloOptions) => Promise<SloReport>;
   /** Returns the reason why requests cannot be served, or null. */
   readonly notReadyBecause: () => string | null;
 }
@@ -20,11 +21,7 @@ export function startMetricsServer(options: MetricsServerOptions): Promise<HttpS
   const { host, port, metricsText, slo, notReadyBecause } = options;
   return serveHttpPages(host, port, {
     '/metrics': async () => ({ status: 200, type: metricsType, body: await metricsText() }),
-    '/slo': async () => ({
-      status: 200,
-      type: 'application/json',
-      body: JSON.stringify(await slo()),
-    }),
+    '/slo': (query) => sloPage(slo, query),
     '/livez': async () => ({ status: 200, body: 'ok\n' }),
     '/readyz': async () => {
       const reason = notReadyBecause();

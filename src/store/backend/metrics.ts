@@ -6,7 +6,7 @@
 import type { ValidatedOptions } from '../../config/index.js';
 import { type ProcessUse, packageVersion } from '../../io/index.js';
 import type { ArchiveSlot } from '../../shard/index.js';
-import { monitorFamilies, type SloMonitor, sloOf } from '../../slo/index.js';
+import { monitorFamilies, type SloMonitor, type SloOptions, sloOf } from '../../slo/index.js';
 import {
   type Collected,
   familyOf,
@@ -85,7 +85,8 @@ export class Metrics {
     notReadyBecause: () => string | null,
   ): Promise<void> {
     if (port === undefined) return;
-    const pages = { metricsText: () => this.metricsText(), slo: () => sloOf(this.monitor) };
+    const slo = (options: SloOptions) => sloOf(this.monitor, options);
+    const pages = { metricsText: () => this.metricsText(), slo };
     const server = await startMetricsServer({ port, host, ...pages, notReadyBecause });
     this.#closeServer = () => server.close();
   }

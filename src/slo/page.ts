@@ -1,0 +1,22 @@
+/** The HTTP page /slo, of nodes and of embedded stores. */
+import { isThemisError } from '../base/index.js';
+import type { HttpReply } from '../io/index.js';
+import type { SloOptions } from './questions.js';
+import type { SloReport } from './report.js';
+
+const type = 'application/json';
+
+export async function sloPage(
+  slo: (options: SloOptions) => Promise<SloReport>,
+  query: URLSearchParams,
+): Promise<HttpReply> {
+  const window = query.get('windowSeconds');
+  try {
+    const report = await slo({ windowSeconds: window === null ? undefined : Number(window) });
+    return { status: 200, type, body: JSON.stringify(report) };
+  } catch (error) {
+    if (!isThemisError(error)) throw error;
+    const status = error.code === 'THEMIS_CONFIG_INVALID' ? 400 : 503;
+    return { status, type, body: JSON.stringify({ error: error.message }) };
+  }
+}
