@@ -15,6 +15,7 @@ export {
   type RestoreReport,
   restore,
   type SublevelMethods,
+  type SublevelOf,
   Themis,
   type Transaction,
   type TransactionBatch,

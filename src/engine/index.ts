@@ -12,6 +12,6 @@ export { RemoteThemis } from './remote-themis.js';
 export type { RepairOptions } from './repair-options.js';
 export { type RestoreOptions, type RestoreReport, restore, restoreFrom } from './restore.js';
 export { listSagas } from './saga-records.js';
-export type { SublevelMethods } from './sublevel.js';
+export type { SublevelMethods, SublevelOf } from './sublevel.js';
 export { Themis } from './themis.js';
 export type { Transaction, TransactionBatch } from './transaction.js';

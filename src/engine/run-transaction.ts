@@ -5,7 +5,13 @@ import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
-import { abortable, optionNames, runOwnTransaction, sendCommit } from '../level/index.js';
+import {
+  abortable,
+  optionNames,
+  refuseSnapshot,
+  runOwnTransaction,
+  sendCommit,
+} from '../level/index.js';
 import type { PublicStore } from '../shard/index.js';
 import { kinds, unmeasured } from '../slo/index.js';
 import {
@@ -117,14 +123,15 @@ export function readEntry<K, V>(
 
 const ofItsCalls = [
   ...['ttlMs', 'expiresMs', 'ifAbsent', 'ifVersion'],
-  ...['sublevel', 'keyEncoding', 'valueEncoding', 'snapshot'],
+  ...['sublevel', 'keyEncoding', 'valueEncoding'],
 ];
 
 function refuseCallOptions(options: TransactionOptions): void {
+  refuseSnapshot('A transaction', options);
   const given = ofItsCalls.find((name) => (Reflect.get(options, name) ?? null) !== null);
   if (given === undefined) return;
-  const advice = given === 'snapshot' ? 'db.get and iterators do' : 'give it to the calls of tx';
-  throw new ThemisError('THEMIS_CONFIG_INVALID', `A transaction takes no ${given}; ${advice}.`);
+  const message = `A transaction takes no ${given}; give it to the calls of tx.`;
+  throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 function checkedBudget(options: TransactionOptions): TransactionBudget {

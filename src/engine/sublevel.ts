@@ -6,6 +6,7 @@ import {
   AbstractSublevel,
   type AbstractSublevelOptions,
 } from 'abstract-level';
+import type { EncodingOption } from '../config/index.js';
 import {
   type AnyLevel,
   chainedBatch,
@@ -19,6 +20,7 @@ import {
   type StreamOptions,
 } from '../level/index.js';
 import { checkTtl, type ValueStat } from '../shard/index.js';
+import type { Decoded, Encodings } from './encodings.js';
 import type {
   EntryMethods,
   EntryOptions,
@@ -42,6 +44,29 @@ interface HookedOperation {
 
 /** Methods of sublevels beyond abstract-level's; `Themis` documents them. */
 export interface SublevelMethods<K, V> extends ByteMethods<K>, EntryMethods<K, V> {}
+
+/** A sublevel as `sublevel()` returns it, at any depth. */
+export type SublevelOf<Parent, K, V> = NestedSublevels &
+  AbstractSublevel<Parent, Uint8Array, K, V> &
+  SublevelMethods<K, V>;
+
+export type SublevelOptionsOf<KE extends EncodingOption, VE extends EncodingOption> = Omit<
+  AbstractSublevelOptions<string, string>,
+  keyof Encodings<KE, VE>
+> &
+  Encodings<KE, VE>;
+
+interface NestedSublevels {
+  /** As `Themis.sublevel`. */
+  sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
+    name: string | string[],
+    options?: SublevelOptionsOf<KE, VE>,
+  ): SublevelOf<this, Decoded<KE>, Decoded<VE>>;
+  sublevel<K, V>(
+    name: string | string[],
+    options?: AbstractSublevelOptions<K, V>,
+  ): SublevelOf<this, K, V>;
+}
 
 interface ByteMethods<K> {
   putStream(

@@ -1,7 +1,7 @@
 /** The public database class: the methods that Themis adds to abstract-level's. */
 
 import { Readable } from 'node:stream';
-import type { AbstractLevel, AbstractSublevel, AbstractSublevelOptions } from 'abstract-level';
+import type { AbstractLevel, AbstractSublevelOptions } from 'abstract-level';
 import type { RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
 import type { Lease } from '../fencing/index.js';
@@ -58,7 +58,7 @@ import {
 } from '../shard/index.js';
 import { ownKey } from '../state/index.js';
 import { absolute, databaseOptions } from '../store/index.js';
-import type { Decoded, Encodings } from './encodings.js';
+import type { Decoded } from './encodings.js';
 import type {
   EntryOptions,
   TransactionOptions,
@@ -71,7 +71,7 @@ import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-
 import type { ProgressOptions, RepairOptions } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
-import { type SublevelMethods, ThemisSublevel, ttlOf } from './sublevel.js';
+import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
 import { type Transaction, updating } from './transaction.js';
 import {
   type SagaList,
@@ -395,20 +395,17 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** As in abstract-level; the encodings determine the types of keys and values. */
   override sublevel<KE extends EncodingOption, VE extends EncodingOption, _Inferred>(
     name: string | string[],
-    options?: Omit<AbstractSublevelOptions<string, string>, keyof Encodings<KE, VE>> &
-      Encodings<KE, VE>,
-  ): AbstractSublevel<this, Uint8Array, Decoded<KE>, Decoded<VE>> &
-    SublevelMethods<Decoded<KE>, Decoded<VE>>;
+    options?: SublevelOptionsOf<KE, VE>,
+  ): SublevelOf<this, Decoded<KE>, Decoded<VE>>;
   override sublevel<SubK, SubV>(
     name: string | string[],
     options?: AbstractSublevelOptions<SubK, SubV>,
-  ): AbstractSublevel<this, Uint8Array, SubK, SubV> & SublevelMethods<SubK, SubV>;
+  ): SublevelOf<this, SubK, SubV>;
   override sublevel<SubK, SubV>(
     name: string | string[],
     options: AbstractSublevelOptions<SubK, SubV> = {},
-  ): AbstractSublevel<this, Uint8Array, SubK, SubV> & SublevelMethods<SubK, SubV> {
-    return super.sublevel(name, options) as AbstractSublevel<this, Uint8Array, SubK, SubV> &
-      SublevelMethods<SubK, SubV>;
+  ): SublevelOf<this, SubK, SubV> {
+    return super.sublevel(name, options) as SublevelOf<this, SubK, SubV>;
   }
 
   override snapshot(

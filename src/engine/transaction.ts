@@ -22,6 +22,7 @@ import {
   optionNames,
   optionsOf,
   ownLevel,
+  refuseSnapshot,
   type SignalOptions,
   type Sublevel,
   storedKey,
@@ -166,7 +167,11 @@ export class Transaction<K = string, V = string> {
   /** Reads after the earlier calls of these keys. */
   #read<T>(keys: readonly K[], given: NearOptions | undefined, read: () => Promise<T>): Promise<T> {
     const options = optionsOf(given);
-    if (hasSnapshot(options)) return this.#resuming(Promise.reject(snapshotRefused()));
+    try {
+      refuseSnapshot('A transaction or getEntry', options);
+    } catch (error) {
+      return this.#resuming(Promise.reject(error));
+    }
     const { order } = this.#run.writes;
     if (order.isIdle) return this.#resuming(read());
     const names = this.#namesOf(keys, options);
@@ -211,7 +216,7 @@ export class Transaction<K = string, V = string> {
     options: UpdateOptions,
     call?: PendingCall,
   ): Promise<T> {
-    if (hasSnapshot(options)) throw snapshotRefused();
+    refuseSnapshot('update', options);
     if (typeof change !== 'function') {
       const message = 'The second argument of update() is a function that returns the new value.';
       throw new ThemisError('THEMIS_CONFIG_INVALID', message);
@@ -262,7 +267,7 @@ export class Transaction<K = string, V = string> {
 
   /** Routes an iterator to the transaction; its cursor opens after the pending updates. */
   #scanning<T extends NearOptions>(options: T): T {
-    if (hasSnapshot(optionsOf(options))) throw snapshotRefused();
+    refuseSnapshot('A transaction', options);
     const { order } = this.#run.writes;
     if (order.isIdle) return this.#with(options);
     const iterate = (range: KeyRange): StoreCursor =>
@@ -295,13 +300,4 @@ export function updating<K, V, T extends V | undefined>(
     tx.in(level)[soleUpdate](key, change, options);
   update[soleUpdate] = true;
   return update;
-}
-
-function hasSnapshot({ snapshot }: NearOptions): boolean {
-  return snapshot !== undefined && snapshot !== null;
-}
-
-function snapshotRefused(): ThemisError {
-  const message = 'getEntry, update and transactions take no snapshot; db.get and iterators do.';
-  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

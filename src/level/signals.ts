@@ -48,11 +48,18 @@ const waitingCalls = new WeakMap<AbortSignal, Set<() => void>>();
 /** Throws THEMIS_ABORTED if the signal has fired, and THEMIS_CONFIG_INVALID if it is none. */
 export function checkSignal(signal: unknown): void {
   if (signal === undefined || signal === null) return;
-  if (!(signal instanceof AbortSignal)) {
-    const message = 'The option signal is no AbortSignal; give that of an AbortController.';
-    throw new ThemisError('THEMIS_CONFIG_INVALID', message);
-  }
+  if (!(signal instanceof AbortSignal)) throw notASignal();
   if (signal.aborted) throw aborted(signal);
+}
+
+/** abstract-level's iterators take any object with `aborted`. Throws THEMIS_CONFIG_INVALID. */
+export function checkIteratorSignal(signal: AbortSignal | null | undefined): void {
+  if ((signal ?? null) !== null && typeof signal?.aborted !== 'boolean') throw notASignal();
+}
+
+function notASignal(): ThemisError {
+  const message = 'The option signal is no AbortSignal; give that of an AbortController.';
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 
 /** Starts the work unless the signal has fired, and stops waiting for it when it fires. */

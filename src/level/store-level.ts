@@ -28,7 +28,7 @@ import { optionNames } from './near-misses.js';
 import { OrderedWrites } from './ordered-writes.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { RunningCalls } from './running-calls.js';
-import { abortable, checkSignal, type SignalOptions } from './signals.js';
+import { abortable, checkIteratorSignal, checkSignal, type SignalOptions } from './signals.js';
 import { ThemisSnapshot } from './snapshot.js';
 
 /** Keys of protected members. Symbols cannot collide with the names of an application's subclass. */
@@ -247,6 +247,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   }
 
   _iterator(options: IteratorOptions): ThemisIterator<this> {
+    checkIteratorSignal(options.signal);
     const { snapshot, transaction, limit: _limit, ...range } = ownRange(options);
     const { store } = this.#opened();
     const cursor = transaction?.iterate(range) ?? store.iterate(range, snapshot?.versionIn(store));

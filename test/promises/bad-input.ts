@@ -81,6 +81,7 @@ const mistakes: Readonly<Record<string, readonly Mistake[]>> = {
     (db, key) => db.transaction((tx) => tx.put(key, 'v'), wrong({ sublevel: db.sublevel(key) })),
     (db, key) => db.transaction((tx) => tx.put(key, 'v'), wrong(json)),
     (db, key) => db.get(key, { signal: wrong<never>('soon') }),
+    (db) => db.keys({ signal: wrong<never>({}) }).all(),
     (db, key) => db.update(key, wrong(null)),
     (db, key) => db.saga(key, null, wrong(undefined)),
     (db, key) => db.clear(wrong<object>({ gte: key, lte: key, prefix: key })),

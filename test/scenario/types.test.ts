@@ -69,6 +69,13 @@ const stores = `
     const places = users.sublevel<string, number>('places', { valueEncoding: 'json' });
     const icons = users.sublevel('icons', { valueEncoding: 'buffer' });
     await icons.put('ada', Buffer.alloc(1));
+    const visits = places.sublevel<string, number>('visits', { valueEncoding: 'json' });
+    const next: number = await visits.update('ada', (count = 0) => count + 1);
+    await visits.sublevel('notes').sublevel('old').getEntry(String(next));
+    await users.transaction((tx) => tx.in(visits).put('ada', next));
+    const root: typeof users = visits.db;
+    // @ts-expect-error Not a number.
+    await root.sublevel('a').sublevel<string, number>('b').put('ada', 'one');
     const place: number | undefined = await users.transaction((tx) => tx.in(places).get('ada'));
     for await (const { changes } of users.watch({ sublevel: places })) {
       for (const change of changes) if (change.type === 'put') console.log(change.value?.toFixed());
