@@ -1,6 +1,7 @@
 /**
  * Chooses the routes of a client to one node. The node's own address comes first. The others are
- * used when that has failed for `relayAfterMs`, or has never worked and there are forwarded ones:
+ * used when that has failed or been silent for `relayAfterMs`, or has never worked and there are
+ * forwarded ones:
  *
  *   forwarded  an address given to `connect` that the cluster does not list, and that leads there
  *   relayed    through another node, reached by either kind of address
@@ -47,9 +48,13 @@ export class NodeDialer {
   }
 
   connect(): FramePort {
-    const { clock, timers, own } = this.#deps;
+    const { clock, timers, own, entrances, relays } = this.#deps;
     const nowMs = clock.monotonicMs();
-    const detours = this.#detours(nowMs);
+    const forwarded = entrances();
+    const isCutOff = nowMs - (this.#failingSinceMs ?? nowMs) >= limits.relayAfterMs;
+    // A node that restarts refuses connections for a moment; that is no reason for a detour.
+    const isFirstFinal = !isCutOff && (this.#hasOwnWorked || forwarded.length === 0);
+    const detours = this.#detours([...forwarded, ...relays()]);
     const isOwnFirst = nowMs >= this.#detourUntilMs || !this.#isUsed(detours[0]);
     const routes = isOwnFirst
       ? [own, ...detours]
@@ -60,17 +65,11 @@ export class NodeDialer {
       else this.#failingSinceMs ??= nowMs;
       if (route !== null && route !== own && isOwnFirst) this.#keepDetour(nowMs);
     };
-    return new CheckedPort({ timers, routes, settled });
+    return new CheckedPort({ timers, routes, isFirstFinal, settled });
   }
 
   /** The one that was used last comes first; the others rotate. */
-  #detours(nowMs: number): NamedRoute[] {
-    const { entrances, relays } = this.#deps;
-    const isCutOff = nowMs - (this.#failingSinceMs ?? nowMs) >= limits.relayAfterMs;
-    if (this.#hasOwnWorked && !isCutOff) return [];
-    const forwarded = entrances();
-    if (!isCutOff && forwarded.length === 0) return [];
-    const all = [...forwarded, ...relays()];
+  #detours(all: readonly NamedRoute[]): NamedRoute[] {
     const others = all.filter((route) => !this.#isUsed(route));
     const from = others.length > limits.detoursMax ? this.#attempts++ % others.length : 0;
     const rotated = [...others.slice(from), ...others.slice(0, from)];

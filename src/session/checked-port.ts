@@ -20,6 +20,8 @@ export interface NodeRoute {
 export interface CheckedPortDeps<Route> {
   readonly timers: Timers;
   readonly routes: readonly Route[];
+  /** If the first route fails before the second is due, the others are not tried. */
+  readonly isFirstFinal?: boolean;
   /** Called with the route that is used, or with null when all have failed. */
   readonly settled?: (route: Route | null) => void;
 }
@@ -119,10 +121,11 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
 
   #failed(at: number, error: unknown): void {
     if (this.#isSettled) return;
-    const { routes, settled } = this.#deps;
+    const { routes, isFirstFinal = false, settled } = this.#deps;
     this.#failures[at] = error;
-    if (this.#begun < routes.length) this.#tryNext();
-    else if (Object.keys(this.#failures).length === routes.length) {
+    const isLast = this.#begun === routes.length || (isFirstFinal && this.#begun === 1);
+    if (!isLast) this.#tryNext();
+    else if (Object.keys(this.#failures).length === this.#begun) {
       this.#settle();
       settled?.(null);
       this.listener.ended(unreached(this.#failures));
