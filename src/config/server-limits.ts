@@ -8,7 +8,7 @@ export const metricSlotsMax = 4_096;
 /** Shards whose consensus is counted by name; the others are counted together. */
 export const measuredShardsMax = 16;
 /** Connections that the metrics port serves at once. */
-export const metricConnectionsMax = 32;
+export const metricConnectionsMax = 128;
 /** How long the metrics port waits for a slow client, in milliseconds. */
 export const metricClientMs = 5_000;
 /** Interval at which a node checks whether it is ready for clients. */

@@ -60,7 +60,6 @@ export async function serveHttpPages(
     keepAliveTimeout: limits.metricClientMs,
     connectionsCheckingInterval: limits.metricClientMs,
   });
-  server.maxConnections = limits.metricConnectionsMax;
   server.setTimeout(limits.metricClientMs);
   let api: HttpApi | null = null;
   const connections = new Connections(server);
@@ -94,6 +93,7 @@ class Connections {
   readonly silent = new Map<string, Socket>();
   secure: ((socket: Socket) => void) | null = null;
   readonly serve: (socket: Socket) => void;
+  readonly #open = new Set<Socket>();
 
   constructor(server: Server) {
     const listeners = server.listeners('connection');
@@ -111,9 +111,24 @@ class Connections {
   #accept(socket: Socket): void {
     const [peer, secure] = [peerOf(socket), this.secure];
     this.silent.set(peer, socket);
-    socket.once('close', () => this.silent.get(peer) === socket && this.silent.delete(peer));
+    this.#open.add(socket);
+    socket.once('close', () => this.#forget(peer, socket));
+    if (this.#open.size > limits.metricConnectionsMax) this.#dropOldestSilent();
+    if (socket.destroyed) return;
     if (secure === null) this.serve(socket);
     else this.#choose(socket, secure);
+  }
+
+  /** Idle connections must not keep a probe out. If all others have asked, the newest goes. */
+  #dropOldestSilent(): void {
+    const [peer, socket] = must(this.silent.entries().next().value, 'the newest one is silent');
+    this.#forget(peer, socket);
+    socket.destroy();
+  }
+
+  #forget(peer: string, socket: Socket): void {
+    this.#open.delete(socket);
+    if (this.silent.get(peer) === socket) this.silent.delete(peer);
   }
 
   #choose(socket: Socket, secure: (socket: Socket) => void): void {

@@ -1,5 +1,6 @@
 /** The HTTP server for operators: answers, refusals, a port in use, closing. */
 import { channel } from 'node:diagnostics_channel';
+import { once } from 'node:events';
 import { connect, type Server, type Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -108,7 +109,7 @@ test('close answers the request under way, and nothing connects afterwards', asy
   assert.instance(refused, TypeError);
 });
 
-test('connections beyond the limit are dropped, and idle ones do not hold up close', async () => {
+test('at the limit the oldest idle connection makes room, and idle ones do not hold up close', async () => {
   const server = await start();
   const open = (): Promise<Socket> =>
     new Promise((resolve, reject) => {
@@ -117,12 +118,10 @@ test('connections beyond the limit are dropped, and idle ones do not hold up clo
     });
   const sockets: Socket[] = [];
   for (let i = 0; i < limits.metricConnectionsMax; i++) sockets.push(await open());
-  const refused = await open();
-  await new Promise<void>((resolve) => {
-    refused.once('close', () => resolve());
-    refused.on('error', () => resolve());
-    refused.resume();
-  });
+  const dropped = once((sockets[0] as Socket).resume(), 'close');
+  assert.is((await fetch(`http://127.0.0.1:${server.port}/none`)).status, 404);
+  await dropped;
+  assert.is(sockets.filter(({ destroyed }) => destroyed).length, 1);
   await server.close();
   for (const socket of sockets) socket.destroy();
 });
