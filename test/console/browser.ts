@@ -113,6 +113,9 @@ async function onStore(): Promise<string[]> {
   await store.scrub();
   await tab.untilText('Degraded');
   await tour(tab, 'damaged', ['Storage']);
+  const server = must(children.at(-1), 'the console runs');
+  server.kill('SIGSTOP');
+  await tab.untilText('The console does not answer').finally(() => server.kill('SIGCONT'));
   await store.close();
   await tab.untilText('The store does not answer');
   await tab.check('ended');

@@ -26,6 +26,9 @@ export const consoleEnded: ConsoleFailure = {
   message: 'The console does not answer. Is themis console still running?',
 };
 
+/** The console answers a view within 5 s, whatever the store does. After this time it hangs. */
+const silentMs = 8_000;
+
 /** A GET, or with a body a POST. */
 export async function call<T>(path: string, body?: object): Promise<ApiResult<T>> {
   const headers = {
@@ -33,8 +36,11 @@ export async function call<T>(path: string, body?: object): Promise<ApiResult<T>
     'Content-Type': 'application/json',
   };
   try {
-    const post = body === undefined ? {} : { method: 'POST', body: JSON.stringify(body) };
-    const response = await fetch(`api/${path}`, { headers, ...post });
+    const request =
+      body === undefined
+        ? { signal: AbortSignal.timeout(silentMs) }
+        : { method: 'POST', body: JSON.stringify(body) };
+    const response = await fetch(`api/${path}`, { headers, ...request });
     const value = await response.json();
     return response.ok ? { value, failure: null } : { value: null, failure: value.error };
   } catch {
