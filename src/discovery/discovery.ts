@@ -79,8 +79,8 @@ export class Discovery {
     const controller = new AbortController();
     this.#controller = controller;
     const timer = timers.after(limits.discoveryTimeoutMs, () => controller.abort());
-    const lookup = resolver.resolve(controller.signal);
-    const endpoints = await untilAborted(controller.signal, lookup).finally(() => timer.cancel());
+    const lookup = untilAborted(controller.signal, resolver);
+    const endpoints = await lookup.finally(() => timer.cancel());
     const byAddress = new Map(endpoints.map((endpoint) => [endpoint.address, endpoint]));
     const distinct = [...byAddress.values()].slice(0, limits.endpointsMax);
     if (distinct.length === 0) throw unavailable('The discovery lists no node.');
@@ -92,11 +92,12 @@ export class Discovery {
 }
 
 /** A DNS lookup cannot be cancelled; after an abort its result is dropped. */
-function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
+function untilAborted(signal: AbortSignal, resolver: Resolver): Promise<readonly Endpoint[]> {
+  const { source = 'The discovery' } = resolver;
   return new Promise((resolve, reject) => {
-    const abort = (): void => reject(unavailable('The discovery does not answer.'));
+    const abort = (): void => reject(unavailable(`${source} does not answer.`));
     signal.addEventListener('abort', abort, { once: true });
-    work.then(resolve, reject);
+    resolver.resolve(signal).then(resolve, reject);
   });
 }
 

@@ -9,6 +9,8 @@ export interface Endpoint {
 
 /** Returns all current endpoints. If it rejects, the last known ones stay in use. */
 export interface Resolver {
+  /** The servers that it asks, for messages. */
+  readonly source?: string;
   resolve(signal: AbortSignal): Promise<readonly Endpoint[]>;
   /** Resolves when the endpoints may have changed; rejects when the watch fails. */
   changed?(signal: AbortSignal): Promise<void>;

@@ -116,12 +116,21 @@ export class EtcdGateway {
         if (login === null || !isRefusal(error)) throw error;
       }
     }
-    const { first, rest } = await post('/v3/auth/authenticate', login);
-    await rest.return();
-    const token = String(member(first, 'token'));
+    const token = await post('/v3/auth/authenticate', login).then(tokenOf, withoutAuthentication);
     this.#token = token;
     return post(request.path, request.body, token);
   }
+}
+
+async function tokenOf({ first, rest }: EtcdAnswer): Promise<string> {
+  await rest.return();
+  return String(member(first, 'token'));
+}
+
+/** As etcd's own client: users are rolled out before authentication is turned on. */
+function withoutAuthentication(error: unknown): undefined {
+  if (!messageOf(error).includes('authentication is not enabled')) throw error;
+  return undefined;
 }
 
 function isRefusal(error: unknown): boolean {

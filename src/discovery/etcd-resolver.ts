@@ -11,6 +11,7 @@ export function etcdResolver(deps: EtcdDeps, address: EtcdAddress): Resolver {
   const range = rangeBelow(prefix);
   let revision = 0;
   return {
+    source: `etcd at ${address.hosts.join(', ')}`,
     async resolve(signal) {
       const endpoints: Endpoint[] = [];
       for (let key = range.key; endpoints.length < limits.endpointsMax; ) {

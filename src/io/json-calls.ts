@@ -76,7 +76,7 @@ async function statusError(url: URL, answer: IncomingMessage): Promise<ThemisErr
   const { value: line = '' } = await linesOf(answer).next();
   const reason = /"message":\s*"([^"]*)"/.exec(line)?.[1] ?? line;
   const quoted = JSON.stringify(reason.slice(0, reasonCharactersMax));
-  const message = `${url.host}: ${status}, ${quoted}. Check the user and its rights.`;
+  const message = `${url.host}: ${status}, ${quoted}. Check the user, its rights and the certificate.`;
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 

@@ -64,7 +64,6 @@ async function addUsers(port: number): Promise<void> {
     await ask(port, 'auth/user/grant', { user: name, role: name });
   }
   await ask(port, 'auth/role/grant', { name: 'themis', perm });
-  await ask(port, 'auth/enable', {});
 }
 
 /** Resolves when etcd serves clients with certificates; `stop` resolves when it has ended. */
@@ -149,6 +148,8 @@ if (spawnSync('etcd', ['--version']).status === 0) {
       const tls = `ca=${folder}/ca&cert=${folder}/cert&key=${folder}/key`;
       const login = `user=themis&passwordFile=${folder}`;
       const place = `${hosts}/shop?${tls}&${login}/right`;
+      assert.equal(await resolverOf([place], deps).resolve(new AbortController().signal), []);
+      await ask(port, 'auth/enable', {});
       const refused: readonly (readonly [string, RegExp])[] = [
         [`/shop?${tls}&${login}/wrong`, /^THEMIS_CONFIG_INVALID .*invalid user ID or password/],
         [`/bank?${tls}&${login}/right`, /^THEMIS_CONFIG_INVALID .*permission denied/],
