@@ -82,7 +82,7 @@ export function validateConnectOptions(
   if (places.length > 0 && places.every((place) => typeof place === 'string' && place !== '')) {
     return places.map((place) => place.trim());
   }
-  throw invalid('The first argument names nodes: ["host:port", ...].');
+  throw invalid('The first argument names nodes: ["host:port", ...], none of them empty.');
 }
 
 function checkCalls({ balancer, timeoutMs, registry, tracing }: ConnectOptions): void {

@@ -24,7 +24,7 @@ export async function observeCluster(
 ): Promise<ObservedCluster> {
   const given = validateConnectOptions(endpoints, options);
   // Loaded only now: embedded stores need none of it.
-  const { clusterOf, RpcClient } = await import('../rpc/index.js');
+  const { clusterBehind, clusterOf, RpcClient } = await import('../rpc/index.js');
   const { CertificateFolder } = await import('../security/index.js');
   const { certificates: path } = options;
   const [files, clock, timers] = [nodeBackgroundFiles(), nodeClock(), nodeTimers()];
@@ -40,7 +40,10 @@ export async function observeCluster(
   const describe = (known: KnownCluster | null): Promise<KnownCluster> => {
     const addresses = new Set([...given, ...(known?.nodes.map(({ address }) => address) ?? [])]);
     const asked = [...addresses].map(async (address) => {
-      const found = await clusterOf(client.shared(address));
+      const isSole = addresses.size === 1 && known === null;
+      const found = await (isSole
+        ? clusterBehind(client, address)
+        : clusterOf(client.shared(address)));
       checkCluster(address, found.clusterId, (known ?? found).clusterId);
       return known !== null && known.revision > found.revision ? known : found;
     });

@@ -25,6 +25,8 @@ export const relayAfterMs = 1_000;
 /** How long it relays before it tries the node directly again; doubles with each failure. */
 export const relayLastsMs = 60_000;
 export const relayLastsMsMax = 3_600_000;
+/** Connections that a command tries to a sole address, which may be a load balancer. */
+export const balancedTriesMax = 3;
 /** Untried routes that one attempt to connect takes beside the node's own address. */
 export const detoursMax = 4;
 /** How long `connect` waits for the leaders of shards before it returns without some. */

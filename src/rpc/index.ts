@@ -15,7 +15,12 @@
  * May import: base, config, io, telemetry, kernel, resilience, security, discovery.
  */
 
-export { clusterOf, type KnownCluster, statusOf } from './client/cluster-questions.js';
+export {
+  clusterBehind,
+  clusterOf,
+  type KnownCluster,
+  statusOf,
+} from './client/cluster-questions.js';
 export type { Dial } from './client/dial.js';
 export { MetadataClient } from './client/metadata-client.js';
 export type { RpcChannel } from './client/rpc-channel.js';

@@ -1,11 +1,12 @@
 /** Queries that tools send to the nodes of a cluster. */
-import { ThemisError } from '../../base/index.js';
+import { errorCodes, isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { NodeRecord } from '../../metadata/index.js';
 import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.js';
 import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.js';
 import { nodeOf } from '../services/membership-messages.js';
 import type { RpcChannel } from './rpc-channel.js';
+import type { RpcClient } from './rpc-client.js';
 
 const inTime = { timeoutMs: limits.metadataCallMs };
 
@@ -28,6 +29,20 @@ export async function clusterOf(channel: RpcChannel, signal?: AbortSignal): Prom
     return { revision, clusterId: clusterId.toString('hex'), nodes: nodes.map(nodeOf), shards };
   }
   throw new ThemisError('THEMIS_UNAVAILABLE', `${channel.address} does not know its cluster yet.`);
+}
+
+/** A sole address may be a load balancer, which leads each new connection to another node. */
+export async function clusterBehind(client: RpcClient, address: string): Promise<KnownCluster> {
+  for (let left = limits.balancedTriesMax - 1; ; left--) {
+    const channel = client.channel(address);
+    try {
+      return await clusterOf(channel);
+    } catch (error) {
+      if (left === 0 || !isThemisError(error) || !errorCodes[error.code].retryable) throw error;
+    } finally {
+      channel.close();
+    }
+  }
 }
 
 export function statusOf(channel: RpcChannel): Promise<StatusResponse> {

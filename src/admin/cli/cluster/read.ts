@@ -16,6 +16,7 @@ import { backgroundFilesOver, pause } from '../../../io/index.js';
 import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
+  clusterBehind,
   clusterOf,
   type KnownCluster,
   MetadataClient,
@@ -43,7 +44,9 @@ async function withCluster<T>(
   const client = new RpcClient({ certificates, timers: context.environment.timers });
   const channelTo = (address: string): RpcChannel => client.shared(address);
   try {
-    const cluster = await firstAnswer(endpoints, (address) => clusterOf(channelTo(address)));
+    const cluster = await firstAnswer(endpoints, (address) => {
+      return endpoints.length > 1 ? clusterOf(channelTo(address)) : clusterBehind(client, address);
+    });
     return await use({ cluster, channelTo });
   } finally {
     client.close();

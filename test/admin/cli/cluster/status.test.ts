@@ -1,5 +1,8 @@
 /** themis cluster status against gRPC servers on loopback that know a cluster. */
 
+import { once } from 'node:events';
+import { type AddressInfo, connect, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/base/index.js';
@@ -116,6 +119,28 @@ test('the state of a cluster follows its nodes, whichever of them is asked', asy
     silent.err,
     /^themis: THEMIS_UNAVAILABLE: No node could answer\. 127\.0\.0\.1:.+\n$/,
   );
+});
+
+test('a load balancer that leads to a dead node is asked again', async () => {
+  const { nodes, servers } = await startServers(1);
+  let connections = 0;
+  const balancer = createServer((socket) => {
+    if (connections++ === 0) return void socket.destroy();
+    pipeline(socket, connect(servers[0]?.port ?? 0, '127.0.0.1'), socket, () => undefined);
+  });
+  await once(balancer.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(balancer.address() as AddressInfo).port}`;
+  const status = await new Machine().run([
+    'cluster',
+    'status',
+    '--insecure',
+    '--endpoints',
+    address,
+  ]);
+  balancer.close();
+  await servers[0]?.stop();
+  assert.equal([status.exit, status.err], [0, '']);
+  assert.match(status.out, `${nodes[0]?.address}`);
 });
 
 test('changes are made by the node that leads the metadata shard', async () => {
