@@ -109,7 +109,7 @@ test('close answers the request under way, and nothing connects afterwards', asy
   assert.instance(refused, TypeError);
 });
 
-test('at the limit the oldest idle connection makes room, and idle ones do not hold up close', async () => {
+test('at the limit the oldest idle connection goes, and none holds up close', async () => {
   const server = await start();
   const open = (): Promise<Socket> =>
     new Promise((resolve, reject) => {
