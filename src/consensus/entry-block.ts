@@ -60,6 +60,11 @@ const frameHeaderBytes = 32;
 const version = 1;
 const at = { payloadCrc: 4, ballot: 8, client: 16, clientSequence: 24, kind: 28 } as const;
 
+/** Payloads whose checksums take one call of the kernel: a call costs more than a short payload. */
+const checkedAtOnce = 256;
+const payloadRanges = new Uint32Array(2 * checkedAtOnce);
+const payloadCrcs = new Uint32Array(checkedAtOnce);
+
 /** An entry before it has an index. */
 export interface EntryDraft {
   readonly kind: EntryKind;
@@ -254,24 +259,38 @@ export class EntryBlock {
     let chain = this.previousChain;
     let ballot = this.previousBallot;
     if (this.count === 0) throw invalid('it has no entry');
-    for (let i = 0; i < this.count; i++) {
-      if (offset + frameHeaderBytes > frames.length) throw invalid('a frame is cut off');
-      const payloadBytes = view.getUint32(offset, true);
-      const start = offset + frameHeaderBytes;
-      if (start + payloadBytes > frames.length) throw invalid('a payload is cut off');
-      const crc = view.getUint32(offset + at.payloadCrc, true);
-      if (kernel.crc32c(frames, start, payloadBytes, 0) !== crc) {
-        throw invalid(`entry ${this.firstIndex + i} has a wrong checksum`);
+    for (let first = 0; first < this.count; first += checkedAtOnce) {
+      const count = Math.min(checkedAtOnce, this.count - first);
+      for (let i = 0; i < count; i++) {
+        if (offset + frameHeaderBytes > frames.length) throw invalid('a frame is cut off');
+        const payloadBytes = view.getUint32(offset, true);
+        const start = offset + frameHeaderBytes;
+        if (start + payloadBytes > frames.length) throw invalid('a payload is cut off');
+        payloadRanges[2 * i] = start;
+        payloadRanges[2 * i + 1] = payloadBytes;
+        chain = nextChain(chain, view, offset);
+        ballot = readU64(view, offset + at.ballot);
+        offset = frameEnd(offset, payloadBytes);
+        for (let at = start + payloadBytes; at < offset; at++) {
+          if (frames[at] !== 0) throw invalid('what pads a payload is not zero');
+        }
       }
-      chain = nextChain(chain, view, offset);
-      ballot = readU64(view, offset + at.ballot);
-      offset = frameEnd(offset, payloadBytes);
-      for (let at = start + payloadBytes; at < offset; at++) {
-        if (frames[at] !== 0) throw invalid('what pads a payload is not zero');
-      }
+      this.#verifyPayloads(kernel, first, count);
     }
     if (offset !== frames.length || ballot !== this.lastBallot || chain !== this.lastChain) {
       throw invalid('its frames are not those that its header names');
+    }
+  }
+
+  /** Checks the payloads in `payloadRanges`, which begin at entry `first` of this block. */
+  #verifyPayloads(kernel: Kernel, first: number, count: number): void {
+    const view = this.#frameView;
+    kernel.crc32cRanges(this.frames, payloadRanges, count, payloadCrcs);
+    for (let i = 0; i < count; i++) {
+      const frame = (payloadRanges[2 * i] as number) - frameHeaderBytes;
+      if (payloadCrcs[i] !== view.getUint32(frame + at.payloadCrc, true)) {
+        throw invalid(`entry ${this.firstIndex + first + i} has a wrong checksum`);
+      }
     }
   }
 

@@ -80,7 +80,12 @@ export class JournalReplay {
     this.#deps = deps;
   }
 
-  /** The next record that is intact; blocks are kept, so they must not change any more. */
+  /** The blocks that are kept so far. */
+  get blocks(): readonly EntryBlock[] {
+    return this.#blocks.all();
+  }
+
+  /** The next record that is intact; its bytes must not change while `blocks` refers to them. */
   add(sequence: number, record: JournalRecord): void {
     if (sequence <= this.#sequence) throw contradiction(`record ${sequence} is there twice`);
     if (this.#firstSequence === 0) {
@@ -234,7 +239,8 @@ export class JournalReplay {
     if (isOther || replaces) this.#blocks.removeFrom(index + 1);
     this.#blocks.removeUpTo(index);
     const { kernel, sessionsMax } = this.#deps;
-    this.#base = new RaisedBase(record, kernel, sessionsMax);
+    const sessions = new Uint8Array(record.sessions);
+    this.#base = new RaisedBase({ ...record, sessions }, kernel, sessionsMax);
     if (replaces && endKnown) this.#endIsKnown();
     else if (replaces || (!endKnown && !this.#inDoubt)) this.#endIsOpen();
     else if (this.#inDoubt) this.#doubtFrom = Math.max(this.#doubtFrom, index + 1);

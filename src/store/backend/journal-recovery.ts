@@ -42,23 +42,53 @@ export interface JournalFound {
 /** Bytes of one piece of memory for records. */
 const pieceBytes = 256 * KiB;
 
-/** The records of one group. In shared pieces, a quiet group would retain those of all others. */
+/** Pieces that are filled, at least, between two searches for unused ones. */
+const sweptAfterPieces = 8;
+
+/**
+ * The records of one group. In shared pieces, a quiet group would retain those of all others.
+ * Pieces whose blocks the replay has discarded are used again: new memory for a long log costs more
+ * in page faults and collections than its verification.
+ */
 class RecordPieces {
-  #piece = new Uint8Array(0);
+  readonly #replay: JournalReplay;
+  #piece: Uint8Array = new Uint8Array(0);
   #used = 0;
+  #filled: Uint8Array[] = [];
+  #free: Uint8Array[] = [];
+  #sweptAt = sweptAfterPieces;
+
+  constructor(replay: JournalReplay) {
+    this.#replay = replay;
+  }
 
   /** Copies a payload: blocks are views of records, which are valid only during `add`. */
   keep(payload: Uint8Array): Uint8Array {
     let start = (this.#used + 7) & ~7;
     if (start + payload.length > this.#piece.length) {
-      // Pieces grow, so that short journals take little memory and long ones few pieces.
-      const grown = Math.min(pieceBytes, 4 * this.#piece.length);
-      this.#piece = new Uint8Array(Math.max(grown, payload.length, KiB));
+      this.#piece = this.#next(payload.length);
       start = 0;
     }
     this.#used = start + payload.length;
     this.#piece.set(payload, start);
     return this.#piece.subarray(start, this.#used);
+  }
+
+  #next(bytes: number): Uint8Array {
+    if (this.#piece.length >= pieceBytes) this.#filled.push(this.#piece);
+    if (this.#free.length === 0 && this.#filled.length >= this.#sweptAt) this.#sweep();
+    const free = this.#free.pop();
+    if (free !== undefined && free.length >= bytes) return free;
+    // Pieces grow, so that short journals take little memory and long ones few pieces.
+    const grown = Math.min(pieceBytes, 4 * this.#piece.length);
+    return new Uint8Array(Math.max(grown, bytes, KiB));
+  }
+
+  #sweep(): void {
+    const held = new Set(this.#replay.blocks.map(({ frames }) => frames.buffer));
+    this.#free = this.#filled.filter(({ buffer }) => !held.has(buffer));
+    this.#filled = this.#filled.filter(({ buffer }) => held.has(buffer));
+    this.#sweptAt = Math.ceil(1.25 * this.#filled.length) + sweptAfterPieces;
   }
 }
 
@@ -81,11 +111,12 @@ export class JournalRecovery {
     const { stream, index } = record;
     if (this.#broken.has(stream)) return;
     if (this.#options.skipsOthers === true && !this.#known.has(stream)) return;
-    const pieces = this.#pieces.get(stream) ?? new RecordPieces();
+    const replay = this.#replayOf(stream);
+    const pieces = this.#pieces.get(stream) ?? new RecordPieces(replay);
     this.#pieces.set(stream, pieces);
     const bytes = pieces.keep(record.payload);
     try {
-      this.#replayOf(stream).add(index, readRecord(bytes, this.#kernel));
+      replay.add(index, readRecord(bytes, this.#kernel));
     } catch (error) {
       if (!isThemisError(error)) throw error;
       this.#broken.set(stream, error);

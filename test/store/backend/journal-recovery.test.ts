@@ -125,4 +125,28 @@ test('a quiet group retains the memory of its own entries only', () => {
   assert.ok(buffers.reduce((sum, { byteLength }) => sum + byteLength, 0) <= 64 * 1024);
 });
 
+test('a long journal overwrites neither its kept entries nor the sessions of its base', () => {
+  const count = 2_000;
+  const groups = [count, 0].map((appliedIndex, group) => ({ group, appliedIndex, snapshot: null }));
+  const recovery = new JournalRecovery({ groups, keptBytesMax: 1 << 20 }, kernel);
+  const add = feed(recovery);
+  const sessions = Uint8Array.of(1, 2, 3);
+  let last = logStart;
+  for (const group of [0, 1]) add(group, 1, base);
+  for (let index = 1; index <= count; index++) {
+    const block = blockOf(last, 65_537, [command(`${index}`.padEnd(3_600))], kernel);
+    last = block.last;
+    add(0, index + 1, { type: 'accept', block, commitIndex: index, endKnown: true });
+    // Each record of group 1 replaces the one before, so its pieces are used again, too.
+    const first = blockOf(logStart, 65_537, [command(`${index}`.padEnd(3_600))], kernel);
+    const accept = { type: 'accept', block: first, commitIndex: 0, endKnown: true } as const;
+    add(1, index + 1, index === 100 ? { ...base, sessions } : accept);
+  }
+  const [zero, one] = recovery.finish([], 0).map(({ recovered }) => recovered);
+  const entries = zero?.blocks.flatMap((block) => [...block.entries()]) ?? [];
+  assert.ok(entries.length > 250 && entries.length < count);
+  for (const { index, payload } of entries) assert.is(Number(`${Buffer.from(payload)}`), index);
+  assert.equal(one?.sessions, sessions);
+});
+
 test.run();
