@@ -37,6 +37,15 @@ const shared = {
   outdir: folder,
   logLevel: 'warning',
 };
+/** Drops unused imports of packages, which each thread would otherwise load at its start. */
+const usedPackagesOnly = {
+  name: 'used-packages-only',
+  setup: ({ onResolve }) => {
+    onResolve({ filter: /^[^.]/ }, ({ path }) => {
+      return path in dependencies ? { path, external: true, sideEffects: false } : null;
+    });
+  },
+};
 const strict = "'use strict';";
 const moduleUrl = `${strict} const moduleUrl = require('node:url').pathToFileURL(__filename).href;`;
 
@@ -174,6 +183,7 @@ await build({
   ...shared,
   format: 'esm',
   outbase: 'dist',
+  plugins: [usedPackagesOnly],
   entryPoints: [...threads, 'faults'].map((name) => `dist/workers/${name}.js`),
 });
 const names = await writeSplit({

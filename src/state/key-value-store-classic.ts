@@ -11,7 +11,8 @@
  * the handle that opened it and cannot outlive that cache: the first handle of a folder must close
  * last.
  */
-import { ClassicLevel } from 'classic-level';
+import { createRequire } from 'node:module';
+import type { ClassicLevel } from 'classic-level';
 import { assert, bufferOf } from '../base/index.js';
 import type {
   KeyCount,
@@ -53,7 +54,11 @@ export interface LevelSizes {
 
 /** Opens or creates a LevelDB folder. */
 export async function openClassic(path: string, sizes: LevelSizes): Promise<KeyValueStore> {
-  const level = new ClassicLevel<Buffer, Buffer>(path, encodings);
+  // Loaded on use: a thread that has the addon starts faster without it.
+  const classic: { ClassicLevel: typeof ClassicLevel } = createRequire(import.meta.url)(
+    'classic-level',
+  );
+  const level = new classic.ClassicLevel<Buffer, Buffer>(path, encodings);
   await level.open({
     multithreading: true,
     compression: false,

@@ -15,7 +15,14 @@ import {
   systemFailure,
   writeWhole,
 } from '../io/index.js';
-import { createThreadPool, type Outcome, outcomeOf, PoolShare, workerUrls } from '../pool/index.js';
+import {
+  createThreadPool,
+  type Outcome,
+  outcomeOf,
+  PoolShare,
+  type ThreadPool,
+  workerUrls,
+} from '../pool/index.js';
 import { logPhases, logWords } from './ring.js';
 import { SpareMaker, stepBytes } from './spare-maker.js';
 import { spaceOf } from './state-space.js';
@@ -58,20 +65,22 @@ const threadDescriptors = 16;
 
 /**
  * Threads for the files of all logs, started when they are needed: a log must not wait behind a
- * snapshot. A disk that hangs takes one of the two.
+ * snapshot. A disk that hangs takes one of the two. The pool is created on use, so that threads
+ * which import this file do not load piscina.
  */
-const preparationThreads = createThreadPool({
-  name: 'preparation',
-  url: workerUrls.preparation,
-  threads: 2,
-  queueMax: 1_024,
-});
+let preparationThreads: ThreadPool | null = null;
 
 /** Number of files being prepared. A file is paced only when it is the only one. */
 let underWay = 0;
 
 /** One log's use of the threads: one file at a time. */
 export function createPreparationPool(): PreparationPool {
+  preparationThreads ??= createThreadPool({
+    name: 'preparation',
+    url: workerUrls.preparation,
+    threads: 2,
+    queueMax: 1_024,
+  });
   const pool = new PoolShare(preparationThreads, 1);
   return {
     prepare: async (task) => {
