@@ -11,7 +11,7 @@
 import { assert, must, ThemisError } from '../../base/index.js';
 import type { KeyRange } from '../../state/index.js';
 import { type Claim, KeyClaims, noTicket } from './key-claims.js';
-import { isInRange, isInSpans, joined, type KeySpan, nameOf } from './key-span.js';
+import { isInRange, isInSpans, joined, type KeySpan } from './key-span.js';
 import type { Reads } from './recent-writes.js';
 
 export interface LockedKeys {
@@ -95,10 +95,13 @@ export class KeyLocks {
     if (lock.spans.length > 0) this.#ranges.add(lock);
   }
 
-  /** Others may write the keys. `endsAt`: index of the transaction's own write of them. */
-  release(transaction: string, endsAt: number | null): void {
+  /**
+   * Others may write the keys. `endsAt`: index of the transaction's own write of them. Returns the
+   * keys that it had locked for writing.
+   */
+  release(transaction: string, endsAt: number | null): readonly string[] {
     const lock = this.#locks.get(transaction);
-    if (lock === undefined) return;
+    if (lock === undefined) return [];
     this.#locks.delete(transaction);
     for (const name of lock.writes) {
       this.#writers.delete(name);
@@ -114,14 +117,12 @@ export class KeyLocks {
     assert(this.#locks.size > 0 || locked === 0, 'no key stays locked without a transaction');
     for (const resolve of lock.waiting) resolve();
     this.released();
+    return lock.writes;
   }
 
   /** The write at `endsAt` is committed. */
-  ended(operations: readonly { readonly key: Uint8Array }[], endsAt: number): void {
-    for (const { key } of operations) {
-      const name = nameOf(key);
-      if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
-    }
+  ended(names: readonly string[], endsAt: number): void {
+    for (const name of names) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
   }
 
   /** Drops all locks when this replica loses leadership. */

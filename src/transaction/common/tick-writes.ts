@@ -31,7 +31,7 @@ interface QueuedWrite {
 }
 
 /** Bytes of the operations that are written together, unless one write has more. */
-const commandBytesMax = 64 * 1024;
+export const commandBytesMax = 64 * 1024;
 
 export class TickWrites {
   readonly #deps: TickWritesDeps;
@@ -63,6 +63,11 @@ export class TickWrites {
   #hasRoom(command: readonly QueuedWrite[]): boolean {
     const operations: CommandOperation[] = [];
     for (const { write } of command) for (const one of write.operations) operations.push(one);
+    return this.hasRoom(operations);
+  }
+
+  /** Whether one command of these operations could be proposed now. */
+  hasRoom(operations: readonly CommandOperation[]): boolean {
     try {
       return this.#deps.hasRoom(operations);
     } catch {

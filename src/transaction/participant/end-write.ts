@@ -1,7 +1,20 @@
-/** The write that ends a transaction in a shard. */
-import type { CommandOperation } from '../common/command-operations.js';
+/**
+ * The writes that end transactions in a shard. The ends of one call share a write: after a restart
+ * there may be a hundred thousand, and a promise and checks for each cost more than its operations.
+ */
+import { assert } from '../../base/index.js';
+import { type CommandOperation, commandOperationBytes } from '../common/command-operations.js';
+import { type KeyLocks, keysLocked } from '../common/key-locks.js';
 import { encodeRecord, recordKey } from '../common/record.js';
-import { type EndedState, type LoggedState, type Part, stateAfter } from './part-state.js';
+import { commandBytesMax, type TickWrites } from '../common/tick-writes.js';
+import type { TransactionMeter } from '../metrics/transaction-metrics.js';
+import {
+  type EndedState,
+  isStagedAtHome,
+  type LoggedState,
+  type Part,
+  stateAfter,
+} from './part-state.js';
 
 export interface EndWrite {
   readonly transaction: string;
@@ -35,4 +48,131 @@ export function endWriteOf(
 /** The record omits the operations, because the same command applies them. */
 function recordOf(ended: EndedState): Uint8Array {
   return encodeRecord(ended.kind === 'written' ? ended : { ...ended, operations: [] });
+}
+
+export interface EndWriterDeps {
+  readonly parts: ReadonlyMap<string, Part>;
+  readonly drop: (transaction: string) => void;
+  /** Called for a part whose end was not written; the next sweep ends it. */
+  readonly failed: (part: Part) => void;
+  /** Its identity changes with each term as leader. */
+  readonly term: () => unknown;
+  /** Resolves if this replica has remained leader. */
+  readonly confirm: () => Promise<void>;
+  readonly writes: TickWrites;
+  readonly locks: KeyLocks;
+  readonly meter: TransactionMeter;
+  readonly nextIndex: () => number;
+  readonly nowMs: () => number;
+}
+
+export class EndWriter {
+  readonly #deps: EndWriterDeps;
+
+  constructor(deps: EndWriterDeps) {
+    this.#deps = deps;
+  }
+
+  /** Resolves when the ends, each of another part, are committed. */
+  async writeAll(ends: readonly EndWrite[]): Promise<void> {
+    const written: Promise<void>[] = [];
+    for (const group of inGroups(ends)) {
+      const command = commandOf(group);
+      if (group.length === 1 || this.#deps.writes.hasRoom(command)) {
+        written.push(this.#write(group, command));
+      } else {
+        // Together they may never fit.
+        for (const end of group) written.push(this.write(end));
+      }
+    }
+    await Promise.all(written);
+  }
+
+  /** Resolves when the end is committed. */
+  write(end: EndWrite): Promise<void> {
+    return this.#write([end], end.command);
+  }
+
+  /** Proposes all of these ends or none. */
+  async #write(ends: readonly EndWrite[], operations: readonly CommandOperation[]): Promise<void> {
+    const { writes, locks, meter, nowMs, nextIndex, term } = this.#deps;
+    const [startMs, startTerm] = [nowMs(), term()];
+    let endsAt = 0;
+    const released: (readonly string[])[] = [];
+    const delayed = (): void => {
+      for (const end of ends) if (this.#isOpen(end)) end.part.isOrphan = true;
+    };
+    const check = (): void => {
+      if (!ends.every((end) => this.#isOpen(end))) {
+        delayed();
+        throw keysLocked();
+      }
+      endsAt = nextIndex();
+      assert(endsAt > 0, 'the end of a part has an index');
+      for (const end of ends) this.#advance(end);
+    };
+    const proposed = (): void => {
+      for (const { transaction, isCommitted } of ends) {
+        const names = locks.release(transaction, isCommitted ? endsAt : null);
+        if (isCommitted) released.push(names);
+      }
+    };
+    try {
+      await writes.add({ operations, check, proposed, delayed });
+    } catch (error) {
+      const open = ends.filter((end) => this.#isOpen(end));
+      if (endsAt > 0 || startTerm !== term() || open.length === ends.length) {
+        for (const { part } of ends) this.#deps.failed(part);
+        throw error;
+      }
+      // Another call ended the others meanwhile; that write may still be uncommitted.
+      if (open.length > 0) await this.writeAll(open);
+      return this.#deps.confirm();
+    }
+    const seconds = (nowMs() - startMs) / 1000;
+    for (const names of released) {
+      locks.ended(names, endsAt);
+      meter.answered('commit', seconds);
+    }
+  }
+
+  #isOpen({ transaction, part, operations }: EndWrite): boolean {
+    return this.#deps.parts.get(transaction) === part && part.operations === operations;
+  }
+
+  #advance({ transaction, part, ended, isCommitted }: EndWrite): void {
+    if (part.state.kind === 'staged') {
+      const { percolator } = this.#deps.meter;
+      percolator.intents(-part.operations.length);
+      percolator.released();
+      if (isStagedAtHome(part.state)) percolator.ended(isCommitted);
+    }
+    if (ended === null) this.#deps.drop(transaction);
+    else part.state = ended;
+    part.operations = [];
+    part.isCommitted = isCommitted;
+  }
+}
+
+/** Groups that fit into one command, unless a single end is longer. */
+function inGroups(ends: readonly EndWrite[]): EndWrite[][] {
+  const groups: EndWrite[][] = [];
+  let bytes = Number.POSITIVE_INFINITY;
+  for (const end of ends) {
+    let own = 0;
+    for (const operation of end.command) own += commandOperationBytes(operation);
+    if (bytes + own > commandBytesMax) {
+      groups.push([]);
+      bytes = 0;
+    }
+    groups.at(-1)?.push(end);
+    bytes += own;
+  }
+  return groups;
+}
+
+function commandOf(ends: readonly EndWrite[]): CommandOperation[] {
+  const operations: CommandOperation[] = [];
+  for (const { command } of ends) for (const operation of command) operations.push(operation);
+  return operations;
 }

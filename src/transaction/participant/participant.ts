@@ -37,11 +37,10 @@ import type { VotingAnswer, VotingMessage } from '../common/voting-messages.js';
 import type { WriteCheck } from '../common/write-check.js';
 import type { AbortReason, TransactionMeter } from '../metrics/transaction-metrics.js';
 import { VotingParts } from '../three-phase/voting-parts.js';
-import { type EndWrite, endWriteOf } from './end-write.js';
+import { type EndWrite, EndWriter, endWriteOf } from './end-write.js';
 import { ForgottenRecords } from './forgotten-records.js';
 import { Orphans } from './orphans.js';
 import {
-  isStagedAtHome,
   type Part,
   type PartEnd,
   type PartState,
@@ -85,6 +84,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   readonly #parts = new Map<string, Part>();
   readonly #voting: VotingParts;
   readonly #writes: TickWrites;
+  readonly #ends: EndWriter;
   /** Reaches other shards. The function's identity changes with each term as leader. */
   #reach: ((shard: number) => TransactionPeer) | null = null;
   #sweeps: TimerHandle | null = null;
@@ -96,6 +96,17 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#deps = deps;
     const { meter, timers } = deps;
     this.#writes = new TickWrites(deps);
+    this.#ends = new EndWriter({
+      ...deps,
+      parts: this.#parts,
+      writes: this.#writes,
+      drop: (transaction) => this.#drop(transaction),
+      failed: (part) => {
+        part.sweeps = sweepsMax;
+      },
+      term: () => this.#reach,
+      confirm: () => this.#confirm(),
+    });
     this.#forgotten = new ForgottenRecords({
       timers,
       write: (operations) => this.#writes.add({ operations, check: () => undefined }),
@@ -286,66 +297,42 @@ export class Participant implements TransactionPeer, PartsOfShard {
       endsAt = nextIndex();
       part.operations = [];
     };
-    const proposed = () => locks.release(transaction, endsAt);
+    let names: readonly string[] = [];
+    const proposed = (): void => {
+      names = locks.release(transaction, endsAt);
+    };
     await this.#log(transaction, part, value, { ...options, check, proposed }, operations);
-    locks.ended(operations, endsAt);
+    locks.ended(names, endsAt);
   }
 
   /** Resolves when the end is committed. It is proposed in this tick, if the log has room. */
   finish(transaction: string, isCommitted: boolean): Promise<void> {
-    return this.#end(transaction, isCommitted) ?? this.#confirm();
+    const end = this.#planEnd(transaction, isCommitted);
+    if (end === 'ended') return this.#confirm();
+    return end === 'unlogged' ? done : this.#ends.write(end);
   }
 
   async finishAll(ends: readonly PartEnd[]): Promise<void> {
-    const written = ends.map(({ transaction, isCommitted }) => this.#end(transaction, isCommitted));
-    await Promise.all(written);
-    if (written.includes(null)) await this.#confirm();
+    const planned = new Map<string, EndWrite>();
+    let hasEnded = false;
+    for (const { transaction, isCommitted } of ends) {
+      if (planned.has(transaction)) continue;
+      const end = this.#planEnd(transaction, isCommitted);
+      if (end === 'ended') hasEnded = true;
+      else if (end !== 'unlogged') planned.set(transaction, end);
+    }
+    await this.#ends.writeAll([...planned.values()]);
+    if (hasEnded) await this.#confirm();
   }
 
-  /** Null for a part that has ended already; that write may still be uncommitted. */
-  #end(transaction: string, isCommitted: boolean): Promise<void> | null {
+  /** `ended`: by an earlier write, which may still be uncommitted. `unlogged`: needs no write. */
+  #planEnd(transaction: string, isCommitted: boolean): EndWrite | 'ended' | 'unlogged' {
     const part = this.#parts.get(transaction);
-    if (part === undefined) return isCommitted ? null : done;
+    if (part === undefined) return isCommitted ? 'ended' : 'unlogged';
     const { state } = part;
     if (state.kind === 'locked') this.#abort(transaction, 'refused');
-    if (state.kind === 'locked' || state.kind === 'deciding') return done;
-    const write = endWriteOf(transaction, part, state, isCommitted);
-    return write === null ? null : this.#writeEnd(write);
-  }
-
-  async #writeEnd(write: EndWrite): Promise<void> {
-    const { transaction, part, ended, isCommitted, operations } = write;
-    const { locks, meter, nowMs, nextIndex } = this.#deps;
-    const startMs = nowMs();
-    let endsAt = 0;
-    const isOpen = () => this.#parts.get(transaction) === part && part.operations === operations;
-    const check = (): void => {
-      if (!isOpen()) throw keysLocked();
-      endsAt = nextIndex();
-      assert(endsAt > 0, 'the end of a part has an index');
-      if (part.state.kind === 'staged') this.#countEnd(part, isCommitted);
-      if (ended === null) this.#drop(transaction);
-      else part.state = ended;
-      part.operations = [];
-      part.isCommitted = isCommitted;
-    };
-    const proposed = () => locks.release(transaction, isCommitted ? endsAt : null);
-    const delayed = (): void => {
-      part.isOrphan = true;
-    };
-    const reach = this.#reach;
-    try {
-      await this.#writes.add({ operations: write.command, check, proposed, delayed });
-    } catch (error) {
-      // Another call ended it meanwhile.
-      if (endsAt === 0 && reach === this.#reach && !isOpen()) return this.#confirm();
-      // The next sweep ends it.
-      part.sweeps = sweepsMax;
-      throw error;
-    }
-    if (!isCommitted) return;
-    locks.ended(operations, endsAt);
-    meter.answered('commit', (nowMs() - startMs) / 1000);
+    if (state.kind === 'locked' || state.kind === 'deciding') return 'unlogged';
+    return endWriteOf(transaction, part, state, isCommitted) ?? 'ended';
   }
 
   /** Queues the record for deletion, once every shard has written its part. */
@@ -473,13 +460,6 @@ export class Participant implements TransactionPeer, PartsOfShard {
     this.#deps.locks.restore(transaction, { writes, reads });
     this.#add(transaction, state, operations).isOrphan = true;
     if (record.kind === 'staged') this.#deps.meter.percolator.intents(operations.length);
-  }
-
-  #countEnd({ state, operations }: Part, isCommitted: boolean): void {
-    const { percolator } = this.#deps.meter;
-    percolator.intents(-operations.length);
-    percolator.released();
-    if (isStagedAtHome(state)) percolator.ended(isCommitted);
   }
 
   #keepSweeping(): void {

@@ -303,13 +303,16 @@ export class VotingParts {
       endsAt = nextIndex();
       return true;
     };
-    const proposed = () => locks.release(transaction, isWritten ? endsAt : null);
+    let names: readonly string[] = [];
+    const proposed = (): void => {
+      names = locks.release(transaction, isWritten ? endsAt : null);
+    };
     const delayed = (): void => {
       part.isOrphan = true;
     };
     const command = [...(isWritten ? operations : []), record, vote];
     if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
-    if (isWritten) locks.ended(operations, endsAt);
+    if (isWritten) locks.ended(names, endsAt);
     if (position.place > 0) return true;
     if (isWritten) meter.committed((nowMs() - part.sinceMs) / 1000);
     else meter.aborted();

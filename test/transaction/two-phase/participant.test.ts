@@ -82,4 +82,55 @@ test('a transaction goes on behind those that end in the same turn', async () =>
   participant.stop();
 });
 
+/** Has prepared a transaction for each key; its log takes commands of `operationsMax` at most. */
+async function preparedFor(keys: readonly string[], operationsMax: number) {
+  const clock = new ManualClock();
+  const locks = new KeyLocks();
+  const commands: string[][] = [];
+  const participant = new Participant({
+    locks,
+    write: async (operations, { check }) => {
+      if (operations.length > operationsMax) throw new ThemisError('THEMIS_BATCH_TOO_LARGE', 'No.');
+      check();
+      commands.push(operations.map(({ key }) => `${key}`).filter((key) => keys.includes(key)));
+    },
+    hasRoom: (operations) => operations.length <= operationsMax,
+    nextIndex: () => commands.length + 1,
+    confirm: async () => undefined,
+    timers: memoryTimers(clock),
+    meter: defineTransactionMetrics(new MetricsArena()),
+    nowMs: () => clock.monotonicMs(),
+  });
+  participant.start(() => participant);
+  for (const key of keys) {
+    const operations = [{ type: 'put', key: Buffer.from(key), value: Buffer.from('v') }] as const;
+    const locked = { writes: [key], reads: { keys: [], spans: [] } };
+    await participant.prepare(key, { home: 1, keys: locked, operations }, () => undefined);
+  }
+  commands.length = 0;
+  return { participant, locks, commands };
+}
+
+const commit = (transaction: string) => ({ transaction, isCommitted: true });
+
+test('calls that end some of the same transactions write each of them once', async () => {
+  const { participant, locks, commands } = await preparedFor(['a', 'b', 'c', 'd'], 100);
+  const ends = [
+    participant.finishAll(['a', 'b', 'a'].map(commit)),
+    participant.finishAll([...['b', 'c'].map(commit), { transaction: 'd', isCommitted: false }]),
+  ];
+  assert.is(participant.settle(), false, 'c is not written in this tick');
+  await Promise.all(ends);
+  assert.equal(commands, [['a', 'b'], ['c']]);
+  assert.is(participant.open, 0);
+  assert.ok(locks.isEmpty);
+});
+
+test('ends that do not fit into one command are written one by one', async () => {
+  const { participant, locks, commands } = await preparedFor(['a', 'b'], 2);
+  await participant.finishAll(['a', 'b'].map(commit));
+  assert.equal(commands, [['a'], ['b']]);
+  assert.ok(locks.isEmpty);
+});
+
 test.run();
