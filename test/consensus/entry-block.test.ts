@@ -150,4 +150,17 @@ function isInvalid(error: unknown): boolean {
   return isThemisError(error) && error.code === 'THEMIS_MESSAGE_INVALID';
 }
 
+test('a changed payload is found at every place of a long block', () => {
+  const draft = { kind: entryKinds.command, client: 0, clientSequence: 0 };
+  const all = Array.from({ length: 600 }, (_, at) => ({ ...draft, payload: Uint8Array.of(at) }));
+  const block = blockOf(logStart, 65_537, all, kernel);
+  for (const { index, payload } of block.entries()) {
+    const [byte = 0] = payload;
+    payload[0] = byte ^ 1;
+    assert.throws(() => block.verify(kernel), new RegExp(`entry ${index} has a wrong checksum`));
+    payload[0] = byte;
+  }
+  block.verify(kernel);
+});
+
 test.run();

@@ -22,7 +22,10 @@ export interface LockedKeys {
   readonly ticket?: number | undefined;
 }
 
-interface Lock {
+/** The locks of one transaction. Its part keeps this, which saves a large map by name. */
+export interface Lock {
+  /** Position among the held locks; -1 once it has ended. */
+  place: number;
   readonly writes: readonly string[];
   /** In ascending order, without overlap. */
   readonly spans: readonly KeySpan[];
@@ -38,7 +41,7 @@ export class KeyLocks {
   released: () => void = () => undefined;
   /** Called with the change in the number of waiters. */
   blocked: (change: number) => void = () => undefined;
-  readonly #locks = new Map<string, Lock>();
+  #locks: Lock[] = [];
   readonly #writers = new Map<string, Lock>();
   /** How many transactions have read a key. */
   readonly #readers = new Map<string, number>();
@@ -50,19 +53,17 @@ export class KeyLocks {
 
   /** While false, writers can skip the lock check. */
   get areHeld(): boolean {
-    return this.#locks.size > 0 || !this.#claims.isEmpty;
+    return this.#locks.length > 0 || !this.#claims.isEmpty;
   }
 
   /** While true, readers of the committed state can skip the lock check. */
   get isEmpty(): boolean {
-    return this.#locks.size === 0 && this.#ending.size === 0;
+    return this.#locks.length === 0 && this.#ending.size === 0;
   }
 
-  /** Locks keys for a transaction, or returns false when one of them is locked by another. */
-  take(transaction: string, keys: LockedKeys): boolean {
-    if (!this.mayTake(keys)) return false;
-    this.restore(transaction, keys);
-    return true;
+  /** Locks keys for a transaction, or returns null when one of them is locked by another. */
+  take(keys: LockedKeys): Lock | null {
+    return this.mayTake(keys) ? this.restore(keys) : null;
   }
 
   /** False while another transaction has locked one of the keys. */
@@ -84,25 +85,25 @@ export class KeyLocks {
   }
 
   /** Takes locks without a conflict check, as an earlier leader held them. */
-  restore(transaction: string, { writes, reads }: LockedKeys): void {
+  restore({ writes, reads }: LockedKeys): Lock {
     const spans = reads.spans.length === 0 ? noSpans : joined(reads.spans);
     const [firstRead] = reads.keys;
     const readNames = firstRead === undefined ? noNames : new Set(reads.keys);
-    const lock: Lock = { writes, readNames, spans, waiting: [] };
-    this.#locks.set(transaction, lock);
+    const lock: Lock = { place: this.#locks.length, writes, readNames, spans, waiting: [] };
+    this.#locks.push(lock);
     for (const name of writes) this.#writers.set(name, lock);
     for (const name of lock.readNames) this.#readers.set(name, (this.#readers.get(name) ?? 0) + 1);
     if (lock.spans.length > 0) this.#ranges.add(lock);
+    return lock;
   }
 
-  /**
-   * Others may write the keys. `endsAt`: index of the transaction's own write of them. Returns the
-   * keys that it had locked for writing.
-   */
-  release(transaction: string, endsAt: number | null): readonly string[] {
-    const lock = this.#locks.get(transaction);
-    if (lock === undefined) return [];
-    this.#locks.delete(transaction);
+  /** Others may write the keys. `endsAt`: index of the transaction's own write of them. */
+  release(lock: Lock, endsAt: number | null): void {
+    if (lock.place < 0) return;
+    const last = must(this.#locks.pop(), 'a held lock is listed');
+    if (last !== lock) this.#locks[lock.place] = last;
+    last.place = lock.place;
+    lock.place = -1;
     for (const name of lock.writes) {
       this.#writers.delete(name);
       if (endsAt !== null) this.#ending.set(name, endsAt);
@@ -114,21 +115,21 @@ export class KeyLocks {
     }
     this.#ranges.delete(lock);
     const locked = this.#writers.size + this.#readers.size + this.#ranges.size;
-    assert(this.#locks.size > 0 || locked === 0, 'no key stays locked without a transaction');
+    assert(this.#locks.length > 0 || locked === 0, 'no key stays locked without a transaction');
     for (const resolve of lock.waiting) resolve();
     this.released();
-    return lock.writes;
   }
 
   /** The write at `endsAt` is committed. */
-  ended(names: readonly string[], endsAt: number): void {
-    for (const name of names) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
+  ended({ writes }: Lock, endsAt: number): void {
+    for (const name of writes) if (this.#ending.get(name) === endsAt) this.#ending.delete(name);
   }
 
   /** Drops all locks when this replica loses leadership. */
   reset(): void {
-    const locks = [...this.#locks.values()];
-    this.#locks.clear();
+    const locks = this.#locks;
+    this.#locks = [];
+    for (const lock of locks) lock.place = -1;
     this.#writers.clear();
     this.#readers.clear();
     this.#ranges.clear();
@@ -184,7 +185,7 @@ export class KeyLocks {
       return locks;
     }
     const disjoint = joined(spans);
-    for (const lock of this.#locks.values()) {
+    for (const lock of this.#locks) {
       const hasRead = (name: string) => lock.readNames.has(name) || isInSpans(name, lock.spans);
       const isInTheWay =
         writes.some((name) => this.#writers.get(name) === lock || hasRead(name)) ||
@@ -201,8 +202,8 @@ export class KeyLocks {
   }
 
   /** How many reads and transactions wait for a transaction. */
-  waitingFor(transaction: string): number {
-    return this.#locks.get(transaction)?.waiting.length ?? 0;
+  waitingFor(lock: Lock): number {
+    return lock.place < 0 ? 0 : lock.waiting.length;
   }
 
   /** Index up to which the log has to be committed before the keys can be read; 0 for any. */

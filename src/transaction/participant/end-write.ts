@@ -98,7 +98,6 @@ export class EndWriter {
     const { writes, locks, meter, nowMs, nextIndex, term } = this.#deps;
     const [startMs, startTerm] = [nowMs(), term()];
     let endsAt = 0;
-    const released: (readonly string[])[] = [];
     const delayed = (): void => {
       for (const end of ends) if (this.#isOpen(end)) end.part.isOrphan = true;
     };
@@ -112,10 +111,8 @@ export class EndWriter {
       for (const end of ends) this.#advance(end);
     };
     const proposed = (): void => {
-      for (const { transaction, isCommitted } of ends) {
-        const names = locks.release(transaction, isCommitted ? endsAt : null);
-        if (isCommitted) released.push(names);
-      }
+      for (const { part, isCommitted } of ends)
+        locks.release(part.lock, isCommitted ? endsAt : null);
     };
     try {
       await writes.add({ operations, check, proposed, delayed });
@@ -130,8 +127,9 @@ export class EndWriter {
       return this.#deps.confirm();
     }
     const seconds = (nowMs() - startMs) / 1000;
-    for (const names of released) {
-      locks.ended(names, endsAt);
+    for (const { part, isCommitted } of ends) {
+      if (!isCommitted) continue;
+      locks.ended(part.lock, endsAt);
       meter.answered('commit', seconds);
     }
   }

@@ -1,6 +1,7 @@
 /** States of a shard's part in a cross-shard transaction. See participant.ts for their order. */
 
 import type { CommandOperation } from '../common/command-operations.js';
+import type { Lock } from '../common/key-locks.js';
 import type { DecidedRecord } from '../common/record.js';
 import type { TransactionPart } from '../common/unfinished-transactions.js';
 import type { LockedPart } from '../three-phase/voting-parts.js';
@@ -22,6 +23,7 @@ export type LoggedState = Exclude<PartState, { kind: 'locked' | 'deciding' }>;
 export interface Part {
   readonly number: number;
   readonly begunMs: number;
+  readonly lock: Lock;
   state: PartState;
   /** Not written yet. */
   operations: readonly CommandOperation[];

@@ -13,10 +13,10 @@
  *
  * Normally the coordinator ends a transaction; see orphans.ts for abandoned ones.
  */
-import { assert, ThemisError } from '../../base/index.js';
+import { assert, must, ThemisError } from '../../base/index.js';
 import type { TimerHandle, Timers } from '../../io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
-import { type KeyLocks, keysLocked, type LockedKeys } from '../common/key-locks.js';
+import { type KeyLocks, keysLocked, type Lock, type LockedKeys } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
 import {
   type DecidedRecord,
@@ -129,7 +129,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
           const state = this.#parts.get(transaction)?.state;
           return state?.kind === 'locked' ? state.part : undefined;
         },
-        handOver: (transaction) => this.#drop(transaction),
+        handOver: (transaction) => must(this.#drop(transaction), 'a locked part').lock,
         abort: (transaction) => this.#abort(transaction, 'abandoned'),
       },
       write: (write) => this.#writes.add(write),
@@ -188,13 +188,15 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** Locks keys at home. Throws THEMIS_TRANSACTION_CONFLICT. */
   lock(transaction: string, { keys, operations }: Omit<PreparedPart, 'home'>): void {
     this.#deps.checkRoom?.(operations);
-    if (!this.#take(transaction, keys)) {
+    let lock = this.#take(transaction, keys);
+    if (lock === null) {
       // A pending write of this tick may release the conflicting lock.
       this.#writes.flush();
-      if (!this.#take(transaction, keys)) throw keysLocked();
+      lock = this.#take(transaction, keys);
+      if (lock === null) throw keysLocked();
     }
     const part = { reads: keys.reads, operations };
-    this.#add(transaction, { kind: 'locked', part }, operations);
+    this.#add(transaction, { kind: 'locked', part }, operations, lock);
   }
 
   /** Locks keys of another shard than home, durably. Rejects with THEMIS_TRANSACTION_CONFLICT. */
@@ -211,8 +213,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
       operations: [{ type: 'put', key: recordKey(transaction), value }],
       check: () => {
         check();
-        if (!this.#take(transaction, keys)) throw keysLocked();
-        this.#add(transaction, { kind: 'prepared', home }, operations);
+        const lock = this.#take(transaction, keys);
+        if (lock === null) throw keysLocked();
+        this.#add(transaction, { kind: 'prepared', home }, operations, lock);
       },
     });
     meter.answered('prepare', (nowMs() - startMs) / 1000);
@@ -297,12 +300,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
       endsAt = nextIndex();
       part.operations = [];
     };
-    let names: readonly string[] = [];
-    const proposed = (): void => {
-      names = locks.release(transaction, endsAt);
-    };
+    const proposed = () => locks.release(part.lock, endsAt);
     await this.#log(transaction, part, value, { ...options, check, proposed }, operations);
-    locks.ended(names, endsAt);
+    locks.ended(part.lock, endsAt);
   }
 
   /** Resolves when the end is committed. It is proposed in this tick, if the log has room. */
@@ -342,7 +342,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
     if (part.state.kind === 'committed') {
       this.#deps.meter.written((this.#deps.nowMs() - part.sinceMs) / 1000);
     }
-    this.#deps.locks.release(transaction, null);
+    this.#deps.locks.release(part.lock, null);
     this.#forgotten.add(transaction);
   }
 
@@ -401,16 +401,17 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   /** A remote coordinator chooses the name, so one that is in use is refused like a conflict. */
-  #take(transaction: string, keys: LockedKeys): boolean {
-    if (this.#parts.has(transaction) || this.#voting.has(transaction)) return false;
-    return this.#deps.locks.take(transaction, keys);
+  #take(transaction: string, keys: LockedKeys): Lock | null {
+    if (this.#parts.has(transaction) || this.#voting.has(transaction)) return null;
+    return this.#deps.locks.take(keys);
   }
 
-  #add(transaction: string, state: PartState, operations: readonly CommandOperation[]): Part {
+  #add(transaction: string, state: PartState, operations: Part['operations'], lock: Lock): Part {
     const nowMs = this.#deps.nowMs();
     const part: Part = {
       number: ++this.#lastNumber,
       begunMs: nowMs,
+      lock,
       state,
       operations,
       isOrphan: false,
@@ -426,14 +427,14 @@ export class Participant implements TransactionPeer, PartsOfShard {
     return part;
   }
 
-  #statusOf(id: string, { number, begunMs, state }: Part): TransactionPart {
+  #statusOf(id: string, { number, begunMs, state, lock }: Part): TransactionPart {
     const { locks, nowMs } = this.#deps;
     return {
       id,
       number,
       ...statusOfState(state),
       ageMs: Math.floor(nowMs() - begunMs),
-      waiting: locks.waitingFor(id),
+      waiting: locks.waitingFor(lock),
     };
   }
 
@@ -450,15 +451,15 @@ export class Participant implements TransactionPeer, PartsOfShard {
     assert(part.state.kind === 'locked', 'only a part without a record is aborted in memory');
     part.isCommitted = false;
     this.#deps.meter.aborted(reason);
-    this.#deps.locks.release(transaction, null);
+    this.#deps.locks.release(part.lock, null);
   }
 
   #restore(transaction: string, record: DecidedRecord): void {
     const { state, operations } = partOfRecord(record);
     const writes = operations.map(({ key }) => nameOf(key));
     const reads = record.kind === 'prepared' ? record.reads : { keys: [], spans: [] };
-    this.#deps.locks.restore(transaction, { writes, reads });
-    this.#add(transaction, state, operations).isOrphan = true;
+    const lock = this.#deps.locks.restore({ writes, reads });
+    this.#add(transaction, state, operations, lock).isOrphan = true;
     if (record.kind === 'staged') this.#deps.meter.percolator.intents(operations.length);
   }
 

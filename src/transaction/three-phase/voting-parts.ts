@@ -8,7 +8,7 @@
 import { assert, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
 import { pause, type TimerHandle, type Timers } from '../../io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
-import { type KeyLocks, keysLocked } from '../common/key-locks.js';
+import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
 import { nameOf } from '../common/key-span.js';
 import type { Reads } from '../common/recent-writes.js';
 import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
@@ -38,7 +38,7 @@ export type AskShard = (
 export interface LockedParts {
   get(transaction: string): LockedPart | undefined;
   /** Transfers the part to three-phase commit; its keys stay locked. */
-  handOver(transaction: string): void;
+  handOver(transaction: string): Lock;
   abort(transaction: string): void;
 }
 
@@ -69,6 +69,8 @@ export interface VotingPartsDeps {
 interface VotingPart {
   readonly number: number;
   readonly position: ParticipantPosition;
+  /** Null for a part that was restored after its write. */
+  readonly lock: Lock | null;
   state: VotingState;
   /** Not written yet. */
   operations: readonly CommandOperation[];
@@ -139,12 +141,13 @@ export class VotingParts {
     const { position } = record;
     const isPrepared = record.kind === 'enlisted';
     const operations = isPrepared ? record.operations : [];
+    let lock: Lock | null = null;
     if (isPrepared) {
       const writes = operations.map((operation) => nameOf(operation.key));
-      this.#deps.locks.restore(transaction, { writes, reads: record.reads });
+      lock = this.#deps.locks.restore({ writes, reads: record.reads });
     }
     const state: VotingState = isPrepared ? firstState : { kind: 'written' };
-    const part = this.#add(transaction, position, state, operations);
+    const part = this.#add(transaction, position, state, operations, lock);
     part.isOrphan = true;
     part.sweepsLeft = sweepsRestored + position.place;
   }
@@ -202,7 +205,7 @@ export class VotingParts {
   statusOf(id: string): TransactionPart[] {
     const part = this.#parts.get(id);
     if (part === undefined) return [];
-    const { number, position, state, sinceMs } = part;
+    const { number, position, state, sinceMs, lock } = part;
     const { locks, nowMs } = this.#deps;
     return [
       {
@@ -213,7 +216,7 @@ export class VotingParts {
         home: position.place === 0 ? null : (position.shards[0] ?? null),
         others: position.shards,
         ageMs: Math.floor(nowMs() - sinceMs),
-        waiting: locks.waitingFor(id),
+        waiting: lock === null ? 0 : locks.waitingFor(lock),
       },
     ];
   }
@@ -254,8 +257,8 @@ export class VotingParts {
     const value = encodeRecord({ kind: 'enlisted', position, ...part });
     return this.#write([{ type: 'put', key: recordKey(transaction), value }], () => {
       if (this.#deps.locked.get(transaction) !== part) return false;
-      this.#deps.locked.handOver(transaction);
-      this.#add(transaction, position, firstState, part.operations);
+      const lock = this.#deps.locked.handOver(transaction);
+      this.#add(transaction, position, firstState, part.operations, lock);
       return true;
     });
   }
@@ -303,16 +306,14 @@ export class VotingParts {
       endsAt = nextIndex();
       return true;
     };
-    let names: readonly string[] = [];
-    const proposed = (): void => {
-      names = locks.release(transaction, isWritten ? endsAt : null);
-    };
+    const lock = must(part.lock, 'a part that ends has locks');
+    const proposed = () => locks.release(lock, isWritten ? endsAt : null);
     const delayed = (): void => {
       part.isOrphan = true;
     };
     const command = [...(isWritten ? operations : []), record, vote];
     if (!(await this.#write(command, propose, { proposed, delayed }))) return false;
-    if (isWritten) locks.ended(names, endsAt);
+    if (isWritten) locks.ended(lock, endsAt);
     if (position.place > 0) return true;
     if (isWritten) meter.committed((nowMs() - part.sinceMs) / 1000);
     else meter.aborted();
@@ -343,10 +344,12 @@ export class VotingParts {
     position: ParticipantPosition,
     state: VotingState,
     operations: readonly CommandOperation[],
+    lock: Lock | null,
   ): VotingPart {
     const part: VotingPart = {
       number: this.#deps.nextNumber(),
       position,
+      lock,
       state,
       operations,
       isOrphan: false,
