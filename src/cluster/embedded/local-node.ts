@@ -1,4 +1,5 @@
 /** One node of an embedded cluster: the node of `themis node`, and the stage of its start. */
+import { limits } from '../../config/index.js';
 import { type ConsensusTiming, consensusTiming } from '../../consensus/index.js';
 import { type ClusterNode, NodeEngine, type NodeEngineDeps } from '../../node/index.js';
 import type { NodeReport } from '../../shard/index.js';
@@ -32,7 +33,13 @@ export interface LocalNodeDeps {
 }
 
 /** Nodes of one process answer within a tick or two, so candidates seldom collide. */
-const timing: ConsensusTiming = { ...consensusTiming, electionMinMs: 5, electionMaxMs: 60 };
+const timing: ConsensusTiming = {
+  ...consensusTiming,
+  electionMinMs: 5,
+  electionMaxMs: 60,
+  // The nodes start together, so only one that opens late finds a leader, at its first heartbeat.
+  firstElectionMs: limits.heartbeatMs,
+};
 
 export class LocalNode implements NodeOwner {
   readonly number: number;
