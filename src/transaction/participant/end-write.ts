@@ -45,9 +45,16 @@ export function endWriteOf(
   return { transaction, part, isCommitted, operations, ended, command };
 }
 
+/** Parts that end together often share their state; commands copy the bytes. */
+let lastRecord: { readonly ended: EndedState; readonly value: Uint8Array } | null = null;
+
 /** The record omits the operations, because the same command applies them. */
 function recordOf(ended: EndedState): Uint8Array {
-  return encodeRecord(ended.kind === 'written' ? ended : { ...ended, operations: [] });
+  if (lastRecord?.ended !== ended) {
+    const value = encodeRecord(ended.kind === 'written' ? ended : { ...ended, operations: [] });
+    lastRecord = { ended, value };
+  }
+  return lastRecord.value;
 }
 
 export interface EndWriterDeps {

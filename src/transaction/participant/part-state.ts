@@ -50,15 +50,32 @@ export function isStagedAtHome(state: PartState): boolean {
   return state.kind === 'staged' && state.others.length > 0;
 }
 
-/** Keeps as little as possible alive; most of a decoded list is room to grow, which a copy lacks. */
-export function partOfRecord(record: DecidedRecord): Pick<Part, 'state' | 'operations'> {
+/** Restored parts share their states: a hundred thousand of them have only a few different ones. */
+export class RestoredStates {
+  readonly #known = new Map<number | string, LoggedState>();
+
+  of(record: DecidedRecord): LoggedState {
+    if (record.kind === 'written') return record;
+    const home = record.kind === 'committed' ? '' : record.home;
+    const name = record.kind === 'prepared' ? home : `${home}:${record.others.join()}`;
+    let state = this.#known.get(name);
+    if (state === undefined) {
+      state = stateOfRecord(record);
+      this.#known.set(name, state);
+    }
+    return state;
+  }
+
+  clear(): void {
+    this.#known.clear();
+  }
+}
+
+function stateOfRecord(record: Exclude<DecidedRecord, { kind: 'written' }>): LoggedState {
   const { kind } = record;
-  if (kind === 'written') return { state: record, operations: [] };
-  const operations = record.operations.slice();
-  if (kind === 'prepared') return { state: { kind, home: record.home }, operations };
-  const others = record.others.slice();
-  const state = kind === 'committed' ? { kind, others } : { kind, home: record.home, others };
-  return { state, operations };
+  if (kind === 'prepared') return { kind, home: record.home };
+  const { others } = record;
+  return kind === 'committed' ? { kind, others } : { kind, home: record.home, others };
 }
 
 /** The state of a part after its end; null when it is deleted. */

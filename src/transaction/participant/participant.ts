@@ -44,7 +44,7 @@ import {
   type Part,
   type PartEnd,
   type PartState,
-  partOfRecord,
+  RestoredStates,
   statusOfState,
 } from './part-state.js';
 import type { TransactionPeer } from './peer.js';
@@ -90,6 +90,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   #sweeps: TimerHandle | null = null;
   readonly #orphans: Orphans;
   readonly #forgotten: ForgottenRecords;
+  readonly #restored = new RestoredStates();
   #lastNumber = 0;
 
   constructor(deps: ParticipantDeps) {
@@ -163,6 +164,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
   /** Called when this replica starts serving as leader. */
   start(reach: (shard: number) => TransactionPeer): void {
     this.#reach = (shard) => reach(shard);
+    this.#restored.clear();
     this.#voting.start((shard, transaction, message) => reach(shard).ask(transaction, message));
     for (const [transaction, part] of this.#parts) this.#orphans.add(transaction, part);
     if (this.#parts.size > 0) this.#keepSweeping();
@@ -177,6 +179,7 @@ export class Participant implements TransactionPeer, PartsOfShard {
       if (state.kind === 'staged') meter.percolator.intents(-operations.length);
     }
     this.#parts.clear();
+    this.#restored.clear();
     this.#orphans.clear();
     this.#voting.stop();
     this.#forgotten.clear();
@@ -455,7 +458,9 @@ export class Participant implements TransactionPeer, PartsOfShard {
   }
 
   #restore(transaction: string, record: DecidedRecord): void {
-    const { state, operations } = partOfRecord(record);
+    const state = this.#restored.of(record);
+    // Most of a decoded list is room to grow, which a copy lacks.
+    const operations = record.kind === 'written' ? [] : record.operations.slice();
     const writes = operations.map(({ key }) => nameOf(key));
     const reads = record.kind === 'prepared' ? record.reads : { keys: [], spans: [] };
     const lock = this.#deps.locks.restore({ writes, reads });
