@@ -16,6 +16,7 @@ import type { NodeOptions } from './node.js';
 import type { NodeEnvironment } from './node-links.js';
 import { NodeProcess } from './node-process.js';
 import { refuseRecovering } from './recovery-mark.js';
+import { refuseTakenAddress } from './taken-address.js';
 
 /** Takes validated options. Throws when the node cannot listen; `whenReady` has later errors. */
 export async function startNodeOn(
@@ -39,6 +40,9 @@ export async function startNodeOn(
     }
     const advertised = options.advertise ?? addressBehind(listen, known?.address);
     if (membership === null) checkSpare(options, advertised ?? listen);
+    if (advertised !== null && advertised !== listen) {
+      await refuseTakenAddress(advertised, membership, (at) => environment.links.callsOf(at));
+    }
     const { events: log, machine, timers, isObserved = false } = environment;
     const deps = { log, files: machine.files, timers };
     const eventFile = isObserved ? await EventFile.open(directory, deps) : null;

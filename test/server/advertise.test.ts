@@ -6,8 +6,14 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { hostPortOf, messageOf, must } from '../../src/base/index.js';
+import { codeOf, hostPortOf, messageOf, must } from '../../src/base/index.js';
+import { refuseTakenAddress } from '../../src/cluster/taken-address.js';
 import { connect, startNode } from '../../src/index.js';
+import {
+  foundingTopology,
+  type NodeMembership,
+  type NodeRecord,
+} from '../../src/metadata/index.js';
 import { NodeWorld } from '../cluster/node-world.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { freeAddresses } from './free-ports.js';
@@ -71,6 +77,54 @@ test('a node that listens on all addresses needs one to advertise, once', async 
     }
   } finally {
     await world.close();
+  }
+});
+
+test('the address of a running member is refused, and the directory stays', async () => {
+  const world = new NodeWorld(2);
+  const [first = '', second = ''] = world.peers;
+  const refused = `THEMIS_PORT_UNAVAILABLE advertise is ${first}, where node 1 answers`;
+  const outcomeOf = (node: number, advertise: string) =>
+    world.start(node, { advertise }).then(
+      () => 'started',
+      (error) => `${codeOf(error)} ${messageOf(error)}`,
+    );
+  try {
+    const [one] = await world.startAll([1, 2]);
+    await world.stop(2);
+    assert.match(await outcomeOf(2, first), refused);
+    assert.match(await outcomeOf(3, first), refused, 'with an empty folder');
+    await world.startAll([2]);
+    assert.equal(
+      one.status().nodes.map(({ address }) => address),
+      [first, second],
+    );
+  } finally {
+    await world.close();
+  }
+});
+
+test('an address is free if its node has left, is fenced, or has moved, too', async () => {
+  const listed = foundingTopology(['a:1', 'b:1'], 1);
+  const at = (node: number, change: Partial<NodeRecord> = {}): NodeMembership => ({
+    ...listed,
+    ...{ clusterId: 'c', phase: 'member', groups: 2, founders: 2, revision: 1, starts: [] },
+    nodes: listed.nodes.map((one) => (one.node === 1 ? { ...one, ...change } : one)),
+    self: { node, incarnation: 1, boot: 1 },
+  });
+  // Node 1 answers at the advertised address, under its own one.
+  const cases: [advertised: string, own: NodeMembership | null, Partial<NodeRecord>, boolean][] = [
+    ['alias:1', at(2), {}, true],
+    ['a:1', at(2), { address: 'b:1' }, false],
+    ['a:1', null, { state: 'LEFT' }, false],
+    ['a:1', at(2, { isFenced: true }), {}, false],
+    ['alias:1', at(1), {}, false],
+  ];
+  for (const [advertised, own, change, isRefused] of cases) {
+    const answer = { address: change.address ?? 'a:1', membership: at(1, change) };
+    const calls = Object.create({ introduce: async () => answer });
+    const code = await refuseTakenAddress(advertised, own, () => calls).catch(codeOf);
+    assert.is(code, isRefused ? 'THEMIS_PORT_UNAVAILABLE' : undefined, JSON.stringify(change));
   }
 });
 
