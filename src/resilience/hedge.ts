@@ -11,13 +11,16 @@ export interface Hedge<T> {
   readonly first: Sent<T>;
   readonly delayMs: number;
   /** Null when there is no second peer, or no budget for it. */
-  readonly sendSecond: () => Sent<T> | null;
+  readonly sendSecond: (isRepeated: boolean) => Sent<T> | null;
+  /** The interval at which `sendSecond` is repeated while it gives null. */
+  readonly repeatMs: number;
   /** Called once if a second one was sent. */
   readonly ended: (winner: 'first' | 'second' | 'none') => void;
 }
 
 /** Rejects when everything that was sent has failed, with the last error. */
-export function hedge<T>(timers: Timers, { first, delayMs, sendSecond, ended }: Hedge<T>) {
+export function hedge<T>(timers: Timers, hedged: Hedge<T>) {
+  const { first, delayMs, sendSecond, repeatMs, ended } = hedged;
   return new Promise<T>((resolve, reject) => {
     let second: Sent<T> | null = null;
     let underWay = 1;
@@ -38,15 +41,18 @@ export function hedge<T>(timers: Timers, { first, delayMs, sendSecond, ended }: 
       reject(error);
       if (second !== null) ended('none');
     };
-    const begin = (): void => {
-      second = sendSecond();
-      if (second === null) return;
+    const begin = (isRepeated = false): void => {
+      second = sendSecond(isRepeated);
+      if (second === null) {
+        timer = timers.after(Math.ceil(repeatMs), () => begin(true));
+        return;
+      }
       underWay++;
       second.answer.then((answer) => won('second', answer), failed);
     };
     // The second timer gives way to answers that arrived while the event loop was busy.
     let timer: TimerHandle = timers.after(Math.ceil(delayMs), () => {
-      timer = timers.after(1, begin);
+      timer = timers.after(1, () => begin());
     });
     first.answer.then((answer) => won('first', answer), failed);
   });

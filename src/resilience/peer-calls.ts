@@ -3,11 +3,12 @@
  *
  *   choose a peer whose breaker admits the call -> send -> answer
  *     no answer after the 95th percentile: send it to a second peer as well
+ *     the peer answers no call at all: do so without budget, and choose other peers first
  *     a transient failure: wait with full jitter, and begin again with another peer
  *
  * Invariants:
  * - The promise settles by the deadline, and retries never outlast it.
- * - Retries and hedges together stay within the budget.
+ * - Retries and hedges together stay within the budget, except hedges that leave a silent peer.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -19,9 +20,12 @@ import type { CallPolicy } from './call-policy.js';
 import type { Deadline } from './deadline.js';
 import { hedge, type Sent } from './hedge.js';
 import { LatencyWindow } from './latency-window.js';
+import { SilentPeers } from './silent-peers.js';
 
 /** A read that is slower than this quantile is also sent to a second peer. */
 const hedgeShare = 0.95;
+/** A peer is silent after so many times that quantile. */
+const silenceFactor = 4;
 
 /** The peers that can answer a call, and how one of them is chosen. */
 export interface PeerChoice {
@@ -38,9 +42,14 @@ export interface PeerCall<T> {
   readonly send: (attempt: CallAttempt) => Promise<T>;
 }
 
+interface SentTo<T> extends Sent<T> {
+  readonly peer: string;
+}
+
 export class PeerCalls {
   readonly #policy: CallPolicy;
   readonly #readLatency = new LatencyWindow(hedgeShare, limits.firstHedgeMs);
+  readonly #silent = new SilentPeers();
   readonly #hold: () => () => void;
   #running = 0;
   #release: () => void = () => undefined;
@@ -92,21 +101,38 @@ export class PeerCalls {
     return hedge(this.#policy.timers, {
       first,
       delayMs: this.#readLatency.percentileMs,
-      sendSecond: () => this.#sendSecond(call, tried),
+      sendSecond: (isRepeated) => this.#sendSecond(call, tried, first.peer, isRepeated),
+      repeatMs: this.#silenceMs,
       ended: (winner) => this.#policy.metrics.hedges[winner === 'second' ? 'won' : 'lost'].inc(),
     });
   }
 
-  /** Hedges only to an untried peer: a slow one does not need more work. */
-  #sendSecond<T>(call: PeerCall<T>, tried: Set<string>): Sent<T> | null {
-    if (call.peers.choose(tried) === null || !this.#policy.takeBudget()) return null;
+  get #silenceMs(): number {
+    const usualMs = silenceFactor * this.#readLatency.percentileMs;
+    return Math.min(Math.max(usualMs, limits.leaderSilenceMs), limits.firstHedgeMs);
+  }
+
+  #silentPeers(): Set<string> {
+    return this.#silent.since(this.#policy.clock.monotonicMs() - this.#silenceMs);
+  }
+
+  /** Hedges only to an untried peer that answers: a slow one does not need more work. */
+  #sendSecond<T>(
+    call: PeerCall<T>,
+    tried: Set<string>,
+    first: string,
+    isRepeated: boolean,
+  ): Sent<T> | null {
+    const silent = this.#silentPeers();
+    if (call.peers.choose(new Set([...tried, ...silent])) === null) return null;
+    if (!silent.has(first) && (isRepeated || !this.#policy.takeBudget())) return null;
     return this.#send(call, tried, false);
   }
 
-  /** Sends to an untried peer. If all were tried and `mayRepeat` is set, reuses one. */
-  #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): Sent<T> | null {
+  /** Sends to an untried peer. With `mayRepeat`, failing that to a silent or a tried one. */
+  #send<T>(call: PeerCall<T>, tried: Set<string>, mayRepeat: boolean): SentTo<T> | null {
     const { peers } = call;
-    const sendBy = (avoided: Set<string>, isLastResort: boolean): Sent<T> | null => {
+    const sendBy = (avoided: Set<string>, isLastResort: boolean): SentTo<T> | null => {
       for (;;) {
         const peer = peers.choose(avoided);
         if (peer === null) return null;
@@ -119,21 +145,27 @@ export class PeerCalls {
         });
       }
     };
-    const sent = sendBy(new Set(tried), false);
+    const avoided = this.#silentPeers();
+    for (const peer of tried) avoided.add(peer);
+    const sent = sendBy(avoided, false);
     if (sent !== null || !mayRepeat) return sent;
-    return sendBy(new Set(), false) ?? sendBy(new Set(), true);
+    return sendBy(new Set(tried), false) ?? sendBy(new Set(), false) ?? sendBy(new Set(), true);
   }
 
-  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): Sent<T> {
+  #sendTo<T>(call: PeerCall<T>, peer: string, settled: (outcome: CallOutcome) => void): SentTo<T> {
     const { deadline, peers, send } = call;
     const beganMs = this.#policy.clock.monotonicMs();
     const attempt = new CallAttempt(peer, deadline);
     peers.began(peer);
+    this.#silent.began(peer, beganMs);
+    let lostMs: number | null = null;
     const end = (outcome: CallOutcome): void => {
-      const tookMs = this.#policy.clock.monotonicMs() - beganMs;
-      // The time of a read that lost to its hedge is a lower bound of its latency.
+      const nowMs = this.#policy.clock.monotonicMs();
+      const tookMs = nowMs - beganMs;
+      // A read that lost to its hedge counts until then: a peer that hangs must not delay hedges.
       const isMeasured = outcome === 'success' || attempt.isAborted;
-      if (isMeasured) this.#readLatency.observe(tookMs);
+      if (isMeasured) this.#readLatency.observe((lostMs ?? nowMs) - beganMs);
+      this.#silent.ended(peer, nowMs, outcome === 'success');
       settled(outcome);
       peers.ended(peer, tookMs, outcome);
     };
@@ -147,6 +179,10 @@ export class PeerCalls {
         throw error;
       },
     );
-    return { answer, abort: () => attempt.abort() };
+    const abort = (): void => {
+      lostMs = this.#policy.clock.monotonicMs();
+      attempt.abort();
+    };
+    return { peer, answer, abort };
   }
 }

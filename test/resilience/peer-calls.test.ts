@@ -141,6 +141,27 @@ test('a late read goes to a second peer, as soon as it is unusually late', async
   assert.equal([won?.value, lost?.value], [1, 0]);
 });
 
+for (const gapMs of [1, 40]) {
+  test(`a preferred peer that hangs delays no read long, with one every ${gapMs} ms`, async () => {
+    const world = new World({ a: { ms: 1 }, b: { ms: 1 } });
+    const { clock } = world.time;
+    for (let i = 0; i < 64; i++) await world.result();
+    world.behaviours.set('a', 'hang');
+    const tookMs: Promise<number>[] = [];
+    for (let i = 0; i < 300; i++) {
+      const beganMs = clock.monotonicMs();
+      const took = (): number => clock.monotonicMs() - beganMs;
+      tookMs.push(world.call(2_000).then(took, took));
+      await world.time.pass(gapMs);
+    }
+    const longestMs = Math.max(...(await world.time.until(Promise.all(tookMs))));
+    assert.ok(longestMs <= 110, `${longestMs} ms`);
+    world.behaviours.set('a', { ms: 1 });
+    await world.time.pass(35_000);
+    assert.is(await world.result(), 'a');
+  });
+}
+
 test('a peer that names another one stays in use', async () => {
   const world = new World({ a: { ms: 1, code: 'THEMIS_NOT_LEADER' } });
   for (let i = 0; i < 20; i++) assert.is(await world.result(), 'THEMIS_NOT_LEADER');
@@ -214,7 +235,9 @@ test('every call settles by its deadline, and leaves nothing behind', async () =
     await world.time.until(Promise.all(settled));
     await world.time.pass(5_000);
     assert.equal([world.held, world.underWay], [0, 0]);
-    assert.ok(world.sent.length <= 1.1 * calls.length + 10);
+    // An attempt at a silent peer is hedged without budget.
+    const isSilent = Object.values(behaviours).some((one) => one === 'hang' || one.ms >= 100);
+    assert.ok(world.sent.length <= (isSilent ? 2 : 1) * (1.1 * calls.length + 10));
   };
   const peers = fc.record({ a: behaviour, b: behaviour, c: behaviour });
   const calls = fc.array(call, { maxLength: 20 });
