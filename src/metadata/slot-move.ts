@@ -26,10 +26,16 @@ export interface MovedSlots {
   readonly move?: SlotMove;
 }
 
-/** Half of the slots of one group go to another. Throws THEMIS_CONFIG_INVALID. */
+/**
+ * Half of the slots of one group go to another. Throws THEMIS_CONFIG_INVALID, and
+ * THEMIS_UNAVAILABLE during another move.
+ */
 export function beginMove({ slots, move }: MovedSlots, from: number, to: number): SlotMove {
-  if (move !== undefined && move.phase !== 'done') {
-    throw invalid(`Slots of shard ${move.from} are moving to shard ${move.to}; wait for the end.`);
+  // The shard that the running move makes is not in the map yet.
+  const exists = from > 0 && from < to;
+  if (exists && move !== undefined && move.phase !== 'done') {
+    const message = `Slots of shard ${move.from} are moving to shard ${move.to}; retry when that has ended.`;
+    throw new ThemisError('THEMIS_UNAVAILABLE', message);
   }
   const shard = slots?.shards.find((one) => groupOf(one) === from);
   if (shard === undefined || slots === null) throw invalid(`There is no shard ${from}.`);

@@ -1,7 +1,7 @@
 /** A move of slots that fails again and again is not hidden by its retries. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { ThemisError } from '../../src/base/index.js';
+import { codeOf, ThemisError } from '../../src/base/index.js';
 import { MembershipRecord } from '../../src/cluster/membership-record.js';
 import { NodeSlots } from '../../src/cluster/node-slots.js';
 import { loadKernel } from '../../src/kernel/index.js';
@@ -58,6 +58,14 @@ test('the reason is among the findings until the move goes on', async () => {
   slots.poll();
   while (slots.findings().length > 0) await new Promise((resolve) => setImmediate(resolve));
   await store.close();
+});
+
+test('a split during another one may be repeated later; that of no shard may not', () => {
+  const { slots } = foundingTopology(['a:1'], 2);
+  const known = { slots, move: beginMove({ slots }, 1, 3) };
+  const hasCode = (code: string) => (error: unknown) => codeOf(error) === code;
+  assert.throws(() => beginMove(known, 2, 4), hasCode('THEMIS_UNAVAILABLE'));
+  assert.throws(() => beginMove(known, 9, 4), hasCode('THEMIS_CONFIG_INVALID'));
 });
 
 test.run();
