@@ -5,7 +5,7 @@
  *   client-store     the router over the shards of remote nodes
  *   node-finder      asks any node for a description of the cluster
  *   cluster-tracker  the newest description, refreshed when a node cannot be reached
- *   remote-nodes     a session with each node, by the routes that node-dialer chooses
+ *   remote-nodes     a session with each node, by the routes that NodeDialer chooses
  *
  * Invariants: a client holds no state but sessions; its view of the cluster is a hint, and the
  * nodes refuse outdated calls. Nothing is sent on a session before its node has named the client's

@@ -6,6 +6,8 @@ import {
   CheckedPort,
   checkCluster,
   checkIdentity,
+  type NamedRoute,
+  NodeDialer,
   type NodeIdentity,
   RelayedPort,
   RemoteNode,
@@ -13,7 +15,6 @@ import {
 } from '../session/index.js';
 import type { ClusterTracker } from './cluster-tracker.js';
 import type { NearReplica } from './near-reads.js';
-import { type NamedRoute, NodeDialer } from './node-dialer.js';
 import type { SessionMetrics } from './session-metrics.js';
 
 export interface RemoteNodesDeps {

@@ -335,7 +335,7 @@ export class NodeProcess implements RunningNode {
   /** Reads and writes for clients that call any node. */
   #routed(): NodeStore {
     const engine = this.#opened(this.#phase === 'starting' ? null : this.#engine);
-    const { clock, timers } = this.#deps.environment;
+    const { clock, timers, links } = this.#deps.environment;
     this.#store ??= new NodeStore({
       kernel: engine.kernel,
       clock,
@@ -343,8 +343,8 @@ export class NodeProcess implements RunningNode {
       policy: this.#policy,
       engine,
       membership: () => this.#record.membership,
-      refresh: () => this.#gossip.round(),
-      openSession: (peer) => this.#openSession(peer),
+      gossip: this.#gossip,
+      links,
     });
     return this.#store;
   }

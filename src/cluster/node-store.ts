@@ -3,69 +3,34 @@
  * It calls local replicas directly, and those of other nodes over sessions.
  */
 import { isThemisError, must } from '../base/index.js';
-import type { Clock, FramePort, Timers } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { groupOf, type NodeMembership, type NodeRecord, slotOf } from '../metadata/index.js';
+import { groupOf, type NodeRecord, slotOf } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { RoutedStore, VersionProofs } from '../router/index.js';
-import { RemoteNode, RemoteShard } from '../session/index.js';
 import type { ShardService } from '../shard/index.js';
+import type { Gossip } from './gossip.js';
 import { heldByServer } from './node-links.js';
+import { RoutedPeers, type RoutedPeersDeps } from './routed-peers.js';
 
-export interface NodeStoreDeps {
+export interface NodeStoreDeps extends RoutedPeersDeps {
   readonly kernel: Kernel;
-  readonly clock: Clock;
-  readonly timers: Timers;
   readonly policy: CallPolicy;
   readonly engine: NodeEngine;
-  readonly membership: () => NodeMembership;
-  /** Resolves after a round of gossip. */
-  readonly refresh: () => Promise<void>;
-  readonly openSession: (peer: NodeAddress) => FramePort;
-}
-
-type NodeAddress = Pick<NodeRecord, 'node' | 'address'>;
-
-interface Reached {
-  readonly address: string;
-  readonly node: RemoteNode;
-  readonly shards: Map<number, RemoteShard>;
+  readonly gossip: Gossip;
 }
 
 export class NodeStore extends RoutedStore {
   readonly #deps: NodeStoreDeps;
-  readonly #reached: Map<number, Reached>;
+  readonly #peers: RoutedPeers;
   readonly #proofs = new Map<number, VersionProofs>();
 
   constructor(deps: NodeStoreDeps) {
-    const { kernel, clock, timers, engine, membership, refresh, openSession } = deps;
-    const reached = new Map<number, Reached>();
-    const reach = ({ node: number, address }: NodeAddress): Reached => {
-      const known = reached.get(number);
-      if (known?.address === address) return known;
-      known?.node.close();
-      const connect = (): FramePort => openSession({ node: number, address });
-      const node = new RemoteNode({
-        number,
-        timers,
-        hold: heldByServer,
-        connect,
-        lost: () => undefined,
-      });
-      const made = { address, node, shards: new Map<number, RemoteShard>() };
-      reached.set(number, made);
-      return made;
-    };
-    const connectedAt = (record: NodeAddress, group: number): RemoteShard => {
-      const { node, shards } = reach(record);
-      const shard = shards.get(group) ?? new RemoteShard(node, group);
-      shards.set(group, shard);
-      return shard;
-    };
+    const { kernel, clock, timers, engine, membership, gossip } = deps;
+    const peers = new RoutedPeers(deps);
     const serviceAt = (record: NodeRecord, group: number): ShardService | undefined => {
       const isOwn = record.node === membership().self.node;
-      return isOwn ? engine.serviceOf(group) : connectedAt(record, group);
+      return isOwn ? engine.serviceOf(group) : peers.shardAt(record, group);
     };
     super({
       kernel,
@@ -85,13 +50,13 @@ export class NodeStore extends RoutedStore {
         get slots() {
           return must(membership().slots, 'a node that serves has a map');
         },
-        refresh,
+        refresh: () => gossip.round(),
       },
       form: 'node',
       commitCalls: engine.monitor.calls,
     });
     this.#deps = deps;
-    this.#reached = reached;
+    this.#peers = peers;
   }
 
   /** Reads this node's replica if it is new enough, and otherwise at the leader. */
@@ -114,6 +79,6 @@ export class NodeStore extends RoutedStore {
 
   override async close(): Promise<void> {
     await super.close();
-    for (const { node } of this.#reached.values()) node.close();
+    this.#peers.close();
   }
 }

@@ -14,6 +14,7 @@ export {
 export { callerOver } from './caller-over.js';
 export { CheckedPort, type NodeRoute, peerPort } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
+export { type NamedRoute, NodeDialer } from './node-dialer.js';
 export { checkCluster, checkIdentity, type NodeIdentity } from './node-identity.js';
 export { askNodes, sendSagaCounts } from './observe-calls.js';
 export { RelayedPort } from './relayed-port.js';

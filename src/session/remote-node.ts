@@ -18,6 +18,8 @@ export interface RemoteNodeDeps {
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
   readonly connect: () => FramePort;
+  /** Whether a better route exists. The connection then ends when it is found without calls. */
+  readonly isDetour?: () => boolean;
   /** Called when the connection ends without `close`. */
   readonly lost: (error: ThemisError) => void;
 }
@@ -97,7 +99,7 @@ export class RemoteNode {
 
   #checkIdle(): void {
     const isIdle = this.#caller?.openCalls === 0 && this.#caller.pins === 0;
-    if (isIdle && this.#wasIdle) this.close();
+    if (isIdle && (this.#wasIdle || this.#deps.isDetour?.())) this.close();
     this.#wasIdle = isIdle;
   }
 }

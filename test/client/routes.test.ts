@@ -1,9 +1,9 @@
 /** The time until a client takes a relay, by the state of the node's own address. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { type NamedRoute, NodeDialer } from '../../src/client/node-dialer.js';
 import { limits } from '../../src/config/index.js';
 import { type FramePort, noListener } from '../../src/io/index.js';
+import { type NamedRoute, NodeDialer } from '../../src/session/node-dialer.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
 type Address = 'answers' | 'refuses' | 'is silent';

@@ -1,7 +1,7 @@
 /** Links in memory whose nodes can be cut off. */
 import { ThemisError } from '../../src/base/index.js';
 import { MemoryLinks } from '../../src/cluster/memory-links.js';
-import type { NodeLinks } from '../../src/cluster/node-links.js';
+import type { NodeHandlers, NodeLinks } from '../../src/cluster/node-links.js';
 import {
   type FramePort,
   holdProcess,
@@ -19,6 +19,12 @@ export class MemoryLand {
   /** Addresses of the nodes that are cut off. */
   readonly away = new Set<string>();
 
+  /** Of the node that listened at each address last. */
+  readonly handlers = new Map<string, NodeHandlers>();
+
+  /** Two nodes that do not reach each other. It ends no session that is open. */
+  cut: readonly { readonly node: number; readonly address: string }[] = [];
+
   /** For a client: it reaches nodes that are cut off from each other, too. */
   openSession(address: string, caller?: NodeStart): FramePort {
     return this.#links.openSession(address, caller);
@@ -28,7 +34,8 @@ export class MemoryLand {
     const links = this.#links.add();
     let own = '';
     const reached = (address: string): string => {
-      if (!this.away.has(own) && !this.away.has(address)) return address;
+      const isCut = this.cut.filter((end) => [own, address].includes(end.address)).length === 2;
+      if (!isCut && !this.away.has(own) && !this.away.has(address)) return address;
       throw new ThemisError('THEMIS_UNAVAILABLE', `${address} does not answer.`);
     };
     let release = (): void => undefined;
@@ -36,6 +43,7 @@ export class MemoryLand {
       ...links,
       listen: async (address, handlers) => {
         own = await links.listen(address, handlers);
+        this.handlers.set(own, handlers);
         // As a listening socket does.
         release = holdProcess();
         return own;
@@ -58,7 +66,8 @@ export class MemoryLand {
         const inner = this.#network.connect(node);
         const transport: Transport = {
           send: (to, packet) => {
-            if (!isAway()) inner.send(to, packet);
+            const isCut = this.cut.filter((end) => [node, to].includes(end.node)).length === 2;
+            if (!isAway() && !isCut) inner.send(to, packet);
           },
           receiver: () => undefined,
           close: () => inner.close(),

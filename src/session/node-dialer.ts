@@ -1,14 +1,14 @@
 /**
- * Chooses the routes of a client to one node. The node's own address comes first. The others are
- * used when that has failed or been silent for `relayAfterMs`, or has never worked and there are
- * forwarded ones:
+ * Chooses the routes of a client or a node to one node. Its own address comes first. The others
+ * are used when that has failed or been silent for `relayAfterMs`, or has never worked and there
+ * are forwarded ones:
  *
  *   forwarded  an address given to `connect` that the cluster does not list, and that leads there
  *   relayed    through another node, reached by either kind of address
  */
 import { limits } from '../config/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
-import { CheckedPort, type NodeRoute } from '../session/index.js';
+import { CheckedPort, type NodeRoute } from './checked-port.js';
 
 export interface NamedRoute extends NodeRoute {
   readonly kind: 'own' | 'forwarded' | 'relayed';
@@ -45,6 +45,10 @@ export class NodeDialer {
   /** The newest connection reached the node without a relay, so it can relay for others. */
   get canRelay(): boolean {
     return this.#used !== null && this.#used.kind !== 'relayed';
+  }
+
+  get isRelayed(): boolean {
+    return this.#used?.kind === 'relayed';
   }
 
   connect(): FramePort {
