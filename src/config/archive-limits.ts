@@ -15,6 +15,10 @@ export const archiveRetentionSeconds = 7 * 24 * 3_600;
 export const archiveBaseMsMax = 24 * 3_600_000;
 /** A base is also renewed after this many bytes of log, or four times its own if that is more. */
 export const archiveBaseLogBytes = 1 * GiB;
+/** Each large value in the archive is read again once in this time, a share after each base. */
+export const archiveScrubMs = 7 * 24 * 3_600_000;
+/** A share of fewer bytes is filled up with the next values. */
+export const archiveScrubBytes = 1 * GiB;
 /** Size at which an object is written. A longer command is not split. */
 export const archiveObjectBytes = 4 * MiB;
 /** Newest commands that a store without replicas keeps for its archive; the rest is read from disk. */

@@ -111,7 +111,7 @@ function isCluster(location: string): boolean {
   return look(() => holdsCluster(nodeFileSystem(), location));
 }
 
-function existsIn(location: string, name: string): boolean {
+export function existsIn(location: string, name: string): boolean {
   return look(() => nodeFileSystem().stat(`${location}/${name}`) !== null);
 }
 

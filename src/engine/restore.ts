@@ -7,16 +7,18 @@ import {
   type BackupOptions,
   type BackupReport,
   type BeforeFinish,
+  descriptorName,
   fillStore,
   Pace,
   type RestoreSource,
+  refuseUrl,
   restoreToFolder,
   sourceOfStore,
   withoutLost,
 } from '../recovery/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
-import { openAnyStore } from './open-any-store.js';
+import { existsIn, openAnyStore } from './open-any-store.js';
 import { Themis } from './themis.js';
 
 export interface RestoreOptions extends BackupOptions {
@@ -43,6 +45,7 @@ export async function restore<K, V>(
   options: RestoreOptions = {},
 ): Promise<RestoreReport> {
   checkTarget(target, options);
+  refuseArchive(backup);
   const location = wholePath(backup);
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
   const store = await openAnyStore(closed, { keepsExpired: true });
@@ -53,6 +56,13 @@ export async function restore<K, V>(
   } finally {
     await store.close();
   }
+}
+
+function refuseArchive(backup: string): void {
+  refuseUrl(backup);
+  if (!existsIn(wholePath(backup), descriptorName)) return;
+  const message = `${backup} is an archive, not a backup. Restore it with the command themis restore.`;
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 
 export interface SourceRestoreOptions extends RestoreOptions {

@@ -43,7 +43,7 @@ import {
   storedKey,
   type ThemisSnapshot,
 } from '../level/index.js';
-import { type BackupOptions, type BackupReport, backUp } from '../recovery/index.js';
+import { type BackupOptions, type BackupReport, backUp, refuseUrl } from '../recovery/index.js';
 import type { Json, SagaDefinition, Sagas } from '../saga/index.js';
 import { whenOpened } from '../session/index.js';
 import {
@@ -374,6 +374,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    */
   async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
     optionNames.other.warnOf(options);
+    refuseUrl(folder);
     await this.#deferred();
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
     return backUp(

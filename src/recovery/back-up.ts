@@ -23,7 +23,7 @@ import {
   unfinishedRestore,
   writeVersionFloor,
 } from '../shard/index.js';
-import { type BlobReference, floorAbove, versionFloorKey } from '../state/index.js';
+import { type BlobReference, belongsToData, floorAbove, versionFloorKey } from '../state/index.js';
 import { BackupPlace, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
@@ -252,7 +252,7 @@ class Copy {
   }
 }
 
-/** Whether anything but deletions of expired values was written after this version. */
+/** Whether any data but deletions of expired values was written after this version. */
 async function isWritten(store: PublicStore, version: number): Promise<boolean> {
   const feed = await store.changes({});
   let place: ChangePlace = { after: version, position: null };
@@ -260,7 +260,7 @@ async function isWritten(store: PublicStore, version: number): Promise<boolean> 
     while (place.after < feed.version) {
       const page = await feed.read(place, {});
       for (const { changes } of commitsOf(page)) {
-        if (changes.some(({ kind }) => kind !== 'expire')) return true;
+        if (changes.some(({ kind, key }) => kind !== 'expire' && belongsToData(key))) return true;
       }
       place = { after: page.upTo, position: page.position };
     }

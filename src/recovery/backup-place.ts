@@ -8,6 +8,7 @@
  */
 import { dirname, relative, sep } from 'node:path';
 import { ThemisError } from '../base/index.js';
+import { isUrl } from '../config/index.js';
 import {
   copyFolder,
   type FileSystem,
@@ -96,6 +97,14 @@ export class BackupPlace {
     await copyFolder(this.#options.folder, copying, isNeverChanged);
     this.#options.fileSystem.rename(copying, this.store);
   }
+}
+
+/** Throws THEMIS_FOLDER_INVALID, before the URL is taken for a path. */
+export function refuseUrl(folder: string): void {
+  if (!isUrl(folder)) return;
+  const advice = 'For S3 give the store an archive, which themis restore reads.';
+  const message = `${folder} is a URL, and a backup is a folder. ${advice}`;
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
 }
 
 export function workFolderOf(folder: string): string {

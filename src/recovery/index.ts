@@ -7,10 +7,13 @@
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
 export { openArchive, restorePointAt } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
+export { type TimeSpan, wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
+export { releaseArchive } from './archive/ownership.js';
 export { rehearse } from './archive/rehearsal.js';
-export { type ArchiveSpan, parseTime, readContents, timeText } from './archive/spans.js';
+export { parseTime, readContents, restoredMsOf, timeText } from './archive/spans.js';
 export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';
+export { refuseUrl } from './backup-place.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
 export { isOutage, type OutageDeps, repeated } from './outages.js';

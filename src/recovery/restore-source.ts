@@ -116,10 +116,11 @@ export async function readsWhole(chunks: AsyncIterable<Uint8Array>): Promise<boo
   return (await unlessLost(read())) !== null;
 }
 
-/** Null for a read of a large value that has too few fragments. */
+/** Null for a read of a large value that has too few fragments, or is damaged in an archive. */
 export function unlessLost<T>(read: Promise<T>): Promise<T | null> {
   return read.catch((error: unknown) => {
     if (isThemisError(error, 'THEMIS_BLOB_LOST')) return null;
+    if (isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return null;
     throw error;
   });
 }

@@ -8,7 +8,7 @@ export interface ArchiveStatus {
   readonly location: string;
   /**
    * `starting`: no base is complete yet. `standby`: another node ships. `failing`: the last attempt
-   * failed. `fenced`: the archive was restored into another store, or taken over.
+   * failed. `fenced`: the archive was restored into another store, or has another copy's history.
    */
   readonly state: 'starting' | 'shipping' | 'standby' | 'failing' | 'fenced';
   /** Writes of this many past milliseconds may be missing in a restore. */

@@ -162,6 +162,12 @@ export class ArchiveObjects {
     throw archiveAway(this.location, why);
   }
 
+  /** Throws THEMIS_ARCHIVE_UNAVAILABLE: a drive that was unmounted has lost no object. */
+  async requirePresent(): Promise<void> {
+    if (await this.store.has(descriptorName)) return;
+    throw archiveAway(this.location, 'it has disappeared');
+  }
+
   /** Throws THEMIS_ARCHIVE_CORRUPT. */
   async read(name: string): Promise<{ contents: Buffer; fingerprint: string }> {
     const sealed = await this.store.get(name);
@@ -220,7 +226,7 @@ export function archiveCorrupt(location: string, what: string): ThemisError {
   return new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
 }
 
-function missing(location: string, name: string): ThemisError {
+export function missing(location: string, name: string): ThemisError {
   return archiveCorrupt(location, `${name} is missing`);
 }
 

@@ -1,5 +1,5 @@
 /** An archive as restores and commands read it. */
-import { must, ThemisError } from '../../base/index.js';
+import { isThemisError, must, ThemisError } from '../../base/index.js';
 import { archivePlaceOf } from '../../config/index.js';
 import { nodeTimers, systemRandom } from '../../io/index.js';
 import type { KeyRange } from '../../state/index.js';
@@ -7,7 +7,7 @@ import type { BeforeFinish, RestoreSource } from '../restore-source.js';
 import { ArchiveObjects, accessTo, noArchive, readSecret } from './archive-objects.js';
 import { ArchiveMoment } from './moment.js';
 import { handOver } from './ownership.js';
-import { readContents, spanAt } from './spans.js';
+import { readContents, restoredMsOf, spanAt } from './spans.js';
 
 export interface ArchiveReading {
   readonly keyFile?: string | undefined;
@@ -35,7 +35,7 @@ export interface RestorePoint {
 }
 
 export interface RestoreChoice {
-  /** Null for the newest moment. */
+  /** Null for the newest moment of the archive's owner. */
   readonly atMs: number | null;
   /** Null for all keys. */
   readonly range: KeyRange | null;
@@ -44,19 +44,29 @@ export interface RestoreChoice {
   readonly sortBytes?: number;
 }
 
+async function requireWritable(archive: ArchiveObjects): Promise<void> {
+  await archive.requireConditionalWrites().catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE')) throw error;
+    const advice = 'A restore writes to it to take it over; with --copy it only reads.';
+    throw new ThemisError(error.code, `${error.message} ${advice}`, error.cause);
+  });
+}
+
 /** The last moment at or before a time. Throws THEMIS_ARCHIVE_SPAN and _CORRUPT. */
 export async function restorePointAt(
   archive: ArchiveObjects,
-  { atMs, takesOver, ...choice }: RestoreChoice,
+  { atMs: chosenMs, takesOver, ...choice }: RestoreChoice,
 ): Promise<RestorePoint> {
   const contents = await readContents(archive);
   const { head } = contents;
+  const atMs = chosenMs ?? (contents.damage === null ? restoredMsOf(contents) : null);
   const span = spanAt(archive.location, contents, atMs);
   if (takesOver && contents.damage !== null && head?.number !== contents.newest) {
     const advice = 'Restore with --copy, and give the restored store a new archive.';
     const message = `${contents.damage.message} So it cannot be taken over. ${advice}`;
     throw new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
   }
+  if (takesOver) await requireWritable(archive);
   const base = must(
     span.bases.findLast(({ timeMs }) => timeMs <= (atMs ?? span.toMs)),
     'a span begins with a base',
@@ -71,7 +81,8 @@ export async function restorePointAt(
     // The newest floor is above the versions of all stores that have written the archive.
     source: moment.source(floor),
     beforeFinish: async (heir) => {
-      if (takesOver) await handOver(archive, owner, must(heir, 'a restored store has an id'));
+      if (!takesOver) return;
+      await handOver(archive, owner, must(heir, 'a restored store has an id'), moment.timeMs);
     },
     close: () => moment.close(),
   };

@@ -2,11 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import { isThemisError, must, SerialQueue } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { floorOf, versionFloorKey } from '../../state/index.js';
 import { commandOperationBytes } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
-import { archiveFenced, requireOwner } from './ownership.js';
-import { type ArchiveSegment, readHead, segmentName } from './segments.js';
+import { fencedByCopy, requireOwner } from './ownership.js';
+import { type ArchiveHeader, type ArchiveSegment, readHead, segmentName } from './segments.js';
 import { continuesIn, Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
 
@@ -40,6 +41,8 @@ export class ArchiveWriter {
   #hasWritten = false;
   /** A chain that the store's logs cannot continue. */
   #brokenChain: number | null = null;
+  /** The archive had writes that the store lacks, and was not written since. */
+  #wasBehind = false;
   #isQuiet = false;
   #isCutting = false;
   /** A snapshot slows writes down, so it is kept only with large values, and to catch up. */
@@ -98,7 +101,7 @@ export class ArchiveWriter {
   }
 
   async #attach(): Promise<ArchiveLink> {
-    const { store, term, open, clock, shipped, gap } = this.#deps;
+    const { store, term, open, clock, shipped } = this.#deps;
     const logs = logsOf(store);
     const owner = must(logs.storeId, 'a store in this process has an id');
     const archive = await open();
@@ -109,20 +112,37 @@ export class ArchiveWriter {
       throw archiveCorrupt(archive.location, 'the newest segments of its log are missing');
     }
     const last = head?.header;
-    // A deposed leader may write once more before it meets a segment of its successor.
-    if (this.#hasWritten && last !== undefined && last.writer !== this.#id && last.term >= term) {
-      throw archiveFenced(archive.location, 'was taken over by a copy of this store');
-    }
-    const isOpen = last !== undefined && last.shards.length > 0 && last.chain !== this.#brokenChain;
-    const continues = isOpen && (await continuesIn(logs, last));
-    if (isOpen && !continues) {
-      this.#brokenChain = last.chain;
-      gap('the store has lost writes that the archive has');
-    }
+    const continues = last !== undefined && (await this.#continues(archive.location, last));
     this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
     const deps = { archive, logs, lacking, author: { owner, writer: this.#id, term }, shipped };
     return { archive, shipper: new Shipper(deps, head, continues), seenMs: clock.monotonicMs() };
+  }
+
+  /** Whether the chain goes on. Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
+  async #continues(location: string, last: ArchiveHeader): Promise<boolean> {
+    const { store, term, gap } = this.#deps;
+    if (last.shards.length === 0) return false;
+    const isOwn = last.writer === this.#id;
+    if (isOwn && last.chain === this.#brokenChain) return false;
+    // A deposed leader may write once more before it meets a segment of its successor.
+    if (this.#hasWritten && !isOwn && last.term > term) {
+      throw fencedByCopy(location, 'was taken over by a copy of this store');
+    }
+    // A recovery that accepts a loss raises the floor: it chooses the history that goes on.
+    const floor = floorOf(await store.get(versionFloorKey));
+    const archived = floorOf(last.floor === null ? undefined : Buffer.from(last.floor, 'base64'));
+    if (floor < archived) throw fencedByCopy(location, 'belongs to a recovered copy of this store');
+    if (await continuesIn(logsOf(store), last, this.#wasBehind)) {
+      return last.chain !== this.#brokenChain;
+    }
+    if (floor === archived && !isOwn) {
+      this.#wasBehind = true;
+      throw fencedByCopy(location, 'has writes that this store lacks');
+    }
+    if (last.chain !== this.#brokenChain) gap('the store has lost writes that the archive has');
+    this.#brokenChain = last.chain;
+    return false;
   }
 
   async #ship(link: ArchiveLink, isLast: boolean): Promise<number> {
@@ -153,7 +173,7 @@ export class ArchiveWriter {
   /** Adds the waiting cuts and `cut`; returns whether that one is a moment. */
   async #add(shipper: Shipper, cut: CutVersions, held: HeldCut | null): Promise<boolean> {
     if (!shipper.isBegun) {
-      shipper.begin(cut);
+      await shipper.begin(cut);
       return true;
     }
     for (const earlier of this.#cuts.slice(0, Math.max(0, this.#cuts.indexOf(cut)))) {
@@ -171,6 +191,7 @@ export class ArchiveWriter {
     if (!isForced && !shipper.hasChanges && isRecent && isWhole) return null;
     const written = await shipper.flush();
     this.#hasWritten = true;
+    this.#wasBehind = false;
     return written;
   }
 

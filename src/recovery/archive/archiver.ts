@@ -65,7 +65,7 @@ const lasting: readonly ErrorCode[] = [
   'THEMIS_ARCHIVE_KEY',
   'THEMIS_FORMAT_NEWER',
 ];
-/** Ticks between two looks of a node that does not write, and between retries at most. */
+/** Ticks between two looks of a process that does not write, and between retries at most. */
 const [standbyTicks, retryTicksMax] = [5, 3];
 /** How long aborted work may take to release the store, in milliseconds. */
 const unwindMs = 500;
@@ -241,9 +241,8 @@ export class Archiver implements RunningArchive {
       this.#waitTicks = 0;
     }
     this.#recordLag(subject);
-    if (this.#state() === 'fenced' && this.#writer !== null) return;
-    if (this.#running !== null || this.#waitTicks-- > 0) this.#writer?.cutAside();
-    else this.#run(subject, false);
+    if (this.#running === null && this.#waitTicks-- <= 0) this.#run(subject, false);
+    else if (this.#state() !== 'fenced') this.#writer?.cutAside();
   }
 
   #run(subject: ArchiveSubject, isLast: boolean): void {
@@ -265,7 +264,8 @@ export class Archiver implements RunningArchive {
     const wasFenced = this.#state() === 'fenced';
     this.#failure = failure;
     const retryTicks = Math.min(retryTicksMax, failure?.count ?? 1);
-    this.#waitTicks = (this.#writer === null ? standbyTicks : retryTicks) - 1;
+    const onlyLooks = this.#writer === null || this.#state() === 'fenced';
+    this.#waitTicks = (onlyLooks ? standbyTicks : retryTicks) - 1;
     if (failure === null || wasFenced) return;
     this.#metrics.failures.inc();
     const message = messageOf(failure.error);

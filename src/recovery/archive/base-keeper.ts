@@ -16,6 +16,7 @@ import {
 import { LackingValues } from './lacking-values.js';
 import type { ArchiveSegment, StateCheck } from './segments.js';
 import type { HeldCut } from './store-cuts.js';
+import { scrubValues } from './value-scrub.js';
 
 export interface BaseKeeperDeps {
   readonly clock: Clock;
@@ -145,13 +146,15 @@ export class BaseKeeper {
   }
 
   async #base(archive: ArchiveObjects, held: HeldCut, segment: ArchiveSegment): Promise<void> {
-    const base = await writeBase(archive, held, segment, this.lacking);
+    const { base, reused } = await writeBase(archive, held, segment, this.lacking);
+    const fromMs = this.bases.at(-1)?.timeMs ?? base.timeMs;
     const { entries, bytes } = base.run;
     this.#deps.shipped(bytes);
     this.#newest = base;
     this.bases = [...this.bases.filter((one) => one.segment < base.segment), base];
     const message = `The archive has a new base of ${entries} entries.`;
     this.#deps.events.record('info', 'archive base written', message, { entries, bytes });
+    await scrubValues(this.#deps, archive, held, { values: reused, fromMs, toMs: base.timeMs });
   }
 
   async #check(held: HeldCut, { header }: ArchiveSegment): Promise<void> {

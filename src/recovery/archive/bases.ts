@@ -4,9 +4,9 @@
  *   bases/<segment>-<time in ms>   in an envelope: JSON, BaseDescriptor
  *   parts/<segment>-<index>        in an envelope: one command, with ascending keys
  */
-import { inLanes, must } from '../../base/index.js';
+import { inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
 import { partialFolder } from '../../io/index.js';
-import type { CommandOperation } from '../../transaction/index.js';
+import { type CommandOperation, nameOf } from '../../transaction/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
 import type { LackingValues } from './lacking-values.js';
 import {
@@ -22,6 +22,7 @@ import {
 import { MomentHash, type Run, readRun, type StoredRun, writeRun } from './runs.js';
 import { type ArchiveSegment, digitsOf, segmentName, segmentNumbers } from './segments.js';
 import type { HeldCut } from './store-cuts.js';
+import type { ReusedValue } from './value-scrub.js';
 
 export interface BaseName {
   readonly segment: number;
@@ -56,13 +57,34 @@ export async function readBase(archive: ArchiveObjects, name: BaseName): Promise
   return JSON.parse((await archive.read(objectNameOf(name))).contents.toString());
 }
 
+/** Whether the retention has removed a base that was listed, and so the log after it. */
+export async function hasExpired(archive: ArchiveObjects, base: BaseName): Promise<boolean> {
+  const [oldest] = await listBases(archive);
+  return oldest !== undefined && oldest.segment > base.segment;
+}
+
+/** The error of a read from `base` on. An object that has expired or is away is no damage. */
+export async function causeOfFailure(
+  archive: ArchiveObjects,
+  base: BaseName,
+  error: unknown,
+): Promise<unknown> {
+  if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
+  await archive.requirePresent();
+  if (!(await hasExpired(archive, base))) return error;
+  const message =
+    `The retention of the archive ${archive.location} removed the moment while it was read. ` +
+    'Choose a later one; for a long read, raise the retention or stop the store first.';
+  return new ThemisError('THEMIS_ARCHIVE_SPAN', message);
+}
+
 /** `held` is the last moment of `segment`. Large values that the chain has are not copied again. */
 export async function writeBase(
   archive: ArchiveObjects,
   held: HeldCut,
   { number, header, fingerprint }: ArchiveSegment,
   lacking: LackingValues,
-): Promise<BaseDescriptor> {
+): Promise<{ base: BaseDescriptor; reused: ReusedValue[] }> {
   const { timeMs, chain, chainBytes } = header;
   const parts = await listValueParts(archive);
   const whole = parts.filter(({ index }) => index === 0);
@@ -74,6 +96,7 @@ export async function writeBase(
   const known = segmentsOf(named.filter(({ segment }) => segment >= chain));
   const copies = segmentsOf(whole);
   const hash = new MomentHash(timeMs);
+  const reused: ReusedValue[] = [];
   const archived = async (operation: CommandOperation): Promise<CommandOperation> => {
     if (operation.type !== 'blob') return operation;
     const identity = identityOfManifest(operation.value);
@@ -83,7 +106,7 @@ export async function writeBase(
       const copy = copies.get(identity);
       const earlier = copy === undefined ? copy : valueNameOf(referenceOf(copy, operation.value));
       await lacking.copy(archive, held, { key: operation.key, value }, earlier);
-    }
+    } else reused.push({ key: nameOf(operation.key), name: valueNameOf(value) });
     return { ...operation, value };
   };
   async function* entries(): Run {
@@ -101,7 +124,7 @@ export async function writeBase(
   const run = await writeRun(archive, `parts/${digitsOf(number)}`, entries());
   const base = { segment: number, timeMs, fingerprint, chainBytes, run, hash: hash.end() };
   await archive.write(objectNameOf(base), [Buffer.from(JSON.stringify(base))]);
-  return base;
+  return { base, reused };
 }
 
 /** The hash of the store's own state at a moment. */
@@ -135,9 +158,10 @@ export async function expireBefore(archive: ArchiveObjects, oldest: BaseName): P
       if (one.type === 'blob') named.add(identityOfManifest(manifestIn(one.value)));
     }
   }
-  await remove(
-    (await listBases(archive)).filter(({ segment }) => isOld(segment)).map(objectNameOf),
-  );
+  // Oldest first: see hasExpired.
+  for (const base of await listBases(archive)) {
+    if (isOld(base.segment)) await store.remove(objectNameOf(base));
+  }
   for await (const numbers of segmentNumbers(archive, 'oldest first')) {
     await remove(numbers.filter(isOld).map(segmentName));
     if (!numbers.every(isOld)) break;

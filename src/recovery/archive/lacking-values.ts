@@ -7,7 +7,7 @@
  * A failed read cannot tell a lost value from one whose nodes are away, so none is given up: it is
  * tried while its key has it. Once it is copied, all moments that name it are whole.
  */
-import { bufferOf, inLanes, isThemisError, must } from '../../base/index.js';
+import { bufferOf, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
 import type { EventRecorder } from '../../events/index.js';
 import type { Clock } from '../../io/index.js';
 import { type CommandOperation, keyOf, nameOf, readCommand } from '../../transaction/index.js';
@@ -157,7 +157,13 @@ export async function lackingKeys(archive: ArchiveObjects): Promise<Uint8Array[]
   const names = [...(await lackingNames(archive))];
   const keys = new Set<string>();
   await inLanes(names.length, largeAtOnce, async (at) => {
-    keys.add(nameOf((await readNote(archive, must(names[at], 'a name for each lane'))).key));
+    const name = must(names[at], 'a name for each lane');
+    try {
+      keys.add(nameOf((await readNote(archive, name)).key));
+    } catch (error) {
+      // The value may have come meanwhile, or its note has expired.
+      if (await isLacking(archive, name)) throw error;
+    }
   });
   return [...keys].sort().map(keyOf);
 }
@@ -167,6 +173,14 @@ export function keysAmong(page: readonly CommandOperation[], names: ReadonlySet<
   if (names.size === 0) return [];
   const among = page.filter((one) => one.type === 'blob' && names.has(valueNameOf(one.value)));
   return among.map(({ key }) => Buffer.from(key));
+}
+
+/** Adds the key to an error about a damaged value. */
+export function namingKey(error: unknown, key: Uint8Array): unknown {
+  if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
+  const advice = 'A restore with --skip-lost leaves it out.';
+  const message = `${error.message} It is the large value of ${keysText([key])}. ${advice}`;
+  return new ThemisError(error.code, message);
 }
 
 export function keysText(keys: readonly Uint8Array[]): string {

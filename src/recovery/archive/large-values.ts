@@ -56,18 +56,42 @@ export function valueNameOf(reference: Uint8Array): string {
 }
 
 /** Returns the bytes of the value. */
-export async function writeValue(
+export function writeValue(
   archive: ArchiveObjects,
   reference: Buffer,
   chunks: AsyncIterable<Buffer>,
 ): Promise<number> {
-  const name = valueNameOf(reference);
+  // A part that exists has the same contents.
+  return writeParts(valueNameOf(reference), chunks, (name, part) => archive.write(name, part));
+}
+
+/** Replaces the parts that are damaged or missing. Returns the bytes of the value. */
+export function mendValue(
+  archive: ArchiveObjects,
+  valueName: string,
+  chunks: AsyncIterable<Buffer>,
+): Promise<number> {
+  return writeParts(valueName, chunks, async (name, part) => {
+    try {
+      await archive.read(name);
+    } catch (error) {
+      if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
+      await archive.store.remove(name);
+      await archive.write(name, part);
+    }
+  });
+}
+
+async function writeParts(
+  name: string,
+  chunks: AsyncIterable<Buffer>,
+  write: (objectName: string, part: readonly Buffer[]) => Promise<unknown>,
+): Promise<number> {
   let first: Buffer[] = [];
   let part: Buffer[] = [];
   let bytes = 0;
   const flush = async (index: number): Promise<void> => {
-    // A part that exists has the same contents.
-    if (index > 0) await archive.write(`values/${name}-${index}`, part);
+    if (index > 0) await write(`values/${name}-${index}`, part);
     else first = part;
     part = [];
   };
@@ -81,7 +105,7 @@ export async function writeValue(
     }
   }
   await flush(Math.floor(bytes / partBytes));
-  await archive.write(`values/${name}-0`, first);
+  await write(`values/${name}-0`, first);
   return bytes;
 }
 

@@ -10,8 +10,8 @@ import {
 import { type CommandOperation, isInRange, nameOf } from '../../transaction/index.js';
 import type { RestoreSource } from '../restore-source.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
-import { type BaseDescriptor, type BaseName, readBase } from './bases.js';
-import { keysAmong, keysText, lackingNames } from './lacking-values.js';
+import { type BaseDescriptor, type BaseName, causeOfFailure, readBase } from './bases.js';
+import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.js';
 import { manifestIn, readValue, valueNameOf } from './large-values.js';
 import { mergedRuns, type Run, readAhead, readRun } from './runs.js';
 import { readSegment, requireLink } from './segments.js';
@@ -52,15 +52,19 @@ export class ArchiveMoment {
     this.timeMs = base.timeMs;
   }
 
-  /** Reads and checks the log. Throws THEMIS_ARCHIVE_CORRUPT. */
+  /** Reads and checks the log. Its reads throw THEMIS_ARCHIVE_CORRUPT, and _SPAN once it expires. */
   static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
+    const base = await readBase(archive, choice.base).catch(async (error: unknown) => {
+      throw await causeOfFailure(archive, choice.base, error);
+    });
     const log = new SortedLog(choice.range, choice.sortBytes ?? limits.archiveSortBytes);
-    const moment = new ArchiveMoment(archive, await readBase(archive, choice.base), log);
+    const moment = new ArchiveMoment(archive, base, log);
     try {
       await moment.#replay(choice);
       return moment;
-    } catch (error) {
+    } catch (failure) {
       await log.close();
+      const error = await causeOfFailure(archive, base, failure);
       if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
       const message = `${error.message} The log is whole up to ${timeText(moment.timeMs)}.`;
       throw new ThemisError(error.code, message);
@@ -69,7 +73,7 @@ export class ArchiveMoment {
 
   /** Expired entries included. */
   async *entries(range: KeyRange = {}): Run {
-    const base = readRun(this.#archive, this.base.run, range);
+    const base = this.#explained(readRun(this.#archive, this.base.run, range));
     const isIn = ({ key }: CommandOperation): boolean => isInRange(nameOf(key), range);
     for await (const page of mergedRuns([base, ...this.#log.runs(range)])) {
       const [first, last] = [page[0], page.at(-1)] as [CommandOperation, CommandOperation];
@@ -86,7 +90,7 @@ export class ArchiveMoment {
       iterate: (range) => cursorOver((from) => this.entries(from), range),
       readLarge: (value) => {
         assert(value instanceof ArchivedValue, 'the value is from this source');
-        return readValue(this.#archive, value.name);
+        return this.#explained(readValue(this.#archive, value.name), value.key);
       },
       requireWhole: (range) => this.#requireWhole(range),
       floorRecord: async () => (floor === null ? undefined : Buffer.from(floor, 'base64')),
@@ -95,6 +99,16 @@ export class ArchiveMoment {
 
   close(): Promise<void> {
     return this.#log.close();
+  }
+
+  /** `key`: that of the large value which is read. */
+  async *#explained<T>(read: AsyncIterable<T>, key?: Uint8Array): AsyncGenerator<T> {
+    try {
+      yield* read;
+    } catch (failure) {
+      const error = await causeOfFailure(this.#archive, this.base, failure);
+      throw key === undefined ? error : namingKey(error, key);
+    }
   }
 
   async #requireWhole(range: KeyRange): Promise<void> {
@@ -163,10 +177,12 @@ function cursorOver(read: (range: KeyRange) => Run, range: KeyRange): StoreCurso
 }
 
 class ArchivedValue extends BlobReference {
+  readonly key: Uint8Array;
   readonly name: string;
 
-  constructor(reference: Uint8Array) {
+  constructor(key: Uint8Array, reference: Uint8Array) {
     super(manifestIn(reference));
+    this.key = key;
     this.name = valueNameOf(reference);
   }
 }
@@ -174,6 +190,6 @@ class ArchivedValue extends BlobReference {
 function entryOf(operation: CommandOperation): StoreEntry {
   assert(operation.type !== 'del', 'a state has no deletion');
   const { type, key, value: bytes, expiresMs } = operation;
-  const value = type === 'blob' ? new ArchivedValue(bytes) : bufferOf(bytes);
+  const value = type === 'blob' ? new ArchivedValue(key, bytes) : bufferOf(bytes);
   return expiresMs === undefined ? [key, value] : [key, value, expiresMs];
 }

@@ -1,7 +1,7 @@
-/** The store that may write to an archive, and how a restore gives it to another one. */
+/** The store that may write to an archive, and how it passes to another store or copy. */
 import { ThemisError } from '../../base/index.js';
-import { type ArchiveObjects, archiveAway } from './archive-objects.js';
-import { type ArchiveSegment, appendSegment, readHead } from './segments.js';
+import { type ArchiveObjects, archiveAway, noArchive } from './archive-objects.js';
+import { type ArchiveHeader, type ArchiveSegment, appendSegment, readHead } from './segments.js';
 
 /** Former owners that a header lists. An earlier one is refused as foreign. */
 const fencedMax = 16;
@@ -12,15 +12,46 @@ const attemptsMax = 50;
 export function requireOwner(location: string, head: ArchiveSegment | null, id: string): void {
   if (head === null || head.header.owner === id) return;
   const { owner, fenced } = head.header;
-  if (fenced.includes(id)) throw archiveFenced(location, `was restored into the store ${owner}`);
+  if (fenced.includes(id)) {
+    const message =
+      `The archive ${location} was restored into the store ${owner}. This store no longer writes ` +
+      'to it: stop it, or give it another archive.';
+    throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
+  }
   const advice = 'Give each store an archive of its own, or restore this archive into the store.';
   const message = `The archive ${location} belongs to the store ${owner}, not to ${id}. ${advice}`;
   throw new ThemisError('THEMIS_ARCHIVE_FOREIGN', message);
 }
 
-export function archiveFenced(location: string, what: string): ThemisError {
-  const advice = 'This store no longer writes to it: stop it, or give it another archive.';
-  return new ThemisError('THEMIS_ARCHIVE_FENCED', `The archive ${location} ${what}. ${advice}`);
+/** For a store that has the owner's id, and another history. */
+export function fencedByCopy(location: string, what: string): ThemisError {
+  const message =
+    `The archive ${location} ${what}, so this store does not write to it. If this is a stale ` +
+    'copy, stop it or give it another archive. If it is the one to go on with, stop all other ' +
+    `copies and run: themis archive release ${location}`;
+  return new ThemisError('THEMIS_ARCHIVE_FENCED', message);
+}
+
+/** Ends the chain, so that any copy of the owner may begin the next. Returns the owner. */
+export async function releaseArchive(archive: ArchiveObjects): Promise<string> {
+  const head = await readHead(archive);
+  if (head === null) throw noArchive(archive.location, 'has no store yet');
+  if (head.header.shards.length === 0) return head.header.owner;
+  if (await endChain(archive, head, { writer: 'release' })) return head.header.owner;
+  throw archiveAway(archive.location, 'a copy of its store writes to it; stop that one first');
+}
+
+/** False if somebody else has written the segment after `head`. */
+async function endChain(
+  archive: ArchiveObjects,
+  head: ArchiveSegment,
+  fields: Partial<ArchiveHeader>,
+): Promise<boolean> {
+  const next = {
+    ...{ ...head.header, ...fields, term: 0 },
+    ...{ chain: head.number + 1, chainBytes: 0, moments: [], shards: [], check: null },
+  };
+  return (await appendSegment(archive, head, next, [])) !== null;
 }
 
 /**
@@ -31,6 +62,7 @@ export async function handOver(
   archive: ArchiveObjects,
   owner: string,
   heir: string,
+  restoredMs: number,
 ): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const head = await readHead(archive);
@@ -44,11 +76,8 @@ export async function handOver(
       throw new ThemisError('THEMIS_ARCHIVE_FENCED', message);
     }
     const fenced = [...header.fenced, owner].slice(-fencedMax);
-    const next = {
-      ...{ ...header, owner: heir, fenced, writer: 'restore', term: 0 },
-      ...{ chain: number + 1, chainBytes: 0, moments: [], shards: [], check: null },
-    };
-    if ((await appendSegment(archive, head, next, [])) !== null) return;
+    const restored = { timeMs: restoredMs, segment: number + 1 };
+    if (await endChain(archive, head, { owner: heir, fenced, restored, writer: 'restore' })) return;
   }
   throw archiveAway(archive.location, 'it could not be handed over; stop its store first');
 }

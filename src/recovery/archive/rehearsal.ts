@@ -6,13 +6,13 @@ import { inLanes, isThemisError, must } from '../../base/index.js';
 import { isReserved } from '../../state/index.js';
 import { type CommandOperation, readCommand } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
-import { type BaseName, readBase } from './bases.js';
-import { keysAmong } from './lacking-values.js';
+import { type BaseName, causeOfFailure, readBase } from './bases.js';
+import { keysAmong, namingKey } from './lacking-values.js';
 import { isReference, largeAtOnce, readValue, valueNameOf } from './large-values.js';
 import { ArchiveMoment } from './moment.js';
 import { commandsIn, MomentHash, readAhead } from './runs.js';
 import { readSegment, requireLink, type StateCheck } from './segments.js';
-import { type ArchiveSpan, readContents, spanAt, timeText } from './spans.js';
+import { type ArchiveContents, type ArchiveSpan, readContents, spanAt, timeText } from './spans.js';
 
 export interface RehearsalReport {
   readonly spans: readonly ArchiveSpan[];
@@ -26,18 +26,30 @@ export interface RehearsalReport {
   readonly lacking: readonly Buffer[];
 }
 
-/** Reads everything that a restore may need. Throws THEMIS_ARCHIVE_CORRUPT and _SPAN. */
+/** How often a rehearsal begins, if the retention removes all bases that it has listed. */
+const beginningsMax = 3;
+
+/**
+ * Reads everything that a restore may need, and leaves out the moments that expire meanwhile.
+ * Throws THEMIS_ARCHIVE_CORRUPT and _SPAN.
+ */
 export async function rehearse(
   archive: ArchiveObjects,
   onStep: (timeMs: number) => void,
 ): Promise<RehearsalReport> {
-  const contents = await readContents(archive);
-  const [oldest = spanAt(archive.location, contents, null)] = contents.spans;
   const rehearsal = new Rehearsal(archive, onStep);
-  await rehearsal.readLog(must(oldest.bases[0], 'a span has a base').segment, contents.newest);
-  if (contents.damage !== null) throw contents.damage;
-  for (const span of contents.spans) await rehearsal.run(span);
-  return { spans: contents.spans, ...rehearsal.report };
+  for (let beginnings = 1; ; beginnings++) {
+    const contents = await readContents(archive);
+    if (contents.spans.length === 0) spanAt(archive.location, contents, null);
+    const expired = await rehearsal.run(contents);
+    const spans = contents.spans.flatMap((span) => {
+      const bases = span.bases.filter(({ segment }) => segment > (expired?.segment ?? 0));
+      return bases[0] === undefined ? [] : [{ ...span, bases, fromMs: bases[0].timeMs }];
+    });
+    if (contents.damage !== null) throw contents.damage;
+    if (spans.length > 0) return { spans, ...rehearsal.report };
+    if (beginnings === beginningsMax) throw expired?.error;
+  }
 }
 
 class Rehearsal {
@@ -52,8 +64,25 @@ class Rehearsal {
     this.#onStep = onStep;
   }
 
+  /** Returns the segment of the newest base that has expired meanwhile. */
+  async run({ spans, newest }: ArchiveContents) {
+    const steps = spans.flatMap((span) => span.bases.map((base, at) => ({ span, base, at })));
+    let expired: { segment: number; error: unknown } | null = null;
+    for (const [index, { span, base, at }] of steps.entries()) {
+      try {
+        await this.#readLog(base.segment, steps[index + 1]?.base.segment ?? newest);
+        await this.#restoreFrom(span, base, span.bases[at + 1]);
+      } catch (failure) {
+        const error = await causeOfFailure(this.#archive, base, failure);
+        if (!isThemisError(error, 'THEMIS_ARCHIVE_SPAN')) throw error;
+        expired = { segment: base.segment, error };
+      }
+    }
+    return expired;
+  }
+
   /** With the large values of the moments between those that are rehearsed. */
-  async readLog(first: number, last: number): Promise<void> {
+  async #readLog(first: number, last: number): Promise<void> {
     const read = (number: number) => readSegment(this.#archive, number);
     let previous: string | null = null;
     for await (const segment of readAhead(first, last, 8, read)) {
@@ -66,19 +95,15 @@ class Rehearsal {
     }
   }
 
-  async run({ bases, last, toMs }: ArchiveSpan): Promise<void> {
+  async #restoreFrom({ last, toMs }: ArchiveSpan, base: BaseName, next?: BaseName): Promise<void> {
     const { check } = last.header;
-    for (const [at, base] of bases.entries()) {
-      const next = bases[at + 1];
-      const restore = (atMs: number, expected: StateCheck | null) => {
-        return this.#restore({ base, atMs, lastSegment: last.number }, expected);
-      };
-      await restore(base.timeMs, await readBase(this.#archive, base));
-      const isChecked = check !== null && check.timeMs > base.timeMs;
-      if (isChecked && check.timeMs < (next?.timeMs ?? Infinity))
-        await restore(check.timeMs, check);
-      await restore(next?.timeMs ?? toMs, next ? await readBase(this.#archive, next) : null);
-    }
+    const restore = (atMs: number, expected: StateCheck | null) => {
+      return this.#restore({ base, atMs, lastSegment: last.number }, expected);
+    };
+    await restore(base.timeMs, await readBase(this.#archive, base));
+    const isChecked = check !== null && check.timeMs > base.timeMs;
+    if (isChecked && check.timeMs < (next?.timeMs ?? Infinity)) await restore(check.timeMs, check);
+    await restore(next?.timeMs ?? toMs, next ? await readBase(this.#archive, next) : null);
   }
 
   async #restore(
@@ -115,16 +140,17 @@ class Rehearsal {
   }
 
   async #readLarge(operations: readonly CommandOperation[]): Promise<void> {
-    const names = operations.flatMap((one) => {
-      return one.type === 'blob' && isReference(one.value) ? [valueNameOf(one.value)] : [];
+    const values = operations.flatMap((one) => {
+      if (one.type !== 'blob' || !isReference(one.value)) return [];
+      return [{ key: one.key, name: valueNameOf(one.value) }];
     });
-    const unread = names.filter((name) => !this.#readValues.has(name));
+    const unread = values.filter(({ name }) => !this.#readValues.has(name));
     await inLanes(unread.length, largeAtOnce, async (at) => {
-      const name = must(unread[at], 'a value for each lane');
+      const { key, name } = must(unread[at], 'a value for each lane');
       try {
         for await (const _ of readValue(this.#archive, name));
       } catch (error) {
-        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw error;
+        if (!isThemisError(error, 'THEMIS_BLOB_LOST')) throw namingKey(error, key);
         this.#lacking.add(name);
       }
       this.#readValues.add(name);

@@ -19,6 +19,8 @@ export interface ArchiveHeader {
   /** Id of the store that may write the next segment, and of those that no longer may. */
   readonly owner: string;
   readonly fenced: readonly string[];
+  /** The last restore that took the archive over: its moment, and the segment that it wrote. */
+  readonly restored?: { readonly timeMs: number; readonly segment: number } | undefined;
   /** Random for each open or leadership; `term` rises with the leaderships of a cluster. */
   readonly writer: string;
   readonly term: number;
@@ -30,7 +32,7 @@ export interface ArchiveHeader {
   readonly moments: readonly { readonly timeMs: number; readonly end: number }[];
   /** Of the newest moment, in this segment or before it. */
   readonly timeMs: number;
-  /** Empty in the segment with which a restore hands the archive over. */
+  /** Empty in a segment that hands the archive over or releases it. */
   readonly shards: readonly ShardProgress[];
   /** Bytes of commands in the chain, this segment's included. */
   readonly chainBytes: number;

@@ -95,8 +95,13 @@ export class Shipper {
   }
 
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
-  begin(cut: CutVersions): void {
-    for (const [group, marked] of cut.versions) this.#addShard(group, marked).marked = marked;
+  async begin(cut: CutVersions): Promise<void> {
+    const found = Array.from(cut.versions, async ([group, marked]) => {
+      return { group, marked, last: await lastCommandOf(this.#deps.logs, group, marked) };
+    });
+    for (const { group, marked, last } of await Promise.all(found)) {
+      Object.assign(this.#addShard(group, marked), { marked, last });
+    }
     this.#mark(cut);
   }
 
@@ -132,6 +137,7 @@ export class Shipper {
     const before = head?.header.chain === chain ? head.header.chainBytes : 0;
     const header = {
       ...{ ...author, fenced: head?.header.fenced ?? [], chain, timeMs, check, floor },
+      restored: head?.header.restored,
       moments: this.#moments,
       shards: this.#progress(),
       chainBytes: before + this.#commands.length,
@@ -169,7 +175,7 @@ export class Shipper {
   }
 
   #mark({ timeMs, floor }: CutVersions): void {
-    this.#floor = floor ?? this.#floor;
+    this.#floor = floor;
     // The wall clock may step back, and the next leader has another one.
     this.timeMs = Math.max(timeMs, this.timeMs + 1);
     this.#moments.push({ timeMs: this.timeMs, end: this.#commands.length });
@@ -263,11 +269,44 @@ function hashOf(command: Uint8Array): string {
   return createHash('sha256').update(command).digest('hex').slice(0, 32);
 }
 
+/** Versions that are searched for a command: an election logs an entry without one. */
+const lookBacks = [1, 8, 64];
+
+/** The newest command up to a version. Without it, any longer log would continue a new chain. */
+async function lastCommandOf(
+  logs: WatchedLogs,
+  group: number,
+  version: number,
+): Promise<ShardProgress['last']> {
+  let last: ShardProgress['last'] = null;
+  try {
+    for (const back of lookBacks) {
+      const reader = new ShardLogReader(logs, group, Math.max(0, version - back));
+      for (
+        let span = await reader.next(version);
+        span !== null;
+        span = await reader.next(version)
+      ) {
+        last = { version: span.last.version, sha256: hashOf(span.last.memory) };
+      }
+      if (last !== null) break;
+    }
+  } catch (error) {
+    if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+  }
+  return last;
+}
+
 /**
  * Whether the store's logs continue what the archive has. They do not after a power cut with
- * buffered writes, an accepted loss, or a return to an earlier copy of the folder.
+ * buffered writes, an accepted loss, or a return to an earlier copy of the folder. `needsProof`:
+ * a log that no longer has the archive's last command does not count.
  */
-export async function continuesIn(logs: WatchedLogs, { shards }: ArchiveHeader): Promise<boolean> {
+export async function continuesIn(
+  logs: WatchedLogs,
+  { shards }: ArchiveHeader,
+  needsProof: boolean,
+): Promise<boolean> {
   // These calls fail, and update the slot map, if it lacks a split.
   const asked = logs.shardsOf({}).map(async (shard) => {
     return [groupOf(shard), await logs.newestOf(shard)] as const;
@@ -282,6 +321,7 @@ export async function continuesIn(logs: WatchedLogs, { shards }: ArchiveHeader):
     } catch (error) {
       // The log of a quiet shard may begin after its last command.
       if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
+      if (needsProof) return false;
     }
   }
   return shards.length > 0;

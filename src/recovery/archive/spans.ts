@@ -1,7 +1,7 @@
 /** The times that an archive can restore. */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import type { ArchiveObjects } from './archive-objects.js';
-import { type BaseName, listBases } from './bases.js';
+import { type BaseName, hasExpired, listBases } from './bases.js';
 import { type ArchiveSegment, newestNumber, readSegment } from './segments.js';
 
 /** From the first base of a chain to its last moment. */
@@ -25,7 +25,17 @@ export interface ArchiveContents {
 
 /** Reads the last segment of each chain, or the last one that is not damaged. */
 export async function readContents(archive: ArchiveObjects): Promise<ArchiveContents> {
-  let left = await listBases(archive);
+  for (;;) {
+    const bases = await listBases(archive);
+    const contents = await contentsWith(archive, bases);
+    const [oldest] = bases;
+    if (contents.damage === null || oldest === undefined) return contents;
+    if (!(await hasExpired(archive, oldest))) return contents;
+  }
+}
+
+async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promise<ArchiveContents> {
+  let left = listed;
   // The segment of a base is there, unless the end of the log was cut off.
   const newest = Math.max(await newestNumber(archive), left.at(-1)?.segment ?? 0);
   const spans: ArchiveSpan[] = [];
@@ -46,6 +56,13 @@ export async function readContents(archive: ArchiveObjects): Promise<ArchiveCont
     }
   }
   return { head, newest, spans, damage };
+}
+
+/** The moment that the archive's owner was restored to, until that store has written a base. */
+export function restoredMsOf({ head, spans }: ArchiveContents): number | null {
+  const restored = head?.header.restored;
+  if (restored === undefined) return null;
+  return (spans.at(-1)?.last.number ?? 0) < restored.segment ? restored.timeMs : null;
 }
 
 export function timeText(ms: number): string {

@@ -4,7 +4,13 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, messageOf, ThemisError } from '../../../src/base/index.js';
 import { open, restoreFrom } from '../../../src/engine/index.js';
-import { lackingKeys, openArchive, rehearse, restorePointAt } from '../../../src/recovery/index.js';
+import {
+  lackingKeys,
+  openArchive,
+  rehearse,
+  releaseArchive,
+  restorePointAt,
+} from '../../../src/recovery/index.js';
 import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
 
 const large = (fill: number): Buffer => Buffer.alloc(99 * KiB, fill);
@@ -89,6 +95,7 @@ test('a value that the archive had before the store lost it and other writes sta
     await ahead.store.put(bytes('lost'), bytes('1'));
     const timeMs = await ahead.step();
     await ahead.close();
+    await releaseArchive(await openArchive(archive));
     const survivor = await Stepped.open(at('survivor'), { archive }, {}, timeMs + 1_000);
     assert.is(await codeFrom(survivor.store.get(bytes('big'))), 'THEMIS_BLOB_LOST');
     await survivor.store.put(bytes('n'), bytes('1'));

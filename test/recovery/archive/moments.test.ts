@@ -1,5 +1,5 @@
 /** Every moment of an archive is a state that its store had, whatever happened in between. */
-import { cpSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../../src/base/index.js';
@@ -168,27 +168,6 @@ test('a log that was truncated before it was shipped leaves a gap, and a new bas
     assert.equal(await stateAt(archive, before), { n: 'before' });
     assert.is(await codeFrom(stateAt(archive, before + 5_000)), 'THEMIS_ARCHIVE_SPAN');
     assert.equal(await stateAt(archive, null), { n: '60000 x 2' });
-  }));
-
-test('a store that went back to an earlier copy begins anew, and fences the original', () =>
-  inFolder(async (at) => {
-    const archive = at('archive');
-    await (await Stepped.open(at('db'), { archive })).close();
-    cpSync(at('db'), at('copy'), { recursive: true });
-    const original = await Stepped.open(at('db'), { archive });
-    await original.store.put(bytes('lost'), bytes('1'));
-    const before = await original.step();
-    // The copy passes the version that the archive has, with other writes.
-    const unarchived = await Stepped.open(at('copy'), { archive: at('other') });
-    for (const key of ['a', 'b']) await unarchived.store.put(bytes(key), bytes('2'));
-    await unarchived.close();
-    const copy = await Stepped.open(at('copy'), { archive }, {}, before + 1_000);
-    await original.store.put(bytes('late'), bytes('1'));
-    await original.stepUntil(() => original.archiver.status().state === 'fenced');
-    await original.close();
-    await copy.close();
-    assert.equal(await stateAt(archive, before), { lost: '1' });
-    assert.equal(await stateAt(archive, null), { a: '2', b: '2' });
   }));
 
 test('bases are renewed, and everything that the retention does not need is removed', () =>

@@ -44,7 +44,7 @@ const status: Command = {
   summary: 'show the times that an archive can restore',
   about:
     'Shows the spans of time that can be restored, the bases, and the store that may write to ' +
-    'the archive. It reads only the ends of the spans; themis archive verify reads everything.',
+    'the archive. It finds missing segments by their names; themis archive verify reads all.',
   examples: [
     { line: 'themis archive status /mnt/nas/archive', what: 'in a folder' },
     { line: 'themis archive status s3://backups/shop -o json', what: 'in a bucket, for programs' },
@@ -67,4 +67,19 @@ const verify: Command = {
   load: async () => (await import('./run.js')).verify,
 };
 
-export const archiveCommands: readonly Command[] = [status, verify];
+const release: Command = {
+  ...shared,
+  path: ['archive', 'release'],
+  summary: 'let a store that was rolled back write to its archive again',
+  about:
+    'A store that lacks writes which its archive has does not write to it. After this, the ' +
+    'next copy of that store that runs with the archive goes on in it from a new base, so stop ' +
+    'all other copies first. Earlier moments stay until they expire.',
+  examples: [
+    { line: 'themis archive release /mnt/nas/archive', what: 'after a return to a snapshot' },
+    { line: 'themis archive release s3://backups/shop --archive-key-file key', what: 'encrypted' },
+  ],
+  load: async () => (await import('./run.js')).release,
+};
+
+export const archiveCommands: readonly Command[] = [status, verify, release];

@@ -1,15 +1,18 @@
-/** themis archive status and verify. */
+/** themis archive status, verify and release. */
 import { isUrl } from '../../../config/index.js';
 import { holdProcess } from '../../../io/index.js';
 import {
   type ArchiveObjects,
-  type ArchiveSpan,
   keysText,
   lackingKeys,
   openArchive,
   readContents,
   rehearse,
+  releaseArchive,
+  restoredMsOf,
+  type TimeSpan,
   timeText,
+  wholeTimes,
 } from '../../../recovery/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
@@ -27,39 +30,46 @@ export async function withArchive<T>(
   const [word = ''] = words;
   const given = settings.text('archiveKeyFile');
   const keyFile = given ? absolute(context, given) : undefined;
-  const release = holdProcess();
+  const letGo = holdProcess();
   try {
     const location = isUrl(word) ? word : absolute(context, word);
     return await use(await openArchive(location, { keyFile, signal }));
   } finally {
-    release();
+    letGo();
   }
 }
 
 export function status(context: CommandContext): Promise<Answer> {
   return withArchive(context, async (archive) => {
     const { location, isEncrypted } = archive;
-    const { head, spans, damage } = await readContents(archive);
+    const contents = await readContents(archive);
+    const { head, spans } = contents;
+    const { times, damage: hole } = await wholeTimes(archive, spans);
+    const damage = contents.damage ?? hole;
     const owner = head?.header.owner ?? null;
-    const newestMs = spans.at(-1)?.toMs;
+    const newestMs = times.at(-1)?.toMs;
     const ageMs = newestMs === undefined ? null : context.environment.clock.wallMs() - newestMs;
     const bases = spans.flatMap((span) => span.bases).map(({ timeMs }) => timeText(timeMs));
     const problem = damage?.message ?? (ageMs === null ? 'It has no complete base.' : null);
     const pairs: Pair[] = [
       ['archive', `${location}${isEncrypted ? ', encrypted' : ''}`],
       ['store', owner ?? 'none yet'],
-      ...spanPairs(spans),
+      ...spanPairs(times),
     ];
     if (ageMs !== null) {
       pairs.push(['newest', `${durationText(Math.max(0, ageMs))} ago`]);
       pairs.push(['bases', `${bases.length}, the newest of ${bases.at(-1)}`]);
     }
+    const restoredMs = restoredMsOf(contents);
+    const restoredTo = restoredMs === null ? null : timeText(restoredMs);
+    if (restoredTo !== null) pairs.push(['restored', `to ${restoredTo}, and not continued yet`]);
     const keys = await lackingKeys(archive);
     if (keys.length > 0) pairs.push(['lacks', `at some moments, ${keysText(keys)}`]);
     if (problem !== null) pairs.push(['problem', problem]);
     return {
       value: {
-        ...{ location, isEncrypted, owner, spans: spans.map(timesOf), ageMs, bases, problem },
+        ...{ location, isEncrypted, owner, spans: times.map(timesOf), ageMs, bases, problem },
+        restoredTo,
         lacking: keys.map(textOf),
       },
       text: renderPairs(pairs, context.terminal.columns),
@@ -96,14 +106,24 @@ export function verify(context: CommandContext): Promise<Answer> {
   });
 }
 
+export function release(context: CommandContext): Promise<Answer> {
+  return withArchive(context, async (archive) => {
+    const { location } = archive;
+    const owner = await releaseArchive(archive);
+    const next = `the next copy of the store ${owner} that runs with it goes on from a new base`;
+    const text = `${context.terminal.style.good('released')} ${location}: ${next}`;
+    return { value: { location, owner }, isLine: true, text };
+  });
+}
+
 function textOf(key: Uint8Array): string {
   return Buffer.from(key).toString();
 }
 
-function timesOf({ fromMs, toMs }: ArchiveSpan): { from: string; to: string } {
+function timesOf({ fromMs, toMs }: TimeSpan): { from: string; to: string } {
   return { from: timeText(fromMs), to: timeText(toMs) };
 }
 
-function spanPairs(spans: readonly ArchiveSpan[]): Pair[] {
+function spanPairs(spans: readonly TimeSpan[]): Pair[] {
   return spans.map(timesOf).map(({ from, to }) => ['restores', `${from} to ${to}`]);
 }

@@ -18,7 +18,7 @@ const rate: Flag = {
 const skipLost: Flag = {
   key: 'skipLost',
   kind: 'switch',
-  description: 'name and leave out large values with too few fragments',
+  description: 'name and leave out large values that cannot be read',
 };
 
 const resume: Flag = {

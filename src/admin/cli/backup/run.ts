@@ -1,6 +1,11 @@
 /** themis backup <folder>, and the progress of every copy. */
 import { backUpStoppedNode } from '../../../engine/index.js';
-import type { BackupOptions, BackupProgress, BackupReport } from '../../../recovery/index.js';
+import {
+  type BackupOptions,
+  type BackupProgress,
+  type BackupReport,
+  refuseUrl,
+} from '../../../recovery/index.js';
 import { absolute } from '../common/absolute.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { readStore } from '../common/with-store.js';
@@ -10,6 +15,7 @@ import { adviseOnLost, lostListener, stoppedNodeOf } from './copy-source.js';
 
 export function backup(context: CommandContext): Promise<Answer> {
   const [backup = ''] = context.words;
+  refuseUrl(backup);
   const folder = absolute(context, backup);
   const node = stoppedNodeOf(context);
   if (node !== null) {
