@@ -25,12 +25,13 @@ const hole = Buffer.alloc(holeBytes);
 /**
  * Copies a folder recursively; durable when it resolves. Immutable files become hard links; other
  * files share blocks where the file system can (btrfs, XFS). Follows symbolic links, so that the
- * copy is self-contained.
+ * copy is self-contained. `gapBytesOf` bounds the zeros that may lie before more data of a file.
  */
 export async function copyFolder(
   source: string,
   target: string,
   isNeverChanged: (name: string) => boolean,
+  gapBytesOf: (name: string) => number = () => Infinity,
 ): Promise<void> {
   await mkdir(target);
   for (const name of await readdir(source)) {
@@ -38,12 +39,12 @@ export async function copyFolder(
     const found = await stat(from);
     if (found.isSocket()) continue;
     if (found.isDirectory()) {
-      await copyFolder(from, to, isNeverChanged);
+      await copyFolder(from, to, isNeverChanged, gapBytesOf);
       continue;
     }
     const isOwn = !(await lstat(from)).isSymbolicLink();
     if (!isOwn || !isNeverChanged(name) || !(await isLinked(from, to))) {
-      await shareBlocks(from, to).catch(() => copyData(from, to));
+      await shareBlocks(from, to).catch(() => copyData(from, to, gapBytesOf(name)));
       await syncPath(to);
     }
   }
@@ -89,18 +90,23 @@ function shareBlocks(from: string, to: string): Promise<void> {
 }
 
 /** Keeps holes: the volumes of devices are sparse, and far longer than their data. */
-async function copyData(from: string, to: string): Promise<void> {
+async function copyData(from: string, to: string, gapBytes = Infinity): Promise<void> {
   const source = await open(from, 'r');
   try {
-    const { mode, size } = await source.stat();
+    const { mode, size, blocks } = await source.stat();
     const target = await open(to, 'w', mode);
     try {
       const buffer = Buffer.allocUnsafe(readBytes);
-      for (let at = 0; at < size; ) {
+      // Node.js cannot ask where holes are. Allocated bytes are read whatever the gap.
+      for (
+        let at = 0, dataEnd = 0;
+        at < Math.min(size, Math.max(blocks * 512, dataEnd + gapBytes));
+      ) {
         const { bytesRead } = await source.read(buffer, 0, buffer.length, at);
         if (bytesRead === 0) break;
-        await writeData(target, buffer.subarray(0, bytesRead), at);
+        const hasData = await writeData(target, buffer.subarray(0, bytesRead), at);
         at += bytesRead;
+        if (hasData) dataEnd = at;
       }
       await target.truncate(size);
     } finally {
@@ -111,15 +117,19 @@ async function copyData(from: string, to: string): Promise<void> {
   }
 }
 
-async function writeData(target: FileHandle, bytes: Buffer, at: number): Promise<void> {
+/** False if all bytes are zero. */
+async function writeData(target: FileHandle, bytes: Buffer, at: number): Promise<boolean> {
+  let hasData = false;
   for (let from = 0; from < bytes.length; from += holeBytes) {
     const part = bytes.subarray(from, from + holeBytes);
     if (part.equals(hole.subarray(0, part.length))) continue;
+    hasData = true;
     for (let done = 0; done < part.length; ) {
       const { bytesWritten } = await target.write(part, done, part.length - done, at + from + done);
       done += bytesWritten;
     }
   }
+  return hasData;
 }
 
 /** Nothing happens when it is absent. */

@@ -7,8 +7,8 @@
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  */
 import { dirname, relative, sep } from 'node:path';
-import { ThemisError } from '../base/index.js';
-import { isUrl } from '../config/index.js';
+import { MiB, ThemisError } from '../base/index.js';
+import { isUrl, limits } from '../config/index.js';
 import {
   copyFolder,
   type FileSystem,
@@ -94,7 +94,7 @@ export class BackupPlace {
     const copying = `${this.#work}/copying`;
     await removeFolder(copying);
     await removeFolder(this.store);
-    await copyFolder(this.#options.folder, copying, isNeverChanged);
+    await copyFolder(this.#options.folder, copying, isNeverChanged, gapBytesOf);
     this.#options.fileSystem.rename(copying, this.store);
   }
 }
@@ -114,6 +114,14 @@ export function workFolderOf(folder: string): string {
 /** LevelDB writes its tables once, and removes them. */
 function isNeverChanged(name: string): boolean {
   return name.endsWith('.ldb');
+}
+
+/**
+ * Fragments follow each other in a volume, and each has a header. A value that the copy lacks all
+ * the same comes from the store again, like one that has rotted.
+ */
+function gapBytesOf(name: string): number {
+  return name.endsWith('.volume') ? limits.fragmentBytesMax + MiB : Infinity;
 }
 
 function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): void {

@@ -29,6 +29,22 @@ test('the holes of a file stay holes, wherever its data lies', async () => {
   assert.is(mode & 0o777, 0o600);
 });
 
+test('data after gaps within their bound is copied, and the file keeps its size', async () => {
+  const folder = temporaryFolder();
+  const source = join(folder, 'source');
+  fs.mkdirSync(source);
+  const sparse = fs.openSync(join(source, 'sparse'), 'w');
+  const places = [0, 3 * MiB, 6 * MiB, 15 * MiB];
+  for (const at of places) fs.writeSync(sparse, Buffer.of(1), 0, 1, at);
+  fs.ftruncateSync(sparse, 16 * MiB);
+  fs.closeSync(sparse);
+  const gapBytesOf = () => 3 * MiB;
+  await copyFolder(source, join(folder, 'copy'), () => false, gapBytesOf);
+  const copy = fs.readFileSync(join(folder, 'copy', 'sparse'));
+  assert.is(copy.length, 16 * MiB);
+  assert.ok(places.slice(0, 3).every((at) => copy[at] === 1));
+});
+
 test('links are followed, to files and to folders', async () => {
   const folder = temporaryFolder();
   const [source, drive, copy] = [
