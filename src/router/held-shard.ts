@@ -1,5 +1,10 @@
 /** The version of a shard that a snapshot holds. Only the node that held it can read it. */
-import { type ReadPoint, type ShardService, WaitingCursor } from '../shard/index.js';
+import {
+  type PendingVersion,
+  type ReadPoint,
+  type ShardService,
+  WaitingCursor,
+} from '../shard/index.js';
 import type { KeyRange, StoreCursor } from '../state/index.js';
 import type { LaterWrites } from './later-writes.js';
 
@@ -18,10 +23,10 @@ export interface HeldShard {
 export class HeldVersion implements HeldShard {
   readonly later = null;
   readonly #service: ShardService;
-  #held: number | Promise<number>;
+  #held: number | PendingVersion;
 
   /** `held` is the result of the service's `hold`. */
-  constructor(service: ShardService, held: number | Promise<number>) {
+  constructor(service: ShardService, held: number | PendingVersion) {
     this.#service = service;
     this.#held = held;
     if (typeof held === 'number') return;
@@ -42,7 +47,8 @@ export class HeldVersion implements HeldShard {
   }
 
   getSync(key: Uint8Array): Buffer | undefined {
-    return this.#service.getSync(key, typeof this.#held === 'number' ? this.#held : null);
+    const held = this.#held;
+    return this.#service.getSync(key, typeof held === 'number' ? held : (held.proposed ?? null));
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {

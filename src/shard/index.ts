@@ -94,6 +94,7 @@ export {
 } from './restore-record.js';
 export type {
   PausedShard,
+  PendingVersion,
   ReadPoint,
   ScanPoint,
   SessionPlace,

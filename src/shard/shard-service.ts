@@ -135,7 +135,7 @@ export interface ShardService {
    * Keeps the newest version readable at this node; returns it, or resolves with it. Versions of
    * all shards of a process that are held in one tick are those of one moment.
    */
-  hold(): number | Promise<number>;
+  hold(): number | PendingVersion;
   release(version: number): void;
   /**
    * Holds the newest version, and pauses for `limitMs` at most. Versions of shards that paused at
@@ -171,3 +171,6 @@ export interface ShardService {
   /** The shard as transactions read and write it; only within a process. */
   transactionShard(): TransactionShard;
 }
+
+/** Resolves when a held version is committed. Within a process its number is known at once. */
+export type PendingVersion = Promise<number> & { readonly proposed?: number };

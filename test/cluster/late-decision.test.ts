@@ -4,6 +4,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { RemoteThemis, type Themis } from '../../src/engine/index.js';
 import { nodeTimers, pause } from '../../src/io/index.js';
+import { ReplicaService } from '../../src/node/replica/replica-service.js';
 import { Participant } from '../../src/transaction/participant/participant.js';
 import { protocols } from '../promises/trial.js';
 import { clientOf } from '../server/client-of.js';
@@ -16,6 +17,7 @@ const lateMs = 50;
 const calls: Record<string, [call: (db: Themis) => Promise<unknown>, left: number]> = {
   clear: [(db) => db.clear(), 0],
   'clear with a limit': [(db) => db.clear({ limit: 5 }), keys.length - 5],
+  'clear that relies on the leaders alone': [clearsUnconfirmed, 0],
   del: [(db) => Promise.all(keys.map((key) => db.del(key))), 0],
   'a batch': [(db) => db.batch(keys.map((key) => ({ type: 'del', key }))), 0],
   ifAbsent: [(db) => Promise.allSettled(keys.map((key) => db.del(key, { ifAbsent: true }))), 12],
@@ -29,6 +31,13 @@ const calls: Record<string, [call: (db: Themis) => Promise<unknown>, left: numbe
   ],
   watch: [watchesOnlyLater, 12],
 };
+
+/** A client confirms before its marks for released nodes; new ones wait by themselves. */
+async function clearsUnconfirmed(db: Themis): Promise<void> {
+  const { confirm } = ReplicaService.prototype;
+  ReplicaService.prototype.confirm = async () => 0;
+  await db.clear().finally(() => Object.assign(ReplicaService.prototype, { confirm }));
+}
 
 async function watchesOnlyLater(db: Themis): Promise<void> {
   const watch = db.watch();

@@ -2,7 +2,7 @@
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { openBy } from './forms.js';
+import { openBy, steady } from './forms.js';
 import {
   all,
   chunks,
@@ -11,6 +11,7 @@ import {
   large,
   marked,
   numbered,
+  protocols,
   put,
   refused,
   type Topic,
@@ -35,6 +36,24 @@ export const reads: Topic = {
     ];
     assert.equal([found, await db.has(a)], [['v', 'v', 'v', 'v', 'v'], false]);
   },
+
+  'getSync sees a commit over shards at once, and a snapshot keeps its answer': marked(
+    { forms: steady },
+    async ({ db, keys }) => {
+      if (!Reflect.get(db.supports, 'getSync')) return assert.throws(() => db.getSync(keys[0]));
+      const read = (options = {}) => keys.map((key) => db.getSync(key, options));
+      for (const protocol of protocols) {
+        const whole = keys.map(() => protocol);
+        await db.transaction((tx) => tx.batch(keys.map((key) => put(key, protocol))), { protocol });
+        assert.equal(read(), whole);
+        const snapshot = db.snapshot();
+        assert.equal(read({ snapshot }), whole);
+        await db.batch(keys.map(del));
+        assert.equal([read(), read({ snapshot })], [keys.map(() => undefined), whole]);
+        await snapshot.close();
+      }
+    },
+  ),
 
   'get, getMany, has and hasMany agree, in the order of their keys': async ({
     db,

@@ -87,6 +87,16 @@ export class ReadBarriers {
     return this.#committer.locks.writesIn(range).length > 0;
   }
 
+  /**
+   * The version for a read that cannot wait. A transaction is acknowledged when its write here is
+   * proposed; it is committed elsewhere, so that write may be read.
+   */
+  decidedVersion(key: Uint8Array): number {
+    const { committedIndex } = this.#log;
+    if (!this.hasLocks) return committedIndex;
+    return Math.max(committedIndex, this.#committer.locks.endOf([nameOf(key)]));
+  }
+
   /** Resolves when reads of the keys see the transactions that other shards have committed. */
   async unlocked(keys: readonly Uint8Array[]): Promise<void> {
     const { locks } = this.#committer;

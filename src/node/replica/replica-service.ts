@@ -13,6 +13,7 @@ import {
   notLeader,
   type OpenedRange,
   type PausedShard,
+  type PendingVersion,
   type RangeRequest,
   type ReadPoint,
   type RepairPlace,
@@ -119,7 +120,10 @@ export class ReplicaService implements ShardService {
   }
 
   getSync(key: Uint8Array, held: number | null): Buffer | undefined {
-    if (held === null) return this.#owning().store.getSync(key);
+    if (held === null) {
+      const { store, barriers } = this.#owning();
+      return store.getSync(key, barriers.decidedVersion(key));
+    }
     const holder = this.#holderOf(held);
     try {
       return holder.store.getSync(key, held);
@@ -161,18 +165,19 @@ export class ReplicaService implements ShardService {
     return { incarnation: node.self.incarnation, ballot: replica.promised };
   }
 
-  hold(): number | Promise<number> {
+  hold(): number | PendingVersion {
     const replica = this.#owning();
     const { version, committed } = replica.barriers.readVersion();
     this.#hold(replica, version);
     if (committed === null) return version;
-    return committed.then(
+    const held = committed.then(
       () => version,
       (error: unknown) => {
         this.release(version);
         throw this.#leaderError(replica, error);
       },
     );
+    return Object.assign(held, { proposed: version });
   }
 
   release(version: number): void {
