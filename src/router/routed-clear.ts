@@ -17,7 +17,7 @@ export interface ClearedShards {
   readonly shardOf: (key: Uint8Array) => number;
   /** Scans the range. */
   readonly iterate: () => StoreCursor;
-  /** Called when all marks are committed. */
+  /** Called when later writes can no longer change which keys are deleted. */
   readonly marked: () => void;
 }
 
@@ -30,6 +30,7 @@ type Marks = ReadonlyMap<number, number>;
 /** Each shard scans and deletes its own keys. */
 export async function clearRange(shards: ClearedShards, range: KeyRange): Promise<void> {
   const marks = await markAll(shards);
+  shards.marked();
   const cleared = Array.from(marks.keys(), (shard) => clearAt(shards, marks, shard, range));
   await Promise.all(cleared).catch(throwUnfinished);
 }
@@ -42,10 +43,13 @@ export async function clearScanned(shards: ClearedShards, limit: number): Promis
   try {
     for (let left = limit; left > 0; hasBegun = true) {
       const keys = (await cursor.nextv(Math.min(left, keysMax))).map(([key]) => key);
+      // The first page has fixed the moment of the scan.
+      if (!hasBegun) shards.marked();
       if (keys.length === 0) return;
+      left -= keys.length;
       const byShard = groupBy(keys, shards.shardOf);
       const cleared = Array.from(byShard, ([shard, own]) => clearAt(shards, marks, shard, own));
-      for (const count of await Promise.all(cleared).catch(throwUnfinished)) left -= count;
+      await Promise.all(cleared).catch(throwUnfinished);
     }
   } catch (error) {
     if (hasBegun) throwUnfinished(error);
@@ -77,28 +81,20 @@ async function markAll(shards: ClearedShards): Promise<Marks> {
     const mark = (service: ShardService) => service.confirm().then(() => service.mark());
     return [leader.group, await repeated(leader, mark)] as const;
   });
-  const marks = new Map(await Promise.all(marked));
-  shards.marked();
-  return marks;
+  return new Map(await Promise.all(marked));
 }
 
-/** Resolves with the number of deleted keys, or more where an answer was lost. */
 async function clearAt(
   shards: ClearedShards,
   marks: Marks,
   shard: number,
   what: KeyRange | readonly Uint8Array[],
-): Promise<number> {
+): Promise<void> {
   const version = marks.get(shard);
   if (version === undefined) {
     throw new ThemisError('THEMIS_SLOT_MOVED', 'A shard was split after the marks of a clear.');
   }
-  let attempts = 0;
-  const count = await repeated(shards.routeTo(shard).leader, (service) => {
-    attempts++;
-    return service.clear(version, what);
-  });
-  return attempts > 1 && Array.isArray(what) ? what.length : count;
+  await repeated(shards.routeTo(shard).leader, (service) => service.clear(version, what));
 }
 
 /** Marks and deletes up to a mark are idempotent, so an unknown outcome is repeated, too. */

@@ -14,8 +14,8 @@ interface ClearedStore {
 const keysMax = 1000;
 
 /**
- * Deletes up to `limit` keys of a cursor that were not written after version `upTo`, and closes the
- * cursor. Returns the number deleted.
+ * Deletes the first `limit` keys of a cursor, except those written after version `upTo`, and closes
+ * the cursor. Returns the number deleted.
  */
 export async function clearEntries(
   store: ClearedStore,
@@ -25,9 +25,10 @@ export async function clearEntries(
 ): Promise<number> {
   let deleted = 0;
   try {
-    while (deleted < limit) {
-      const entries = await cursor.nextv(Math.min(limit - deleted, keysMax));
+    for (let left = limit; left > 0; ) {
+      const entries = await cursor.nextv(Math.min(left, keysMax));
       if (entries.length === 0) break;
+      left -= entries.length;
       const keys = entries.map(([key]) => key);
       deleted += await deleteOlder(store, keys, upTo);
     }

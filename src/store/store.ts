@@ -201,10 +201,16 @@ export class Store {
   clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     this.#count.clear.inc();
     return this.#deps.writer.clear(range, limit, (marked) => {
-      const clear = () => this.#clear(range, limit, version);
+      const clear = async (): Promise<number> => {
+        const marking = this.mark();
+        // The committer keeps later writes after the mark. A limit must not count their keys.
+        if (limit === Number.POSITIVE_INFINITY) marked();
+        const markedAt = await marking;
+        const cursor = this.#versions.cursor(range, version ?? this.committedIndex);
+        if (limit !== Number.POSITIVE_INFINITY) marked();
+        return clearEntries(this.#deps, cursor, markedAt, limit);
+      };
       const cleared = recordedClear(this.#deps.backend, { shard: null, what: range }, clear);
-      // The committer has queued the mark, and keeps later writes after it.
-      marked();
       return cleared.then(() => undefined);
     });
   }
@@ -420,12 +426,6 @@ export class Store {
     } finally {
       await shutDown();
     }
-  }
-
-  async #clear(range: KeyRange, limit: number, version?: number): Promise<number> {
-    const markedAt = await this.mark();
-    const cursor = this.#versions.cursor(range, version ?? this.committedIndex);
-    return clearEntries(this.#deps, cursor, markedAt, limit);
   }
 
   /** Counts an error in the metrics and returns it. */

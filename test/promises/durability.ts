@@ -121,6 +121,20 @@ export const durability: Topic = {
     assert.equal(await db.keys(range).all(), keys.slice(2));
   },
 
+  'later writes do not move the limit of a clear': async ({ db, keys, range }) => {
+    const [a, b, c, d] = keys;
+    const later: [write: () => Promise<void>, left: string[]][] = [
+      [() => db.put(a, 'later'), [a, c, d]],
+      [() => db.del(b), [c, d]],
+      [() => db.put(range.gte, 'later'), [range.gte, c, d]],
+    ];
+    for (const [write, left] of later) {
+      await fill(db, keys);
+      await all([db.clear({ ...range, limit: 2 }), write()]);
+      assert.equal(await db.keys(range).all(), left);
+    }
+  },
+
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
     await all([db.put(a, 'v'), db.put(b, large), db.clear(range), db.put(c, 'v')]);
     assert.equal(await db.keys(range).all(), [c]);
