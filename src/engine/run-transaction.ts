@@ -7,6 +7,7 @@ import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import {
   abortable,
+  clearGateOf,
   optionNames,
   refuseSnapshot,
   runOwnTransaction,
@@ -96,7 +97,8 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
       const operations = attempt.operations.concat(records?.operations() ?? []);
       if (operations.length === 0) return attempt.commit(operations);
       if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
-      return sendCommit(sending, () => attempt.commit(operations));
+      const send = () => sendCommit(sending, () => attempt.commit(operations));
+      return clearGateOf(transactions).commit(operations, send);
     };
     const start = () => transactions.run({ run, commit, protocol }, budget);
     return expiryClock?.whenSet()?.then(start) ?? start();

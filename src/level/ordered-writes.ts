@@ -16,6 +16,7 @@ import {
 import type { KeyRange } from '../state/index.js';
 import type { TransactionOperation } from '../transaction/index.js';
 import type { CheckedWrite } from './checked-write.js';
+import { clearGateOf } from './clear-gate.js';
 import { writeUnder } from './conditional-writes.js';
 import type { BeforeSend } from './signals.js';
 
@@ -97,10 +98,12 @@ export class OrderedWrites {
 
   /** `send` hands the clear of this range to the store. */
   clear(range: KeyRange, send: () => Promise<void>): Promise<void> {
-    const before = this.isIdle ? null : this.#order.beforeRange(range);
-    if (before === null) return send();
-    const leave = this.#waiting.enter(0);
-    return later(before, this.#order.enterRange(range), leave, send);
+    return clearGateOf(this.#store.transactions).clear(range, (commits) => {
+      const writes = this.isIdle ? null : this.#order.beforeRange(range);
+      if (writes === null && commits === null) return send();
+      const leave = this.#waiting.enter(0);
+      return later(Promise.all([writes, commits]), this.#order.enterRange(range), leave, send);
+    });
   }
 
   /**

@@ -9,7 +9,10 @@ type SnapshotSource = Pick<PublicStore, 'acquireSnapshot' | 'releaseSnapshot' | 
 const Snapshot: new (options: { owner: unknown }) => AbstractSnapshot = AbstractSnapshot;
 
 export class ThemisSnapshot extends Snapshot {
-  /** Reads see every write up to this version and none after it. */
+  /**
+   * In a plain store, reads see every write up to this version and none after it. With `replicas`
+   * and `connect` it only numbers the snapshots: give the snapshot itself to `since`.
+   */
   readonly version: number;
   readonly #store: SnapshotSource;
   readonly #lease: SnapshotLease;

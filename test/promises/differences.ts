@@ -7,7 +7,18 @@ import * as assert from 'uvu/assert';
 import type { Transaction } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Kind, kinds, openBy } from './forms.js';
-import { codeOf, fill, KiB, MiB, outcome, type Topic, type Trial, take, until } from './trial.js';
+import {
+  codeOf,
+  fill,
+  gate,
+  KiB,
+  MiB,
+  outcome,
+  type Topic,
+  type Trial,
+  take,
+  until,
+} from './trial.js';
 
 export function readDoc(name: string): string {
   return readFileSync(new URL(`../../../docs/${name}.md`, import.meta.url), 'utf8');
@@ -52,6 +63,19 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
   "durability: 'buffered'": ({ site: { access }, own }) => {
     const fresh = access.kind === 'connect' ? access : { ...access, folder: temporaryFolder() };
     return worksOr(async () => own(await openBy(fresh, { durability: 'buffered' })));
+  },
+  'A transaction writes the key of a running putStream': async ({ db, keys: [a] }) => {
+    const [begun, rest] = [gate(), gate()];
+    async function* slow() {
+      yield 'the stream';
+      begun.open();
+      await rest.opened;
+    }
+    const streamed = db.putStream(a, slow());
+    await begun.opened;
+    await db.update(a, () => 'it').finally(rest.open);
+    await streamed;
+    return `${await db.get(a)} wins`;
   },
   'Devices of large values (addDevice)': ({ db }) => {
     return worksOr(async () => {

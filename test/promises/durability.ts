@@ -135,6 +135,26 @@ export const durability: Topic = {
     }
   },
 
+  'no update carries a value over a clear': async ({ db, keys, range }) => {
+    const [a] = keys;
+    const updates = [
+      () => db.update(a, (value = '') => `${value}+`),
+      () =>
+        db.transaction(async (tx) =>
+          tx.batch([put(a, `${(await tx.get(a)) ?? ''}+`), del(keys[3])]),
+        ),
+    ];
+    for (const update of updates) {
+      for (let turns = -1; turns < 6; turns++) {
+        await db.put(a, 'old');
+        const early = turns < 0 ? null : update();
+        for (let turn = 0; turn < turns; turn++) await new Promise(setImmediate);
+        await Promise.all([db.clear(range), early ?? update()]);
+        assert.is((await db.get(a)) ?? '+', '+', `after ${turns} turns`);
+      }
+    }
+  },
+
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
     await all([db.put(a, 'v'), db.put(b, large), db.clear(range), db.put(c, 'v')]);
     assert.equal(await db.keys(range).all(), [c]);

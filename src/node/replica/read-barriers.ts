@@ -89,12 +89,16 @@ export class ReadBarriers {
 
   /**
    * The version for a read that cannot wait. A transaction is acknowledged when its write here is
-   * proposed; it is committed elsewhere, so that write may be read.
+   * proposed; it is committed elsewhere, so that write may be read. Throws THEMIS_NOT_LEADER
+   * while a transaction of the key, which may be acknowledged, is being resolved.
    */
   decidedVersion(key: Uint8Array): number {
     const { committedIndex } = this.#log;
     if (!this.hasLocks) return committedIndex;
-    return Math.max(committedIndex, this.#committer.locks.endOf([nameOf(key)]));
+    const { participant, locks } = this.#store.transactionShard;
+    const name = nameOf(key);
+    if (locks.isWritten(name) && !participant.settle()) throw notLeader(null);
+    return Math.max(committedIndex, locks.endOf([name]));
   }
 
   /** Resolves when reads of the keys see the transactions that other shards have committed. */
