@@ -150,7 +150,7 @@ function checkedBudget(options: TransactionOptions): TransactionBudget {
 function checkCount(name: string, value: unknown): void {
   if (Number.isSafeInteger(value) && (value as number) > 0 && (value as number) <= timeoutMsMax)
     return;
-  const message = `${name} is ${String(value)}; give a whole number from 1.`;
+  const message = `${name} is ${String(value)}; give a whole number from 1 to ${timeoutMsMax}.`;
   throw new ThemisError('THEMIS_CONFIG_INVALID', message);
 }
 

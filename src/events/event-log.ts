@@ -42,10 +42,10 @@ export class EventLog implements EventRecorder {
     this.#trim();
     for (const listener of this.#listeners) {
       try {
-        listener(event);
+        const result: unknown = listener(event);
+        if (result instanceof Promise) result.catch(warnOfListener);
       } catch (error) {
-        // A failing logger must not fail the election or the write that is being logged.
-        process.emitWarning(`A listener of events failed: ${messageOf(error)}`);
+        warnOfListener(error);
       }
     }
   }
@@ -75,4 +75,9 @@ export class EventLog implements EventRecorder {
 
 function asText(text: string): string {
   return escapedLine(text.slice(0, limits.eventTextMax)).slice(0, limits.eventTextMax);
+}
+
+/** A failing logger must not fail the election or the write that is being logged. */
+function warnOfListener(error: unknown): void {
+  process.emitWarning(`A listener of events failed: ${messageOf(error)}`);
 }

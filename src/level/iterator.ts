@@ -18,6 +18,9 @@ const prefetch = 1000;
 /** `whole` reads a large value when the iterator returns it. */
 type IteratedStore = Pick<PublicStore, 'leases' | 'whole' | 'calls'>;
 
+/** `nextv` may return fewer entries than asked for; the addon and the wire take 32 bits. */
+const pageEntriesMax = 2 ** 30;
+
 export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, Uint8Array> {
   readonly #cursor: LeasedCursor;
   readonly #keys: boolean;
@@ -64,7 +67,7 @@ export class ThemisIterator<Level> extends AbstractIterator<Level, Uint8Array, U
       this.#at += taken.length;
       return this.#wholeEntries(taken);
     }
-    return this.#wholeEntries(await this.#fetch(size));
+    return this.#wholeEntries(await this.#fetch(Math.min(size, pageEntriesMax)));
   }
 
   _seek(target: Uint8Array): void {

@@ -230,7 +230,7 @@ export class RoutedStore implements Routed {
   /** Must not delete later writes of others, so a move of slots after its marks fails it. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
     this.#order.writes++;
-    return this.#writer.clear(range, limit, (release) => {
+    return this.#writer.clear(range, { limit, snapshot }, (release) => {
       let isMarked = false;
       const marked = (): void => {
         isMarked = true;

@@ -191,11 +191,12 @@ export class ValueWriter {
 
   /**
    * Clears a range. `clearLogged` is called when the earlier writes in the range are proposed, and
-   * later ones wait until it calls `marked`. Earlier streams are replaced by deletes.
+   * later ones wait until it calls `marked`. Earlier streams are replaced by deletes, unless a
+   * limit or a snapshot selects the keys.
    */
   async clear(
     range: KeyRange,
-    limit: number,
+    { limit, snapshot }: { readonly limit: number; readonly snapshot: number | undefined },
     clearLogged: (marked: () => void) => Promise<void>,
   ): Promise<void> {
     const isLimited = limit !== Number.POSITIVE_INFINITY;
@@ -203,7 +204,7 @@ export class ValueWriter {
     const writes = this.#order.beforeRange(range);
     // A limit must not count keys that an earlier clear deletes.
     const clears = isLimited ? this.#clears.beforeRange(range) : null;
-    const streamed = isLimited ? [] : this.#streamed.keys();
+    const streamed = isLimited || snapshot !== undefined ? [] : this.#streamed.keys();
     const replaced = streamed
       .filter((key) => isInRange(nameOf(key), range))
       .map(async (key) => this.delete(key));

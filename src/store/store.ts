@@ -200,7 +200,7 @@ export class Store {
    */
   clear(range: KeyRange, limit: number, version?: number): Promise<void> {
     this.#count.clear.inc();
-    return this.#deps.writer.clear(range, limit, (marked) => {
+    return this.#deps.writer.clear(range, { limit, snapshot: version }, (marked) => {
       const clear = async (): Promise<number> => {
         const marking = this.mark();
         // The committer keeps later writes after the mark. A limit must not count their keys.

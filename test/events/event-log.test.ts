@@ -19,6 +19,7 @@ test('a flood of one kind is bounded and displaces no other kind', () => {
 test('text cannot end a line or steer a terminal, and a failing listener fails nothing', () => {
   const log = new EventLog(clock);
   log.subscribe(() => assert.unreachable());
+  log.subscribe(async () => assert.unreachable());
   log.record('info', 'x', 'a\n\x1b[2J\u202e<b>', { key: `\r${'k'.repeat(9_000)}` });
   assert.equal(messages(log), ['a\\x0a\\x1b[2J\\u202e<b>']);
   assert.is(log.all[0]?.details['key'], '\\x0d'.padEnd(limits.eventTextMax, 'k'));

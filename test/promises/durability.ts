@@ -155,6 +155,21 @@ export const durability: Topic = {
     }
   },
 
+  'clear replaces a running stream, unless it selects its keys': async (trial) => {
+    const { db, keys, range, takeSnapshot } = trial;
+    const snapshot = await takeSnapshot();
+    for (const options of [{ snapshot }, { limit: 9 }, {}]) {
+      const rest = gate();
+      async function* slow() {
+        await rest.opened;
+        yield 'stream';
+      }
+      const streamed = db.putStream(keys[0], slow());
+      await all([streamed, db.clear({ ...range, ...options }).finally(rest.open)]);
+      assert.is(await db.has(keys[0]), Object.keys(options).length > 0);
+    }
+  },
+
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
     await all([db.put(a, 'v'), db.put(b, large), db.clear(range), db.put(c, 'v')]);
     assert.equal(await db.keys(range).all(), [c]);

@@ -118,6 +118,11 @@ export const reads: Topic = {
     assert.equal(await level.keys().all(), keys);
   },
 
+  'nextv takes any size': async ({ db, keys, range, own }) => {
+    await fill(db, keys);
+    assert.is((await own(db.keys(range)).nextv(1e300))[0], keys[0]);
+  },
+
   'next, nextv and seek lose nothing over many pages': async ({ db, prefix, range, own }) => {
     const keys = numbered(prefix, 3_000);
     await fill(db, keys, 'x'.repeat(100));
