@@ -61,6 +61,12 @@ export const batchBytesMax = 2 * MiB;
 export const batchRecordsMax = 8_192;
 /** Space reserved for recovering from a full disk. */
 export const ballastBytes = 16 * MiB;
+/** Least space that a node keeps in a file, for its next start and for its journals. */
+export const nodeReserveBytes = 16 * MiB;
+/** The same for each replica of an embedded store, until its log has grown. */
+export const replicaReserveBytes = 2 * MiB;
+/** Interval at which a full disk is checked for room, in milliseconds. */
+export const fullDiskCheckMs = 250;
 /** How long buffered durability leaves writes unsynced, in milliseconds. */
 export const bufferedSyncMs = 100;
 

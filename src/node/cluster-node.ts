@@ -68,6 +68,8 @@ export interface ClusterNodeOptions {
   readonly others: () => readonly FragmentNode[];
   /** The nodes of the directory, for their zones. Absent: all are in one zone. */
   readonly records?: (() => readonly { node: number; zone: string }[]) | undefined;
+  /** See LogStart. Default limits.nodeReserveBytes. */
+  readonly reserveBytes?: number | undefined;
   /** Absent: the disks of other nodes count as having room. */
   readonly disks?: PeerDisks | undefined;
   /** Election timeouts for this network. Default: consensusTiming. */
@@ -357,7 +359,7 @@ export class ClusterNode {
         metrics.countFailure(error);
         // The tables of a compaction that failed fill the disk until its state is opened again.
         for (let looks = 0; looks < reopenLooksMax; looks++) {
-          if (!this.isRunning || host.replica?.isReadable === true) break;
+          if (!this.isRunning || !host.isRestoring) break;
           await pause(backend.timers, limits.heartbeatMs);
         }
       }

@@ -57,6 +57,8 @@ export interface NodeEngineDeps {
   readonly records?: (() => NodeMembership['nodes']) | undefined;
   /** See ClusterNodeOptions. */
   readonly disks?: PeerDisks;
+  /** See ClusterNodeOptions. */
+  readonly reserveBytes?: number;
   /** The target members of a group; null while they are unknown. */
   readonly wanted: (group: number) => readonly MemberName[] | null;
   /** The shards of the cluster, for transactions over several. */
@@ -124,6 +126,7 @@ export class NodeEngine {
         others: options.others,
         records: options.records,
         disks: options.disks,
+        reserveBytes: options.reserveBytes,
         ...telemetry,
         timing: options.timing,
         peerOf: options.peerOf,

@@ -18,7 +18,13 @@ import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/i
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
 import { removeUnusedTables } from '../state/index.js';
 import { nodeFileName, prepareFolder, stateDirectory } from '../store/index.js';
-import { prepareSnapshots, releaseReserve, stateSpaceOf, superblockPath } from '../wal/index.js';
+import {
+  prepareSnapshots,
+  releaseReserve,
+  spendReserve,
+  stateSpaceOf,
+  superblockPath,
+} from '../wal/index.js';
 import { lastBootOf, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
 import { type ClusterPorts, portsOf } from './sealed-file.js';
@@ -66,9 +72,10 @@ export class NodeFolder {
     }
     const unlock = await machine.lock(directory);
     try {
-      // A start writes the file `node` before it opens the log.
       removeLeftovers(portsOf(machine), directory);
-      releaseReserve(machine.fileSystem, directory);
+      // A start writes the file `node` before it opens the log. A reserve serves that in parts.
+      if (!spendReserve(machine.fileSystem, directory, 0))
+        releaseReserve(machine.fileSystem, directory);
     } catch (error) {
       await unlock();
       throw systemFailure(`Opening ${directory}`, error);
@@ -109,9 +116,15 @@ export class NodeFolder {
 
   /** Resolves when the file is durable. A failure is typed, and leaves the old file. */
   async write(membership: NodeMembership): Promise<void> {
-    const { files, kernel } = this.#machine;
+    const { files, fileSystem, kernel } = this.#machine;
+    const block = encodeMembership(membership, kernel.kernel);
     try {
-      await files.replace(this.#path, encodeMembership(membership, kernel.kernel));
+      await files.replace(this.#path, block).catch((error: unknown) => {
+        // Other nodes cannot start before this file has their start.
+        const isFull = isThemisError(systemFailure('Writing', error), 'THEMIS_DISK_FULL');
+        if (!isFull || !spendReserve(fileSystem, this.directory, 2 * block.length)) throw error;
+        return files.replace(this.#path, block);
+      });
     } catch (error) {
       throw systemFailure(`Writing ${this.#path}`, error);
     }

@@ -1,5 +1,6 @@
 /** Opens the folder of a cluster's node: its states, its log, and its part of the large values. */
 import { ThemisError, Undo } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { RecoveredGroup } from '../consensus/index.js';
 import { type FragmentNode, unpackPage } from '../shard/index.js';
 import {
@@ -179,7 +180,7 @@ async function readJournal(
 }
 
 function startLog(
-  { backend, options, directory, arena }: ClusterNodeOptions,
+  { backend, options, directory, arena, reserveBytes }: ClusterNodeOptions,
   identity: Identity,
   prepared: readonly (PreparedReplica | null)[],
 ) {
@@ -198,6 +199,7 @@ function startLog(
       syncMode: options.syncMode === 'auto' ? 'direct' : options.syncMode,
       segmentBytes: options.segmentBytes,
       historyBytes: options.snapshotLogBytes,
+      reserveBytes: reserveBytes ?? limits.nodeReserveBytes,
       acceptLoss: false,
       appliedIndex: 0,
       journals: {

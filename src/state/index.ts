@@ -52,6 +52,7 @@ export { LiveSnapshots } from './live-snapshots.js';
 export { LogReplay } from './log-replay.js';
 export { PendingIndex } from './pending-index.js';
 export { ReadCache, type ReadCacheMeter } from './read-cache.js';
+export { type ReopenSpace, reopenSpace } from './reopen-space.js';
 export {
   belongsToData,
   checkUserKey,
@@ -96,6 +97,5 @@ export {
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
 export { floorAbove, floorOf, logIndexesMax } from './version-floor.js';
-export { VersionedCursor } from './versioned-cursor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export type { HasExpired } from './versioned-records.js';

@@ -129,6 +129,15 @@ export class PendingIndex {
     return none;
   }
 
+  /** Offsets of the operations with a version up to `maxVersion`, oldest first. */
+  *offsetsUpTo(maxVersion: number): Generator<number, void, undefined> {
+    for (let age = 0; age < this.#size; age++) {
+      const slot = (this.#oldest + age) & this.#mask;
+      if ((this.#versions[slot] as number) > maxVersion) return;
+      yield this.#offsets[slot] as number;
+    }
+  }
+
   /** Removes the operations up to this version; the ring may then reuse their space. */
   release(appliedVersion: number): void {
     const mask = this.#mask;

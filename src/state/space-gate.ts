@@ -33,12 +33,11 @@ const neededDescriptors = 8;
 const checkMs = 50;
 /** Interval at which a waiting write checks again. */
 const retryMs = 100;
-/**
- * Failed checks after which a small batch is written, if a trial write of `probeBytes` succeeds.
- */
+/** Failed checks after which a small batch is written, if a trial write succeeds. */
 const checksMax = 5;
 const smallBatchBytes = 64 * KiB;
-const probeBytes = 4 * smallBatchBytes;
+/** A trial write has this many bytes, and four times those of the batch. */
+const probeBytesMin = 16 * KiB;
 
 export interface SpaceGateDeps {
   readonly fileSystem: FileSystem;
@@ -46,6 +45,8 @@ export interface SpaceGateDeps {
   readonly timers: Timers;
   /** Ends the wait; unwritten records stay in the log. */
   readonly isStopping: () => boolean;
+  /** Called when a batch has found no space for some time, and when its wait ends. */
+  readonly stalled: (isStalled: boolean) => void;
 }
 
 /** Stores whose writes wait; one that is stopped meanwhile throws the shortage. */
@@ -134,10 +135,12 @@ class SpaceGate {
       for (let why = this.#shortage(); why !== null; why = this.#shortage()) {
         if (this.#deps.isStopping()) throw why;
         if (++checks > checksMax && this.#takes(batchBytes)) return;
+        if (checks > checksMax) this.#deps.stalled(why.code === 'THEMIS_DISK_FULL');
         if (checks % checksMax === 0) await check();
         await pause(this.#deps.timers, retryMs);
       }
     } finally {
+      this.#deps.stalled(false);
       release();
     }
   }
@@ -147,7 +150,7 @@ class SpaceGate {
     if (batchBytes > smallBatchBytes || !hasDescriptors(fileSystem, neededDescriptors))
       return false;
     const probe = `${this.#path}/probe`;
-    makeBallast(fileSystem, probe, probeBytes);
+    makeBallast(fileSystem, probe, probeBytesMin + 4 * batchBytes);
     if (fileSystem.stat(probe) === null) return false;
     fileSystem.unlink(probe);
     return true;

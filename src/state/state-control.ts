@@ -19,6 +19,7 @@ const words = {
   stop: 112,
   failed: 128,
   pruned: 129,
+  stalled: 130,
 } as const;
 const longs = { appliedIndex: 72, syncedIndex: 80 } as const;
 const controlBytes = 88 * 8;
@@ -116,7 +117,17 @@ export class StateControl {
     this.#report();
   }
 
+  /** Whether a batch has been waiting for disk space. */
+  get stalled(): boolean {
+    return Atomics.load(this.words, words.stalled) !== 0;
+  }
+
   // The state thread's side.
+
+  publishStalled(isStalled: boolean): void {
+    const word = Number(isStalled);
+    if (Atomics.exchange(this.words, words.stalled, word) !== word) this.#report();
+  }
 
   get committedPosition(): number {
     return Atomics.load(this.words, words.committed) >>> 0;

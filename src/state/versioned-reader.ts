@@ -7,8 +7,8 @@
  * meanwhile; it returns it, as a get that was issued a moment later would. (An exact answer would
  * need history, and keeping history for every read would cost every write a read.)
  *
- * Pending entries are not merged into iterators: the creator of one waits until everything up to
- * its version is applied.
+ * The creator of an iterator waits until everything up to its version is applied. Pending entries
+ * are merged into it only while the state has no space for them.
  *
  * A value that has expired is read as none, also at a snapshot, whether it was deleted yet or not.
  */
@@ -18,6 +18,7 @@ import { operationExpiry, operationKind, operationKinds, operationValue } from '
 import type { KeyRange, KeyValueStore } from './key-value-store.js';
 import type { LiveSnapshots } from './live-snapshots.js';
 import { costs, LoopBudget } from './loop-budget.js';
+import { PendingCursor } from './pending-cursor.js';
 import { hashBytes, type PendingIndex } from './pending-index.js';
 import type { RangeCache } from './range-cache.js';
 import { ReadBatch } from './read-batch.js';
@@ -34,6 +35,7 @@ import {
   isCurrent,
   recordVersion,
 } from './state-record.js';
+import type { StoreCursor } from './store-cursor.js';
 import { BlobReference, type StoredValue } from './stored-value.js';
 import { VersionedCursor } from './versioned-cursor.js';
 import type { HasExpired } from './versioned-records.js';
@@ -165,6 +167,17 @@ export class VersionedReader {
    * it is the latest or held while this call lasts. The cursor itself needs it no longer.
    */
   iterate(range: KeyRange, version: number, hasExpired = this.hasExpired): VersionedCursor {
+    return this.#cursor(range, version, hasExpired, this.#ranges);
+  }
+
+  /** The same for a version of which the pending index has all that is not applied. */
+  iteratePending(range: KeyRange, version: number, hasExpired = this.hasExpired): StoreCursor {
+    const applied = this.#cursor(range, version, hasExpired, null);
+    const offsets = this.#pending.offsetsUpTo(version);
+    return new PendingCursor({ applied, range, memory: this.#memory, offsets, hasExpired });
+  }
+
+  #cursor(range: KeyRange, version: number, hasExpired: HasExpired, cache: RangeCache | null) {
     this.#live.check(version);
     return new VersionedCursor({
       store: this.#store,
@@ -172,7 +185,7 @@ export class VersionedReader {
       live: this.#live,
       range,
       version,
-      cache: this.#ranges,
+      cache,
       budget: this.#budget,
       newest: Math.max(version, this.#pending.newest),
       failed: this.#failed,

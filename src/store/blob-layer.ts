@@ -44,6 +44,8 @@ export interface BlobLayerDeps {
   readonly catalog: BlobCatalog;
   /** Resolves when the log as it was at the open is applied. */
   readonly recovered: () => Promise<void>;
+  /** See StateClient. */
+  readonly unlessStalled: (work: Promise<void>) => Promise<void>;
   /** Makes all committed entries durable. */
   readonly syncLog: () => Promise<void>;
   /** The current value of a key, or null if that is no blob. */
@@ -282,7 +284,7 @@ export class BlobLayer implements BlobSource, BlobSink {
       memoryBytes: options.blobMemoryBytes,
       redundancyOf: (key) => rules.codeOf(key),
       knownBlobMax: async () => {
-        await recovered();
+        await this.#deps.unlessStalled(recovered());
         return catalog.highest();
       },
     });

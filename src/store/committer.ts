@@ -46,8 +46,10 @@ import {
   type WriteCheck,
   writeCommandOperation,
 } from '../transaction/index.js';
+import { noSpaceForState } from './backend/state-client.js';
 import { OpenProposals, type Reject, type Resolve } from './open-proposals.js';
 import { ParkedWrites, sessionHeldUp } from './parked-writes.js';
+import { leadershipLost, noSpaceForLog, outcomeOpen, waitsForSpace } from './write-errors.js';
 import {
   type NewWrite,
   type OperationsAt,
@@ -73,6 +75,8 @@ export interface CommitterOptions {
   readonly sessionRefused?: (session: number) => void;
   /** Called with the expiry time of each proposed value that has one. */
   readonly expiring: (expiresMs: number) => void;
+  /** Whether the state frees no room until its disk has space. Default: never. */
+  readonly isStalled?: () => boolean;
   /** Memory of writers that may wait for room. Default limits.writersWaitingBytesMax. */
   readonly waitingBytesMax?: number;
 }
@@ -83,6 +87,7 @@ export class Committer {
   readonly #commandBytesMax: number;
   readonly #rejected: (error: unknown) => void;
   readonly #expiring: (expiresMs: number) => void;
+  readonly #isStalled: (() => boolean) | undefined;
   readonly #open: OpenProposals;
   /** Writes that take or release locks: others may wait for them, so they get room first. */
   readonly #ahead = new WriterQueue();
@@ -109,6 +114,7 @@ export class Committer {
     this.#commandBytesMax = options.commandBytesMax;
     this.#rejected = options.rejected;
     this.#expiring = options.expiring;
+    this.#isStalled = options.isStalled;
     this.#waitingBytesMax = options.waitingBytesMax ?? limits.writersWaitingBytesMax;
     const overdue = (session: number): void => {
       options.sessionRefused?.(session);
@@ -272,6 +278,18 @@ export class Committer {
     this.#onAnswered.wake();
   }
 
+  /** The log finds no space for the proposed writes; it keeps them, and nobody waits for that. */
+  logBlocked(): void {
+    const [unknown, refused] = [waitsForSpace(), noSpaceForLog()];
+    this.#open.rejectAll(() => {
+      this.#rejected(unknown);
+      return unknown;
+    });
+    for (const { reject } of this.#onCommitted.splice(0)) reject(refused);
+    this.#refuseWaiting(refused);
+    this.#onAnswered.wake();
+  }
+
   /** After a failure of the log or the state: rejects unsettled writes and refuses new ones. */
   fail(error: unknown): ThemisError {
     const failure = isThemisError(error)
@@ -362,8 +380,10 @@ export class Committer {
   }
 
   #reserve({ bytes, count, isDelete }: WriteSize): number {
-    if (this.#pending.size + count > limits.pendingOperationsMax) return -1;
-    return this.#log.reserve(bytes, isDelete);
+    const isCrowded = this.#pending.size + count > limits.pendingOperationsMax;
+    const offset = isCrowded ? -1 : this.#log.reserve(bytes, isDelete);
+    if (offset < 0 && this.#isStalled?.() === true) throw noSpaceForState();
+    return offset;
   }
 
   #propose(
@@ -457,13 +477,4 @@ function memoryOf({ bytes }: WriteSize): number {
 interface Ready {
   readonly operations: readonly WriteOperation[];
   readonly offset: number;
-}
-
-function leadershipLost(): ThemisError {
-  return new ThemisError('THEMIS_NOT_LEADER', 'Leadership was lost; nothing was written.');
-}
-
-function outcomeOpen(): ThemisError {
-  const message = 'The leader of the shard was lost before it answered; the write may or may not ';
-  return new ThemisError('THEMIS_OUTCOME_UNKNOWN', `${message}survive. Read it, then write again.`);
 }

@@ -13,9 +13,10 @@ import type { StateClient } from './backend/state-client.js';
 import { Committer, type CommitterOptions } from './committer.js';
 import { ExpirySweeper } from './expiry-sweeper.js';
 
-export interface ExpiringCommitterDeps extends Omit<CommitterOptions, 'expiring' | 'timers'> {
+export interface ExpiringCommitterDeps
+  extends Omit<CommitterOptions, 'expiring' | 'timers' | 'isStalled'> {
   readonly backend: Pick<Backend, 'expiryClock' | 'timers' | 'kernel'>;
-  readonly state: Pick<StateClient, 'whenApplied'>;
+  readonly state: Pick<StateClient, 'whenApplied' | 'isStalled'>;
   /** The applied state. */
   readonly store: KeyValueStore;
   /** False for a key that a split has copied, while another shard owns it. Default: true. */
@@ -30,6 +31,7 @@ export function createExpiringCommitter(deps: ExpiringCommitterDeps): {
   const committer = new Committer({
     ...deps,
     timers: backend.timers,
+    isStalled: () => state.isStalled,
     expiring: (expiresMs) => expiries.schedule(expiresMs),
   });
   const expiries: ExpirySweeper = new ExpirySweeper({

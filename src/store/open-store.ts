@@ -48,12 +48,12 @@ import { BlobLayer } from './blob-layer.js';
 import { Checkpoint } from './checkpoint.js';
 import type { Committer } from './committer.js';
 import { judgeLog } from './damage-verdict.js';
+import { relieveDisk } from './disk-relief.js';
 import { createExpiringCommitter } from './expiring-committer.js';
 import { Observation } from './observation.js';
 import { createChangeReader, createReader } from './open-readers.js';
 import type { Recovered, StoreOpening } from './opening.js';
 import { ShardSpace } from './shard-space.js';
-import { freeSpace, SpaceRelief } from './space-relief.js';
 import { Store } from './store.js';
 
 /** Opens the store of a folder that holds one log. */
@@ -141,7 +141,8 @@ async function recover(opening: StoreOpening): Promise<Recovered> {
       return canStay ? renewal.replace(why, index, isWanted) : renewal.renew(why, index, isWanted);
     },
   );
-  log.isStateFull = () => renewal.isSpaceShort || state.interruption?.code === 'THEMIS_DISK_FULL';
+  renewal.onStalled = () => state.restartStalled();
+  log.isStateFull = () => state.isStalled || state.interruption?.code === 'THEMIS_DISK_FULL';
   undo.add(() => state.close());
   const replicated = new SingleVoter({
     storage: log,
@@ -266,7 +267,7 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   const reader = createReader(opening, recovered, pending);
   const blobs = createBlobLayer(opening, recovered, reader);
   const checkpoint = createCheckpoint(opening, recovered);
-  relieveDisk(opening, recovered, checkpoint);
+  relieveDisk(opening, recovered, { checkpoint, committer });
   const leases = createLeases(backend, options, metrics);
   const observation = createObservation(opening, recovered, {
     leases,
@@ -321,7 +322,7 @@ async function settleDamage(
 ): Promise<void> {
   if (verdict.snapshotWanted || report.firstIndex > checkpoint.index + 1) {
     // Until the snapshot is written, only the state has the records that the log lacks.
-    await state.sync();
+    await state.unlessStalled(state.sync());
     checkpoint.want();
   }
   const isCut = options.recovery === 'accept-loss' && verdict.notes.length > 0;
@@ -368,9 +369,7 @@ function createObservation(
 
 function spaceOf(recovered: Recovered, { kernel }: Backend, liveSnapshots: LiveSnapshots) {
   const { readHandle: store, state, replicated } = recovered;
-  const pruned = () => state.whenPruned(liveSnapshots);
-  const applied = () => state.whenApplied(replicated.committedIndex);
-  return new ShardSpace({ store, kernel: kernel.kernel, applied, pruned });
+  return new ShardSpace({ store, kernel: kernel.kernel, state, log: replicated, liveSnapshots });
 }
 
 /** A value that fits no command of this log goes to the devices, whatever the options say. */
@@ -392,6 +391,7 @@ function createBlobLayer(
     identity: setting.identity,
     catalog: new BlobCatalog(readHandle, backend.kernel.kernel),
     recovered: () => state.whenApplied(lastIndex),
+    unlessStalled: (work) => state.unlessStalled(work),
     syncLog: () => log.sync(),
     find: async (key) => {
       const value = await reader.get(key, replicated.committedIndex);
@@ -436,42 +436,6 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
     taken: () => metrics.snapshotsTaken.inc(),
     spaceLeft: () => log.spaceLeft,
   });
-}
-
-/** Frees space when the disk is full. */
-function relieveDisk(
-  { backend, metrics, undo }: StoreOpening,
-  { log, replicated, state, readHandle, renewal, setting, marker }: Recovered,
-  checkpoint: Checkpoint,
-): void {
-  const relief = new SpaceRelief({
-    clock: backend.clock,
-    timers: backend.timers,
-    isFull: () => log.isFull,
-    committedIndex: () => replicated.committedIndex,
-    free: () =>
-      freeSpace({
-        applied: () => state.whenApplied(replicated.committedIndex),
-        state: readHandle,
-        stepAfter: (after) => {
-          const paths = { statePath: renewal.path, statePaths: [renewal.path] };
-          return backend.compute('plan-compaction', { ...setting, ...paths, after });
-        },
-        syncState: () => state.sync(),
-        checkpoint,
-      }),
-    failed: metrics.countFailure,
-  });
-  log.onFull = () => {
-    relief.start();
-    if (!log.isOverdrawn) return;
-    // One record stays: an empty log would not show the next open that it lacks any.
-    const index = replicated.committedIndex - 1;
-    checkpoint.shed(index, () => {
-      return !marker.isMarked && log.truncate(commandStream, index).then(() => true);
-    });
-  };
-  undo.add(() => relief.close());
 }
 
 function recoveryReport(opening: StoreOpening, recovered: Recovered): RecoveryReport {

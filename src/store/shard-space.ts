@@ -6,20 +6,21 @@ import type { KeyTotals, StoreContents, StoreSpace } from '../shard/index.js';
 import {
   historyBound,
   type KeyValueStore,
+  type LiveSnapshots,
   reservedKeysStart,
   toStoredKey,
   versionsKey,
 } from '../state/index.js';
+import type { StateClient } from './backend/state-client.js';
 import { BlobCatalog } from './blob-catalog.js';
 
 export interface ShardSpaceDeps {
   /** The applied state. */
   readonly store: KeyValueStore;
   readonly kernel: Kernel;
-  /** Resolves when everything that is committed now is applied. */
-  readonly applied: () => Promise<void>;
-  /** Resolves when the values that only closed snapshots read are deleted. */
-  readonly pruned: () => Promise<void>;
+  readonly state: Pick<StateClient, 'tryToApply' | 'unlessStalled' | 'whenApplied' | 'whenPruned'>;
+  readonly log: { readonly committedIndex: number };
+  readonly liveSnapshots: LiveSnapshots;
 }
 
 /** Keys that are counted one by one, in about 50 ms. The rest is estimated from its size. */
@@ -39,9 +40,9 @@ export class ShardSpace implements StoreSpace {
   }
 
   async approximateSize(start: Uint8Array, end: Uint8Array): Promise<number> {
-    const { store, applied } = this.#deps;
+    const { store, state, log } = this.#deps;
     if (compareBytes(start, end) >= 0) return 0;
-    await applied();
+    await state.tryToApply(log.committedIndex);
     const stateBytes = await store.approximateBytes(toStoredKey(start), toStoredKey(end));
     const isInside = (key: Uint8Array) =>
       compareBytes(start, key) <= 0 && compareBytes(key, end) < 0;
@@ -49,10 +50,10 @@ export class ShardSpace implements StoreSpace {
   }
 
   async compact(start: Uint8Array, end: Uint8Array): Promise<void> {
-    const { store, applied, pruned } = this.#deps;
+    const { store, state, log, liveSnapshots } = this.#deps;
     if (compareBytes(start, end) >= 0) return;
-    await applied();
-    await pruned();
+    await state.unlessStalled(state.whenApplied(log.committedIndex));
+    await state.unlessStalled(state.whenPruned(liveSnapshots));
     // Values that were kept for snapshots lie apart from their keys, in the same order.
     for (const boundOf of [toStoredKey, historyBound, versionsKey]) {
       await store.compact(boundOf(start), boundOf(end));
@@ -60,9 +61,10 @@ export class ShardSpace implements StoreSpace {
   }
 
   async totals(): Promise<KeyTotals> {
-    await this.#deps.applied();
+    const isApplied = await this.#deps.state.tryToApply(this.#deps.log.committedIndex);
     const { count, bytes } = await this.#large(() => true);
-    return { ...(await this.#keys()), largeValues: count, largeBytes: bytes };
+    const { keys, isExact } = await this.#keys();
+    return { keys, isExact: isExact && isApplied, largeValues: count, largeBytes: bytes };
   }
 
   /** Counts the first keys, and extrapolates by the size of their range. */

@@ -12,7 +12,9 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
   if (interruption !== null) findings.push(interruption.message);
   const checkpoint = deps.checkpoint.failure;
   if (checkpoint !== null) findings.push(`The last snapshot failed: ${checkpoint.message}`);
-  if (deps.observation.isFull) findings.push('The drive has no space for the log. Free some.');
+  const isFull = deps.observation.isFull === true;
+  if (isFull)
+    findings.push('The drive is full, and puts are refused. Delete entries, or free space.');
   const { lastRebuild, recovery, kernel } = deps.observation.status();
   if (lastRebuild) findings.push(`The state was rebuilt: ${lastRebuild.why}`);
   findings.push(...recovery.damages, ...deps.observation.archive.findings);
@@ -21,5 +23,6 @@ export function healthOf(deps: StoreDeps, failure: ThemisError | null): Health {
     findings.push(`Deleted values still take space on the devices: ${garbageFailure.message}`);
   }
   const caveats = caveatsOf(kernel.name, 'This store');
-  return judge({ kind: 'single', isFailed: failure !== null, findings, caveats, devices, values });
+  const isFailed = failure !== null || isFull;
+  return judge({ kind: 'single', isFailed, findings, caveats, devices, values });
 }

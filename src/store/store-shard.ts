@@ -29,6 +29,7 @@ import {
 import type { Backend } from './backend/backend.js';
 import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateClient } from './backend/state-client.js';
+import { noSpaceForState } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
 
@@ -187,7 +188,7 @@ export class StoreShard implements TransactionShard {
     const { state, reader, log } = this.#deps;
     await this.locks.whenReleased([nameOf(key)]);
     // The state and the pending index have versions; the backlog of a start has none.
-    await state.whenApplied(this.#openedIndex);
+    if (!(await state.tryToApply(this.#openedIndex))) throw noSpaceForState();
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
     const [index = 0] = await reader.newestVersions([key], hasExpired);
     return index === 0 ? 0 : index + (await this.#versionFloor());

@@ -119,6 +119,7 @@ export class Store {
       },
       failed: (error) => this.#fail(error),
     };
+    deps.state.onStalled = () => this.#committer.roomFreed();
     deps.state.listener = {
       applied: (index, position) => {
         deps.reader.applied(index);
@@ -365,7 +366,8 @@ export class Store {
   }
 
   async takeSnapshot(): Promise<void> {
-    await this.#deps.checkpoint.take().catch((error: unknown) => {
+    const { state, checkpoint } = this.#deps;
+    await state.unlessStalled(checkpoint.take()).catch((error: unknown) => {
       throw this.#counted(error);
     });
   }

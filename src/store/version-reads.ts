@@ -117,8 +117,10 @@ export class VersionReads {
     } catch (error) {
       throw this.#counted(error);
     }
-    const iterate = () => reader.iterate(range, version, hasExpired);
-    const opened = state.whenApplied(needed).then(iterate);
+    const opened = state.tryToApply(needed).then((isApplied) => {
+      if (isApplied) return reader.iterate(range, version, hasExpired);
+      return reader.iteratePending(range, version, hasExpired);
+    });
     const released = opened.finally(() => liveSnapshots.release(version));
     return new WaitingCursor(released, metrics.countFailure);
   }

@@ -36,6 +36,13 @@ export {
   recoverLog,
 } from './recovery.js';
 export {
+  isShortOfSpace,
+  logDirectory,
+  releaseReserve,
+  spendReserve,
+  withWholeReserve,
+} from './reserve.js';
+export {
   logControlWords,
   logWords,
   RingReader,
@@ -46,7 +53,6 @@ export {
 export { type LogIdentity, segmentSequence } from './segment.js';
 export { segmentBytesOf } from './segment-files.js';
 export { historySequence } from './segment-history.js';
-export { isShortOfSpace, logDirectory, releaseReserve, withWholeReserve } from './segment-store.js';
 export { serveLogs } from './serve-logs.js';
 export type { SnapshotHeader, SnapshotManifest } from './snapshot-file.js';
 export {

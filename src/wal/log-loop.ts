@@ -130,6 +130,8 @@ export class LogLoop {
   /** Sets which new records the producer must refuse. */
   refuse(refusal: keyof typeof logRefusals): void {
     Atomics.store(this.#control, logWords.refusal, logRefusals[refusal]);
+    Atomics.store(this.#control, logWords.exhausted, Number(this.#writer.isExhausted));
+    if (refusal === 'noSpace') this.#signal();
   }
 
   /** The disk was full: accepts new records again, unless it still has no space for them. */

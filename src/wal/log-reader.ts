@@ -20,9 +20,9 @@ import { BatchChecker } from './batch-checker.js';
 import { fillRecord, LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
 import { recordKinds } from './record.js';
+import { logDirectory } from './reserve.js';
 import { decodeSegmentHeader, segmentDataOffset, segmentName, segmentTag } from './segment.js';
 import { historyName } from './segment-history.js';
-import { logDirectory } from './segment-store.js';
 import { SegmentWindow } from './segment-window.js';
 
 export interface LogReaderDeps {

@@ -251,6 +251,10 @@ export class LogWriter {
     return this.#store.isOverdrawn;
   }
 
+  get isExhausted(): boolean {
+    return this.#store.isExhausted;
+  }
+
   /** See SegmentStore.makeRoom. */
   makeRoom(): void {
     this.#attempt(() => this.#store.makeRoom());

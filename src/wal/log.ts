@@ -114,6 +114,9 @@ export class Log {
   /** Called when records arrive while the disk has space for deletes only. */
   onFull: () => void = () => undefined;
 
+  /** Called repeatedly while appended records find no space. */
+  onBlocked: () => void = () => undefined;
+
   /** Whether the state waits for space: then deletes alone are accepted. */
   isStateFull: () => boolean = () => false;
 
@@ -132,9 +135,20 @@ export class Log {
     return isRefused || this.isStateFull();
   }
 
+  /** Whether appended records wait for space. */
+  get isBlocked(): boolean {
+    const refusal = Atomics.load(this.#control, logWords.refusal);
+    return refusal === logRefusals.noSpace && this.#inFlight.size > 0;
+  }
+
   /** The log must be truncated soon, or the disk has no space left to apply its deletes. */
   get isOverdrawn(): boolean {
     return Atomics.load(this.#control, logWords.overdrawn) === 1;
+  }
+
+  /** See SegmentStore.isExhausted. */
+  get isExhausted(): boolean {
+    return Atomics.load(this.#control, logWords.exhausted) === 1;
   }
 
   /** Keeps the ring's memory within `bytes`, except for long records. */
@@ -313,10 +327,13 @@ export class Log {
 
   #watch(): void {
     if (this.#watching || this.#inFlight.size === 0) return;
+    // Records that found no space stay in flight for good.
+    if (Atomics.load(this.#control, logWords.phase) === logPhases.stopped) return;
     this.#watching = true;
     this.#driver.watch(this.#durable, () => {
       this.#watching = false;
       this.#settle();
+      if (this.isBlocked) this.onBlocked();
       if (this.#hasFailed) this.#fail();
       else this.#watch();
     });

@@ -160,7 +160,7 @@ export function makeShortBallast(fileSystem: FileSystem, path: string, bytes: nu
 let incompressibleBytes: Uint8Array | null = null;
 
 /** Zeros would take no space where a file system compresses. Made once: it takes milliseconds. */
-function incompressible(): Uint8Array {
+export function incompressible(): Uint8Array {
   if (incompressibleBytes === null) {
     incompressibleBytes = new Uint8Array(stepBytes);
     seededRandom(1).stream('ballast').fill(incompressibleBytes);

@@ -24,9 +24,10 @@ import {
   zeroRegion,
 } from './recovery-repair.js';
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
+import { logDirectory } from './reserve.js';
 import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { type FoundSegment, findSegments } from './segment-files.js';
-import { logDirectory, SegmentStore, type SegmentStoreDeps } from './segment-store.js';
+import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
 export interface RecoverLogDeps extends SegmentStoreDeps {
   readonly identity: LogIdentity;

@@ -39,7 +39,7 @@ export const logWords = {
   appending: 1,
   /** Count of requests sent to the log thread; incremented after the message is posted. */
   requests: 17,
-  /** Changed whenever `durable` or `phase` changed; the producer waits on it. */
+  /** Changed with `durable` and `phase`, and at `noSpace`; the producer waits on it. */
   signal: 80,
   /** Which new records are refused: a value of logRefusals. */
   refusal: 81,
@@ -47,6 +47,8 @@ export const logWords = {
   spaceLeft: 83,
   /** 1 while SegmentStore.isOverdrawn. */
   overdrawn: 85,
+  /** 1 while SegmentStore.isExhausted. */
+  exhausted: 86,
   /** 1 when the log may soon need the file that is prepared for it. */
   hurry: 84,
   /** 1 where several nodes share few cores: the log thread sleeps instead of spinning. */

@@ -7,6 +7,7 @@ import { limits } from '../config/index.js';
 import { type FileSystem, readDamaged } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { checkIdentity, isSame } from './identity.js';
+import { logDirectory } from './reserve.js';
 import {
   decodeSegmentHeader,
   encodeSegmentHeader,
@@ -17,7 +18,7 @@ import {
   segmentSequence,
   segmentTag,
 } from './segment.js';
-import { logDirectory, type SegmentStore } from './segment-store.js';
+import type { SegmentStore } from './segment-store.js';
 
 export interface FoundSegment {
   readonly sequence: number;

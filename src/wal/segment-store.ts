@@ -1,5 +1,5 @@
 /**
- * The files of the log: segments, their history, spares and the ballast, all in `<directory>/log`.
+ * The files of the log: segments, their history, spares, ballast and reserve, in `<directory>/log`.
  *
  * Invariants:
  * - Every `.wal` file has the size that its header names, and a synced header under a synced name
@@ -20,6 +20,7 @@ import { limits } from '../config/index.js';
 import { type FileSystem, type Space, writeWhole } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { makeBallast, makeShortBallast, type Preparation } from './preparation.js';
+import { logDirectory, openBytes, Reserve } from './reserve.js';
 import {
   encodeSegmentHeader,
   type SegmentHeader,
@@ -42,6 +43,8 @@ export interface SegmentStoreDeps {
   readonly spareSegments?: number;
   /** Default limits.ballastBytes; 0 for none. */
   readonly ballastBytes?: number;
+  /** Least size of the reserve, which grows with the log. Default: it keeps none. */
+  readonly reserveBytes?: number;
   /** Bytes of retired segments that are kept while there is space. Default 0. */
   readonly historyBytes?: number | undefined;
 }
@@ -56,52 +59,6 @@ const quickBytes = 4 * MiB;
 const smallStateBytes = 32 * MiB;
 /** Maximum space checks (ten a second) between two attempts to create the ballast. */
 const checksBetweenMax = 64;
-/** Space that LevelDB may need to open a state: it flushes the memtables found in its logs. */
-const openBytes = 2 * limits.stateWriteBufferBytes;
-
-export function logDirectory(directory: string): string {
-  return `${directory}/log`;
-}
-
-/**
- * Deletes the log's reserve files, the ballast first, until the folder can be opened. The caller
- * holds the lock of the folder, and its log is not open.
- */
-export function releaseReserve(fileSystem: FileSystem, directory: string, bytes = openBytes): void {
-  release(fileSystem, directory, bytes);
-}
-
-/** Whether the disk is full, and may lack the space to open that many folders at once. */
-export function isShortOfSpace(fileSystem: FileSystem, directory: string, opens: number): boolean {
-  const space = spaceOf(fileSystem, directory);
-  return space !== null && space.freeBytes < Math.min(stateSpaceOf(space), opens * openBytes);
-}
-
-/** Repeats an open that found no space without any reserve file, whatever is reported as free. */
-export function withWholeReserve<T>(
-  fileSystem: FileSystem,
-  directory: string,
-  open: () => Promise<T>,
-): Promise<T> {
-  return open().catch((error: unknown) => {
-    const isFull = isThemisError(error, 'THEMIS_DISK_FULL');
-    if (isFull && release(fileSystem, directory, Number.POSITIVE_INFINITY)) return open();
-    throw error;
-  });
-}
-
-function release(fileSystem: FileSystem, directory: string, wantedBytes: number): boolean {
-  const folder = logDirectory(directory);
-  if (fileSystem.stat(folder) === null) return false;
-  let isReleased = false;
-  for (const name of fileSystem.list(folder)) {
-    if (segmentSequence(name) !== null) continue;
-    if (fileSystem.space(folder).freeBytes >= wantedBytes) break;
-    fileSystem.unlink(`${folder}/${name}`);
-    isReleased = true;
-  }
-  return isReleased;
-}
 
 /** Header fields of a new segment; the store chooses the size of its file. */
 type NewSegment = Omit<SegmentHeader, 'fileBytes'>;
@@ -113,6 +70,8 @@ export class SegmentStore {
   readonly #segmentBytes: number;
   readonly #sparesWanted: number;
   readonly #ballastBytes: number;
+  readonly #reserveBytes: number | undefined;
+  readonly #reserve: Reserve;
   readonly #spares: SpareMaker;
   readonly #history: SegmentHistory;
   /** Size of the next segment, if its first batch fits. */
@@ -124,6 +83,10 @@ export class SegmentStore {
   #borrowedBytes = 0;
   /** Set by `measureSpace`: deletes have taken a large part of the space that the state needs. */
   isOverdrawn = false;
+  /** Set by `measureSpace`: no segment fits, and half of the reserve's part for them is spent. */
+  isExhausted = false;
+  /** The shortest segment was refused, and no space for one has shown since. */
+  #livesOnReserve = false;
   #ballast: 'kept' | 'released' = 'released';
   /** While another thread creates the ballast: whether to release it as soon as it is complete. */
   #lentBallast: 'none' | 'wanted' | 'unwanted' = 'none';
@@ -141,6 +104,8 @@ export class SegmentStore {
     this.#segmentBytes = deps.segmentBytes ?? limits.segmentBytes;
     this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
+    this.#reserveBytes = deps.reserveBytes;
+    this.#reserve = new Reserve(fileSystem, this.#folder);
     if (fileSystem.stat(this.#folder) === null) {
       fileSystem.makeDirectory(this.#folder);
       fileSystem.syncDirectory(directory);
@@ -157,6 +122,7 @@ export class SegmentStore {
       segmentBytes: this.#nextBytes,
     });
     this.#detectBallast();
+    this.#reserve.fill(this.#reserveWanted);
   }
 
   get segmentBytes(): number {
@@ -185,6 +151,8 @@ export class SegmentStore {
     if (left > 0) this.#borrowedBytes = 0;
     // Earlier opens may have borrowed most of the space.
     this.isOverdrawn = this.#borrowedBytes > (space.freeBytes < needed / 4 ? 0 : needed / 4);
+    this.#livesOnReserve &&= space.freeBytes < firstBytes;
+    this.isExhausted = this.#livesOnReserve && this.#reserve.bytes < 0.75 * this.#reserveWanted;
     if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
     if (this.#spares.discard()) return this.measureSpace();
     if (2 * space.freeBytes < needed) this.releaseBallast();
@@ -245,6 +213,7 @@ export class SegmentStore {
     this.#nextBytes = this.#sizeAfter(fileBytes);
     this.#newest = header.sequence;
     if (this.#isSpaceLow) this.#borrowedBytes += fileBytes;
+    else this.#reserve.fill(this.#reserveWanted);
   }
 
   /** `begin` for a caller that gives up when anything fails; durable when it returns. */
@@ -289,6 +258,7 @@ export class SegmentStore {
   prepare(): boolean {
     if (this.#isBallastDue) this.#tryBallast();
     this.#requireSpace();
+    this.#reserve.fill(this.#reserveWanted);
     this.#spares.resize(this.#nextBytes);
     const missing = this.#missingSpares;
     if (missing > 0 && this.#hasRoomFor(this.#nextBytes)) {
@@ -302,9 +272,11 @@ export class SegmentStore {
     return false;
   }
 
-  /** Reserves space for the next open: the target size, or all that a full disk has left. */
+  /** Without a whole reserve, or on a full disk: takes the ballast, or what is left, for an open. */
   keepBallast(): void {
     if (this.#ballast === 'kept' || this.#ballastBytes === 0) return;
+    const isReserved = this.#reserve.bytes >= Math.max(1, this.#reserveWanted);
+    if (isReserved && !this.#isSpaceLow) return;
     makeShortBallast(this.#fileSystem, this.#ballastPath, this.#ballastWanted);
   }
 
@@ -348,6 +320,8 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const isHidden = space !== null && space.freeBytes > this.#neededBytes(space);
     if (isHidden && this.#ballastBytes > 0) this.#isLimited = true;
+    // Below such a limit the reserve may have taken the space that was left to the state.
+    if (isHidden) this.#reserve.release();
     this.#history.shorten();
     this.releaseBallast();
   }
@@ -394,7 +368,13 @@ export class SegmentStore {
       try {
         this.#step();
       } catch (error) {
-        if (!isThemisError(error, 'THEMIS_DISK_FULL') || !this.#shorten(roomBytes)) throw error;
+        if (!isThemisError(error, 'THEMIS_DISK_FULL')) throw error;
+        if (this.#shorten(roomBytes)) continue;
+        this.#livesOnReserve = true;
+        if (this.#reserve.spend(this.#nextBytes, this.#reserveWanted / 2)) continue;
+        // A part of a segment would only keep its space from the state.
+        this.#spares.discard();
+        throw error;
       }
     }
   }
@@ -453,6 +433,15 @@ export class SegmentStore {
     // On a copy-on-write file system spares are sparse and reserve no space.
     const areSparesHoles = space?.copiesOnWrite === true && this.#nextBytes === this.#segmentBytes;
     return areSparesHoles ? bytes + this.#sparesWanted * this.#segmentBytes : bytes;
+  }
+
+  /** An open writes LevelDB's logs into tables before it deletes them. */
+  get #reserveWanted(): number {
+    if (this.#reserveBytes === undefined || this.#isBallastDue) return 0;
+    const space = spaceOf(this.#fileSystem, this.#folder);
+    const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
+    const logged = this.#newest <= 1 ? firstBytes : 2 * this.#writtenBytesMax;
+    return Math.min(Math.max(this.#reserveBytes, logged), this.#ballastBytes, most);
   }
 
   /** Upper bound of all bytes ever written, and so of the state: small for a new store. */

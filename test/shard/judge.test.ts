@@ -59,6 +59,11 @@ const gives: Change = {
 
 type Row = [ReturnType<typeof judge>, verdict: string, mayFail: number, mayStop: number[], RegExp];
 
+test('a replica that is behind on a full disk does not make its shard writable', () => {
+  const { groups } = healthOf(3, { 2: full, 3: { ...full, ...behind } });
+  assert.ok(groups.every(({ isReadable, isWritable }) => isReadable && !isWritable));
+});
+
 const rows: Row[] = [
   [healthOf(3), 'healthy', 1, [1, 2, 3], /^Healthy: 3 nodes, 1 shard; 1 node may fail\.$/],
   [healthOf(5), 'healthy', 2, [1, 2, 3, 4, 5], /; 2 nodes may fail\.$/],

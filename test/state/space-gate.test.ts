@@ -17,8 +17,10 @@ async function onFullDisk() {
   other.close();
   const clock = new ManualClock();
   const closing = { isStopping: false };
+  const stalls: boolean[] = [];
+  const stalled = (isStalled: boolean) => void stalls.push(isStalled);
   const timers = memoryTimers(clock);
-  const gate = { fileSystem, clock, timers, isStopping: () => closing.isStopping };
+  const gate = { fileSystem, clock, timers, isStopping: () => closing.isStopping, stalled };
   const store = await gatedStores(new MemoryStores(), gate).open('/state');
   const pass = async () => {
     for (let i = 0; i < 10; i++) {
@@ -26,7 +28,7 @@ async function onFullDisk() {
       await new Promise((resolve) => setImmediate(resolve));
     }
   };
-  return { fileSystem, pass, closing, store };
+  return { fileSystem, pass, closing, store, stalls };
 }
 
 function put(store: KeyValueStore, value: Uint8Array): Promise<void> {
@@ -36,14 +38,16 @@ function put(store: KeyValueStore, value: Uint8Array): Promise<void> {
 }
 
 test('a write waits until space is free', async () => {
-  const { fileSystem, pass, store } = await onFullDisk();
+  const { fileSystem, pass, store, stalls } = await onFullDisk();
   const written = put(store, large);
   await pass();
+  assert.is(stalls.at(-1), true);
   assert.is(await store.get(key), undefined);
   fileSystem.unlink('/other');
   await pass();
   await written;
   assert.equal(await store.get(key), large);
+  assert.is(stalls.at(-1), false);
 });
 
 test('a small batch, which may delete, is written while the disk takes it', async () => {

@@ -15,7 +15,7 @@ test('a value whose write takes longer than it lives is deleted, too', async () 
   const store = await new MemoryStores().open('/state');
   const { committer, expiries } = createExpiringCommitter({
     backend: { expiryClock: clock, timers: memoryTimers(clock), kernel: loadKernel() },
-    state: { whenApplied: async () => undefined },
+    state: { whenApplied: async () => undefined, isStalled: false },
     store,
     log,
     pending: new PendingIndex(log.memory),

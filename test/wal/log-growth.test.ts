@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../src/base/index.js';
-import { logDirectory } from '../../src/wal/segment-store.js';
+import { logDirectory } from '../../src/wal/reserve.js';
 import { FaultyFileSystem, type MemoryFileSystem } from '../doubles/index.js';
 import {
   append,

@@ -3,8 +3,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { GiB, isThemisError, MiB } from '../../src/base/index.js';
 import type { Space } from '../../src/io/index.js';
+import { logDirectory, releaseReserve } from '../../src/wal/reserve.js';
 import { segmentDataOffset } from '../../src/wal/segment.js';
-import { logDirectory, releaseReserve, SegmentStore } from '../../src/wal/segment-store.js';
+import { SegmentStore } from '../../src/wal/segment-store.js';
 import { FaultyFileSystem, MemoryFileSystem } from '../doubles/index.js';
 import { dir, folder, identity, kernel, segmentBytes } from './log-fixture.js';
 
@@ -140,6 +141,21 @@ test('on a full disk the ballast is what is left, and an open gets it back', () 
   assert.is(fs.space(dir).freeBytes, 0);
   releaseReserve(fs, dir);
   assert.is(fs.space(dir).freeBytes, 3 * 4096);
+});
+
+test('on a disk that others fill, half of the reserve is for segments, half for an open', () => {
+  const fs = folder(256 * segmentBytes);
+  const reserveBytes = 4 * segmentBytes;
+  const options = { fileSystem: fs, directory: dir, kernel, segmentBytes, spareSegments: 0 };
+  const store = new SegmentStore({ ...options, ballastBytes: reserveBytes, reserveBytes });
+  const other = fs.open(`${dir}/other`, { access: 'read-write', create: true });
+  other.truncate(fs.space(dir).freeBytes);
+  store.makeRoom();
+  assert.is(fs.space(dir).freeBytes, 0);
+  for (const sequence of [1, 2]) store.take(headerOf(sequence));
+  assert.throws(() => store.take(headerOf(3)));
+  releaseReserve(fs, dir);
+  assert.is(fs.space(dir).freeBytes, reserveBytes / 2);
 });
 
 /** A quota: less can be written than the file system reports as free. */

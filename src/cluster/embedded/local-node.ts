@@ -75,7 +75,8 @@ export class LocalNode implements NodeOwner {
 
   async openEngine(deps: NodeEngineDeps): Promise<NodeEngine> {
     const { reserves, shared } = this.#deps;
-    const engine = await reserves.inTurn(() => NodeEngine.open({ ...deps, ...shared, timing }));
+    const own = { ...deps, ...shared, timing, reserveBytes: limits.replicaReserveBytes };
+    const engine = await reserves.inTurn(() => NodeEngine.open(own));
     this.storage = engine.node;
     this.#reach({ kind: 'opened' });
     await Promise.race([this.#deps.admitted, this.#stopping.promise]);

@@ -87,6 +87,6 @@ async function copyCluster(fileSystem: FileSystem, from: string, to: string): Pr
 
 export function scratchUseOf(name: string): 'copy' | 'link' | 'skip' {
   if (/\.(?:ldb|sst|snapshot|volume)$/.test(name)) return 'link';
-  const isUnneeded = /^(?:lock|aside|lost|lost\+found|ballast|spare-.*)$/.test(name);
+  const isUnneeded = /^(?:lock|aside|lost|lost\+found|ballast|reserve|spare-.*)$/.test(name);
   return isUnneeded ? 'skip' : 'copy';
 }

@@ -23,7 +23,10 @@ export interface PeerDisks {
 
 export interface DiskRoomDeps {
   readonly node: number;
-  readonly log: Pick<Log, 'isFull' | 'isOverdrawn' | 'spaceLeft' | 'onFull' | 'makeRoom'>;
+  readonly log: Pick<
+    Log,
+    'isFull' | 'isOverdrawn' | 'isExhausted' | 'spaceLeft' | 'onFull' | 'makeRoom'
+  >;
   readonly timers: Timers;
   readonly events: EventRecorder | undefined;
   readonly peers: PeerDisks | undefined;
@@ -66,7 +69,7 @@ export class DiskRoom {
   get usesReserve(): boolean {
     if (!this.isFull) return false;
     for (let group = 0; group < this.#deps.groups(); group++) {
-      if (this.#isStarved(group)) return true;
+      if (this.isStarved(group)) return true;
     }
     return false;
   }
@@ -74,7 +77,7 @@ export class DiskRoom {
   /** Throws THEMIS_DISK_FULL unless the group's leader may propose more than deletes. */
   checkGrowth(group: number): void {
     if (!this.isFull && !this.#deps.peers?.fullNodes.size) return;
-    if (group === metadataGroup || !(this.#isStarved(group) || this.usesReserve)) return;
+    if (group === metadataGroup || !(this.isStarved(group) || this.usesReserve)) return;
     const full = this.#heardVoters(group).filter((node) => this.#isFullAt(node));
     const message =
       `No space is left for shard ${group}: the disk of node ${full.join(', ')} is full. Delete ` +
@@ -82,9 +85,21 @@ export class DiskRoom {
     throw new ThemisError('THEMIS_DISK_FULL', message);
   }
 
+  /**
+   * Throws THEMIS_DISK_FULL unless the group's leader may propose deletes. Elections need the rest
+   * of the log, and scans would wait for a delete that cannot be committed.
+   */
+  checkDeletes(group: number): void {
+    if (!this.#deps.log.isExhausted || group === metadataGroup || !this.usesReserve) return;
+    const message =
+      `No space is left for shard ${group}, not even for deletes: other files have filled the ` +
+      `disk of node ${this.#deps.node}. Free space there, then write again.`;
+    throw new ThemisError('THEMIS_DISK_FULL', message);
+  }
+
   /** Entries of a group that goes on without this node would use up the reserve of the others. */
   declines(group: number): boolean {
-    return group !== metadataGroup && this.usesReserve && !this.#isStarved(group);
+    return group !== metadataGroup && this.usesReserve && !this.isStarved(group);
   }
 
   /** A state has run out of space: releases the log's reserve for it. */
@@ -99,7 +114,8 @@ export class DiskRoom {
     this.#checks?.cancel();
   }
 
-  #isStarved(group: number): boolean {
+  /** Whether the group lacks a quorum with room. */
+  isStarved(group: number): boolean {
     const voters = this.#deps.membersOf(group).filter(({ role }) => role === 'voter');
     const heard = this.#heardVoters(group);
     const roomy = heard.filter((node) => !this.#isFullAt(node)).length;

@@ -76,8 +76,10 @@ export class Fitness {
     if (byMs > this.#bounds.loopStallMs) this.#unfitUntilMs = nowMs + this.#bounds.recoveryMs;
   }
 
-  isFit(nowMs: number): boolean {
+  /** `isNeeded`: it leads whatever its log does. */
+  isFit(nowMs: number, isNeeded = false): boolean {
     if (this.hasResigned) return false;
+    if (isNeeded) return true;
     return !this.#isFull && nowMs >= this.#unfitUntilMs && !this.#stalls(nowMs);
   }
 

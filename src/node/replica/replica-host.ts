@@ -32,6 +32,7 @@ import { openReplicaState, type PreparedReplica, prepareReplicaState } from './r
 import { ShardReplica } from './shard-replica.js';
 import type { InstalledSnapshot } from './snapshot-receiver.js';
 import { SnapshotTransfers } from './snapshot-transfers.js';
+import { awaitSpace } from './space-wait.js';
 import { entryTruncated, StateFailure, wrongSnapshotsFirst } from './state-failure.js';
 
 export class ReplicaHost implements GroupListener {
@@ -118,6 +119,10 @@ export class ReplicaHost implements GroupListener {
 
   get isServing(): boolean {
     return this.#replica?.isServing === true;
+  }
+
+  get isRestoring(): boolean {
+    return this.#failure.isActive || this.#replica === null;
   }
 
   get isBusy(): boolean {
@@ -360,9 +365,13 @@ export class ReplicaHost implements GroupListener {
 
   /** The other replicas keep serving while this state is restored. */
   #stateFailed(replica: ShardReplica, error: ThemisError): void {
-    if (replica !== this.#replica || this.#failure.isActive || this.#isClosed) return;
+    if (replica !== this.#replica || this.#isClosed) return;
+    if (this.#failure.isActive && (replica.isStalled || this.#failure.damage !== null)) return;
     this.#failure.begin(error);
-    this.#stopServing();
+    const restore = () => this.#stopServing();
+    const isCurrent = () => replica === this.#replica && !this.#isClosed;
+    if (!replica.isStalled) restore();
+    else awaitSpace({ ...this.#options, replica, failure: this.#failure, isCurrent, restore });
   }
 
   #stopServing(): void {

@@ -405,7 +405,8 @@ export class ReplicaNode {
 
   #updateFitness(): void {
     const nowMs = this.#options.clock.monotonicMs();
-    const fit = this.fitness.isFit(nowMs);
+    // Where no quorum has room, another leader would do no better, and none might be elected.
+    const fit = this.fitness.isFit(nowMs, this.room?.usesReserve);
     this.fitness.checked(nowMs);
     if (fit !== this.#node.view.fit) this.#step({ type: 'fitness', fit });
   }

@@ -87,8 +87,9 @@ export function createReplicaStore(deps: ReplicaStoreDeps, parts: SharedWithStor
     space: new ShardSpace({
       store,
       kernel: backend.kernel.kernel,
-      applied: () => client.whenApplied(log.committedIndex),
-      pruned: () => client.whenPruned(liveSnapshots),
+      state: client,
+      log,
+      liveSnapshots,
     }),
     observation: { ...unobserved, archive: new ArchiveSlot(backend.events) },
     measured: null,

@@ -1,5 +1,5 @@
 /** Restores, at a new leader, the cross-shard transactions that earlier leaders left unfinished. */
-import { pagesOf, type VersionedCursor } from '../../state/index.js';
+import { pagesOf, type StoreCursor } from '../../state/index.js';
 import type { Participant } from '../../transaction/index.js';
 
 /**
@@ -11,7 +11,7 @@ const recordsAtOnce = 2_048;
 /** `cursor` reads their records, and is closed. Ends early when `isLeading` returns false. */
 export async function restoreTransactions(
   participant: Participant,
-  cursor: VersionedCursor,
+  cursor: StoreCursor,
   isLeading: () => boolean,
 ): Promise<void> {
   // An earlier attempt restored older records.

@@ -25,7 +25,14 @@ import {
 } from '../../consensus/index.js';
 import { notLeader } from '../../shard/index.js';
 import { commandHeaderBytes, writeCommandHeader } from '../../state/index.js';
-import { RingWriter, recordHeaderBytes, recordKinds, writeRecordHeader } from '../../wal/index.js';
+import {
+  RingReader,
+  RingWriter,
+  readRecordHeader,
+  recordHeaderBytes,
+  recordKinds,
+  writeRecordHeader,
+} from '../../wal/index.js';
 import { PositionQueue } from './position-queue.js';
 
 export type LoggedReplica = Pick<
@@ -47,6 +54,8 @@ export interface ShardLogOptions {
   readonly isOverloaded: () => boolean;
   /** Throws THEMIS_DISK_FULL while the group takes deletes only. Default: it takes all. */
   readonly checkGrowth?: () => void;
+  /** The same while it takes nothing. */
+  readonly checkDeletes?: () => void;
   /** Runs a task at the end of this tick. */
   readonly endOfTurn: (task: () => void) => void;
 }
@@ -55,6 +64,9 @@ export interface ShardLogOptions {
 export interface CommitPause {
   readonly index: number;
 }
+
+/** Receives the offset of a command in the ring's memory, and its index. */
+type CommandVisitor = (offset: number, index: number) => void;
 
 /** Committed entries that may wait for room, as a part of the ring's whole size. */
 const unfedPartMax = 1 / 16;
@@ -74,6 +86,8 @@ export class ShardLog implements ReplicatedLog {
   #ringIndex: number;
   #committed: number;
   #committedPosition = 0;
+  #releasedPosition = 0;
+  #copied: CommandVisitor | null = null;
   /** The group's commit index; ahead of `#committed` while the ring has no room. */
   #groupCommitted: number;
   #unfed: EntryBlock[] = [];
@@ -153,7 +167,8 @@ export class ShardLog implements ReplicatedLog {
     if (this.#ballot === 0 || replica?.canPropose !== true) {
       throw notLeader(replica?.leader ?? null);
     }
-    if (!isDelete) this.checkGrowth();
+    if (isDelete) this.#options.checkDeletes?.();
+    else this.checkGrowth();
     if (this.#options.isOverloaded()) return -1;
     if (this.#draftBytes + commandBytes > this.#options.blockBytesMax) this.flush();
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;
@@ -188,7 +203,16 @@ export class ShardLog implements ReplicatedLog {
 
   release(position: number): void {
     this.#ring.release(position);
+    this.#releasedPosition = position;
     this.#feed();
+  }
+
+  /** Visits the commands in the ring, and from now on those that were not proposed here. */
+  follow(visit: CommandVisitor): void {
+    new RingReader(this.memory).visitBetween(this.#releasedPosition, this.#ring.head, (offset) => {
+      visit(offset, readRecordHeader(this.#view, offset - recordHeaderBytes).index);
+    });
+    this.#copied = visit;
   }
 
   groupCommitted(blocks: readonly EntryBlock[], index: number): void {
@@ -285,6 +309,7 @@ export class ShardLog implements ReplicatedLog {
     if (isCommand) this.memory.set(payload, offset + recordHeaderBytes);
     else writeCommandHeader(this.memory, offset + recordHeaderBytes, 0);
     this.#take(offset, bytes, ballot);
+    this.#copied?.(offset + recordHeaderBytes, index);
     return true;
   }
 

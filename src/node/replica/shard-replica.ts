@@ -48,6 +48,7 @@ import { createReplicaStore } from './replica-store.js';
 import { restoreTransactions } from './restored-transactions.js';
 import { ShardLog } from './shard-log.js';
 import { ShardTerritory } from './shard-territory.js';
+import { UnappliedEntries } from './unapplied-entries.js';
 import { WriteSessions } from './write-sessions.js';
 
 export interface ShardReplicaDeps {
@@ -95,6 +96,8 @@ export class ShardReplica {
   readonly #expiries: ExpirySweeper;
   #confirming: Promise<number> | null = null;
   #hasStateFailed = false;
+  /** Present once the state has stopped for lack of disk space; it can still be read. */
+  #unapplied: UnappliedEntries | null = null;
   #isClosed = false;
 
   constructor(deps: ShardReplicaDeps) {
@@ -214,7 +217,12 @@ export class ShardReplica {
 
   /** Whether its state can be read, whichever replica leads. */
   get isReadable(): boolean {
-    return !this.#hasStateFailed && !this.#isClosed;
+    return !this.#hasStateFailed && !this.#isClosed && this.#unapplied?.areIndexed !== false;
+  }
+
+  /** Whether its state applies nothing more for lack of disk space, and can be read. */
+  get isStalled(): boolean {
+    return this.#unapplied !== null && this.isReadable;
   }
 
   /** Whether reads see everything up to this version, whichever replica leads. */
@@ -327,7 +335,9 @@ export class ShardReplica {
 
   /** The host closes and restores the state, while the other replicas serve. */
   stateFailed(error: ThemisError): void {
-    this.#hasStateFailed = true;
+    if (error.code === 'THEMIS_DISK_FULL' && this.#deps.state.client.isStalled) {
+      this.#unapplied ??= new UnappliedEntries(this.log, this.#pending, this.appliedIndex);
+    } else this.#hasStateFailed = true;
     if (error.code === 'THEMIS_DISK_FULL') this.node.room?.stateFull();
     this.#deps.stateFailed(this, error);
   }
@@ -354,7 +364,7 @@ export class ShardReplica {
 
   async #prepareValues(): Promise<void> {
     try {
-      await this.#values.prepare();
+      await this.#values.prepare(this.#unapplied?.highestBlob);
     } catch (error) {
       this.#readFailed(error);
       throw error;
@@ -374,9 +384,14 @@ export class ShardReplica {
   async #serveApplied(ballot: number): Promise<void> {
     const { state, serves, peerOf } = this.#deps;
     const { committedIndex } = this.log;
-    await state.client.whenApplied(committedIndex);
+    const isApplied = await state.client.tryToApply(committedIndex);
+    // The host has another replica lead.
+    if (!isApplied && (!this.isStalled || this.log.isBusy)) return;
     const { participant } = this.store.transactionShard;
-    const records = this.#reader.iterate(recordKeys, committedIndex);
+    const records = this.#reader[isApplied ? 'iterate' : 'iteratePending'](
+      recordKeys,
+      committedIndex,
+    );
     await restoreTransactions(participant, records, () => this.#leadsUnder(ballot));
     await this.territory.load();
     await this.#prepareValues();
@@ -411,6 +426,7 @@ export class ShardReplica {
       blockBytesMax,
       isOverloaded: () => node.isOverloaded,
       checkGrowth: () => node.room?.checkGrowth(group),
+      checkDeletes: () => node.room?.checkDeletes(group),
       endOfTurn: (task) => backend.endOfTurn(task),
     });
   }

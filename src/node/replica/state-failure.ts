@@ -44,9 +44,9 @@ export class StateFailure {
   }
 
   /** Replaces a pending retry. The delay doubles with each failed restore. */
-  retryLater(restore: () => void): void {
+  retryLater(restore: () => void, delayMs = this.#retryMs): void {
     this.cancelRetry();
-    this.#retry = this.#timers.after(this.#retryMs, restore);
+    this.#retry = this.#timers.after(delayMs, restore);
   }
 
   cancelRetry(): void {

@@ -43,9 +43,9 @@ export class ShardValues implements BlobSource, BlobSink {
   }
 
   /** Call it before this replica leads, once all committed entries are applied. */
-  async prepare(): Promise<void> {
+  async prepare(highestUnapplied = 0): Promise<void> {
     const { catalog, values } = this.#deps;
-    const highest = await catalog.highest();
+    const highest = Math.max(highestUnapplied, await catalog.highest());
     values.raiseAbove(highest);
     values.releaseAll();
     this.#inUse ||= highest > 0;

@@ -76,6 +76,8 @@ function judgeGroup(
   const servesWith = (...problems: ReplicaHealth['problem'][]): boolean => {
     return (leader ?? passing) !== null && having(...problems, ...(passing ?? [])) >= majority;
   };
+  // A replica that is behind catches up only if its node stores.
+  const storing = present.filter(({ report }) => report.notStoring === undefined).length;
   const lags = running.map(({ applied }) => applied);
   return {
     group,
@@ -84,7 +86,7 @@ function judgeGroup(
     slots: placed?.slots ?? 0,
     committed,
     isReadable: servesWith('behind', 'not storing'),
-    isWritable: servesWith('behind'),
+    isWritable: servesWith('behind') && storing >= majority,
     mayFail: having() - majority,
     behind: lags.length === 0 ? 0 : Math.max(...lags) - Math.min(...lags),
     replicas,

@@ -16,7 +16,9 @@ import {
   type KeyValueStores,
   levelStores,
   nextCompactionStep,
+  type ReopenSpace,
   removeUnusedTables,
+  reopenSpace,
   repairLevelDb,
   type StepQuery,
   type WrittenSnapshot,
@@ -112,6 +114,7 @@ export interface ComputeTasks {
   'adopt-snapshot': { argument: AdoptArgument; result: null };
   'prune-snapshots': { argument: PruneArgument; result: null };
   'plan-compaction': { argument: ComputeTarget & StepQuery; result: CompactionStep };
+  'reopen-space': { argument: ComputeTarget & { readonly statePath: string }; result: ReopenSpace };
   'copy-state': { argument: CopyArgument; result: boolean };
   'rebuild-state': { argument: StateRebuildArgument; result: RebuiltState | null };
   'remove-state': { argument: RemoveArgument; result: null };
@@ -165,6 +168,7 @@ const tasks: ComputeTaskTable = {
     return null;
   },
   'plan-compaction': nextCompactionStep,
+  'reopen-space': reopenSpace,
   'copy-state': copyState,
   'rebuild-state': rebuildState,
   'remove-state': ({ statePath }, { stores }) => {

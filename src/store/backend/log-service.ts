@@ -41,6 +41,8 @@ export interface LogStart {
   readonly segmentBytes?: number | undefined;
   /** See SegmentStoreDeps. */
   readonly historyBytes?: number;
+  /** Least size of the file that keeps space for the next open. Default 0. */
+  readonly reserveBytes?: number;
   readonly acceptLoss: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
@@ -158,6 +160,7 @@ function readLog(start: LogStart, deps: LogFiles) {
     segmentBytes,
     staging: deps.staging,
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
+    reserveBytes: start.reserveBytes ?? 0,
     historyBytes: start.historyBytes,
     reached: (position: number) => {
       raiseLogPosition(fileSystem, start.directory, kernel, position);

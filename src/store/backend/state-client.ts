@@ -50,12 +50,21 @@ interface AppliedWaiter {
   readonly reject: (error: ThemisError) => void;
 }
 
+export function noSpaceForState(): ThemisError {
+  const message = 'The disk has no space to apply earlier writes; free some, then try again.';
+  return new ThemisError('THEMIS_DISK_FULL', message);
+}
+
 export class StateClient {
   readonly #control: StateControl;
   #driver: StateDriver;
   readonly #restart: RestartState | null;
   readonly #waiters: AppliedWaiter[] = [];
   readonly #syncs = new Map<number, AppliedWaiter>();
+  /** End the waits of `unlessStalled`. */
+  readonly #impatient = new Set<(error: ThemisError) => void>();
+  #wasStalled = false;
+  #isRestartStalled = false;
   #committedIndex: number;
   #appliedIndex: number;
   #appliedPosition: number;
@@ -72,6 +81,8 @@ export class StateClient {
   #isClosed = false;
   /** The newest commit since the state is held. */
   #next: { readonly position: number; readonly index: number } | null = null;
+  /** Called when `isStalled` has become true. */
+  onStalled: () => void = () => undefined;
   listener: StateListener = {
     applied: () => undefined,
     unreferenced: () => undefined,
@@ -103,6 +114,43 @@ export class StateClient {
   /** The error that suspends applying until a restart, or null. */
   get interruption(): ThemisError | null {
     return this.#interruption;
+  }
+
+  /** Whether nothing is applied until the disk has space. */
+  get isStalled(): boolean {
+    if (this.#failure !== null) return this.#failure.code === 'THEMIS_DISK_FULL';
+    return this.#isRestartStalled || this.#control.stalled;
+  }
+
+  /** An attempt of the running restart has found no space. */
+  restartStalled(): void {
+    this.#isRestartStalled = true;
+    this.#noteStall();
+  }
+
+  /**
+   * For callers, who must not wait for disk space: rejects with THEMIS_DISK_FULL when the state
+   * stalls before `work` ends. The work itself goes on.
+   */
+  unlessStalled<T>(work: Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      this.#impatient.add(reject);
+      work.then(resolve, reject).finally(() => this.#impatient.delete(reject));
+      if (this.isStalled) reject(noSpaceForState());
+    });
+  }
+
+  /** Resolves with true when everything up to `index` is applied; false if the state stalls. */
+  async tryToApply(index: number): Promise<boolean> {
+    if (this.#appliedIndex >= index) return true;
+    if (this.isStalled) return false;
+    try {
+      await this.unlessStalled(this.whenApplied(index));
+      return true;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_DISK_FULL')) return false;
+      throw error;
+    }
   }
 
   /** Everything up to `index`, which ends at `position`, is committed and may be applied. */
@@ -155,6 +203,7 @@ export class StateClient {
   whenApplied(index: number): Promise<void> {
     if (this.#appliedIndex >= index) return Promise.resolve();
     if (this.#failure !== null) return Promise.reject(this.#failure);
+    if (this.#isClosing && this.isStalled) return Promise.reject(noSpaceForState());
     return new Promise((resolve, reject) => {
       this.#waiters.push({ index, resolve, reject });
       this.#driver.wake();
@@ -165,6 +214,7 @@ export class StateClient {
   /** Makes the applied records durable; resolves with the durable index. */
   async sync(): Promise<number> {
     if (this.#failure !== null) throw this.#failure;
+    if (this.#isClosing && this.isStalled) throw noSpaceForState();
     const request = this.#control.requestSync();
     const done = new Promise<void>((resolve, reject) => {
       this.#syncs.set(request, { index: 0, resolve, reject });
@@ -184,9 +234,10 @@ export class StateClient {
     }
   }
 
-  /** Before a close: ends restarts that wait for disk space, which rejects their waiters. */
+  /** Before a close: ends all waits for disk space. */
   async stopWaiting(): Promise<void> {
     this.#isClosing = true;
+    if (this.isStalled) this.#rejectAll(noSpaceForState());
     // Another restart may follow the one that has just ended.
     for (let last: Promise<void> | null = null; last !== this.#restarting; ) {
       last = this.#restarting;
@@ -219,7 +270,7 @@ export class StateClient {
   }
 
   #hasProgress(): boolean {
-    if (this.#control.failed) return true;
+    if (this.#control.failed || this.isStalled !== this.#wasStalled) return true;
     if (this.#control.appliedPosition !== this.#appliedPosition) return true;
     if (this.#control.appliedIndex !== this.#appliedIndex) return true;
     return this.#syncs.size > 0 && [...this.#syncs.keys()].some((key) => this.#isDone(key));
@@ -248,7 +299,18 @@ export class StateClient {
       this.#syncs.delete(request);
       waiter.resolve();
     }
+    this.#noteStall();
     this.#watch();
+  }
+
+  #noteStall(): void {
+    const wasStalled = this.#wasStalled;
+    this.#wasStalled = this.isStalled;
+    if (!this.#wasStalled) return;
+    for (const reject of this.#impatient) reject(noSpaceForState());
+    this.#impatient.clear();
+    if (this.#isClosing) this.#rejectAll(noSpaceForState());
+    if (!wasStalled) this.onStalled();
   }
 
   /** Restarts the loop if LevelDB refused writes; any other error fails the state. */
@@ -265,6 +327,7 @@ export class StateClient {
       const driver = await this.#restarted(why, this.#restart);
       this.#driver = driver;
       this.#interruption = null;
+      this.#isRestartStalled = false;
       this.#canStay = false;
       this.#watching = false;
       this.#listen(driver);
@@ -286,6 +349,7 @@ export class StateClient {
         this.#canStay = false;
         const isNext = isTransient(error) || (isTransient(why) && isStateBroken(error));
         if (this.#isClosing || !isNext) throw error;
+        if (isThemisError(error, 'THEMIS_DISK_FULL')) this.restartStalled();
         why = error;
       }
     }

@@ -26,6 +26,7 @@ import {
   type VersionedReader,
 } from '../../state/index.js';
 import { LogReader } from '../../wal/index.js';
+import { noSpaceForState } from './state-client.js';
 
 /** The location of a log; plain data. */
 export interface LogPlace {
@@ -174,6 +175,13 @@ export class StateReader {
 
   iterate(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
     const cursor = this.#reader.iterate(range, version, hasExpired);
+    return this.#options.shown?.(cursor, version) ?? cursor;
+  }
+
+  /** See VersionedReader. Throws THEMIS_DISK_FULL while there is a backlog: it has no order. */
+  iteratePending(range: KeyRange, version: number, hasExpired?: HasExpired): StoreCursor {
+    if (this.#backlog !== null) throw noSpaceForState();
+    const cursor = this.#reader.iteratePending(range, version, hasExpired);
     return this.#options.shown?.(cursor, version) ?? cursor;
   }
 

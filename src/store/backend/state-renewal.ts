@@ -40,10 +40,11 @@ export class StateRenewal {
   readonly #deps: StateRenewalDeps;
   #number = 0;
   readonly #leaving = new Set<Promise<unknown>>();
-  #isSpaceShort = false;
   #restsUntilMs = 0;
   #rebuilds = 0;
   #last: StateRebuildReport | null = null;
+  /** Called whenever the new state has found no disk space. */
+  onStalled: () => void = () => undefined;
 
   constructor(deps: StateRenewalDeps) {
     this.#deps = deps;
@@ -52,11 +53,6 @@ export class StateRenewal {
   /** Folder of the state that is in use. */
   get path(): string {
     return this.#pathOf(this.#number);
-  }
-
-  /** Whether the new state is waiting for disk space. */
-  get isSpaceShort(): boolean {
-    return this.#isSpaceShort;
   }
 
   get rebuilds(): number {
@@ -101,19 +97,15 @@ export class StateRenewal {
     isWanted: () => boolean,
   ): Promise<RenewedState> {
     if (why.code === 'THEMIS_DISK_FULL' && isWanted()) await this.#deps.makeRoom();
-    try {
-      for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
-        if (pauseMs > 0) await pause(this.#deps.backend.timers, pauseMs);
-        const renewed = await this.#attempt(() =>
-          isTransient(why)
-            ? this.#copy(appliedIndex, pauseMs > 0)
-            : this.#rebuild(why, appliedIndex, isWanted),
-        );
-        if (renewed !== null) return renewed;
-        if (!isWanted()) throw why;
-      }
-    } finally {
-      this.#isSpaceShort = false;
+    for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
+      if (pauseMs > 0) await pause(this.#deps.backend.timers, pauseMs);
+      const renewed = await this.#attempt(() =>
+        isTransient(why)
+          ? this.#copy(appliedIndex, pauseMs > 0)
+          : this.#rebuild(why, appliedIndex, isWanted),
+      );
+      if (renewed !== null) return renewed;
+      if (!isWanted()) throw why;
     }
   }
 
@@ -124,7 +116,7 @@ export class StateRenewal {
     } catch (error) {
       const failure = systemFailure('Opening the state again', error);
       if (!isTransient(failure)) throw failure;
-      this.#isSpaceShort = failure.code === 'THEMIS_DISK_FULL';
+      if (failure.code === 'THEMIS_DISK_FULL') this.onStalled();
       return null;
     }
   }

@@ -45,7 +45,8 @@ async function openState(argument: StateThreadArgument, port: ThreadPort, part: 
   const fileSystem = loadFileSystem(argument.kernel);
   const control = new StateControl(argument.control);
   const isStopping = () => control.stopWanted;
-  const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping };
+  const stalled = (isStalled: boolean) => control.publishStalled(isStalled);
+  const gate = { fileSystem, clock: nodeClock(), timers: nodeTimers(), isStopping, stalled };
   const stores = levelStores(fileSystem, argument.kernel);
   const serving = await serveState(argument.serve, {
     fileSystem,

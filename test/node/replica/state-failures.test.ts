@@ -6,7 +6,7 @@ import { type ErrorCode, MiB, must, ThemisError } from '../../../src/base/index.
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
 import type { ThemisOptions } from '../../../src/config/index.js';
 import { holdProcess } from '../../../src/io/index.js';
-import type { KeyValueStore } from '../../../src/state/index.js';
+import { type KeyValueStore, pagesOf } from '../../../src/state/index.js';
 import { MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { bytes, clusterOptions, openOnDisk } from '../../engine/cluster-world.js';
 
@@ -17,11 +17,12 @@ type Call = 'write' | 'get';
 
 /** Stores of which one folder's calls fail while a test says so. */
 class FailingStores extends MemoryStores {
-  #rule: { path: string; call: Call; code: ErrorCode; times: number } | null = null;
+  #rule: { path: RegExp; call: Call; code: ErrorCode; times: number } | null = null;
 
-  /** Lets `times` calls fail in the state of group 1 on a node. */
-  fail(node: number, call: Call, code: ErrorCode, times = Number.POSITIVE_INFINITY): void {
-    this.#rule = { path: `/cluster/node-${node}/shards/group-1/state`, call, code, times };
+  /** Lets `times` calls fail in the state of group 1 on a node, or on each. */
+  fail(node: number | 'each', call: Call, code: ErrorCode, times = Number.POSITIVE_INFINITY): void {
+    const path = new RegExp(`/node-${node === 'each' ? '.' : node}/shards/group-1/state$`);
+    this.#rule = { path, call, code, times };
   }
 
   heal(): void {
@@ -32,7 +33,7 @@ class FailingStores extends MemoryStores {
     const store = await super.open(path);
     const check = (call: Call): void => {
       const rule = this.#rule;
-      if (rule === null || rule.path !== path || rule.call !== call || rule.times === 0) return;
+      if (rule === null || !rule.path.test(path) || rule.call !== call || rule.times === 0) return;
       rule.times--;
       throw new ThemisError(rule.code, `planted: ${call}`);
     };
@@ -59,9 +60,8 @@ class FailingStores extends MemoryStores {
   }
 }
 
-async function openFailing(options: ThemisOptions = {}) {
+async function openFailing(options: ThemisOptions = {}, fileSystem = new MemoryFileSystem()) {
   const stores = new FailingStores();
-  const fileSystem = new MemoryFileSystem();
   // With ticks, since a log in memory looks for free space only then.
   const store = await openOnDisk({ fileSystem, stores }, clusterOptions(options), fileSystem, true);
   const { node } = await store.cluster.whenServed(1);
@@ -111,6 +111,42 @@ test('a state without space comes back when there is some, as it was', async () 
   stores.heal();
   await until(() => store.health().verdict === 'healthy');
   await until(isEven(store));
+  await store.close();
+});
+
+test('states on disks that others keep full are read, also at the next leader', async () => {
+  const disk = new MemoryFileSystem({ capacityBytes: 96 * MiB });
+  const { store, stores, leader } = await openFailing({}, disk);
+  const keys = async (): Promise<string> => {
+    const found: unknown[] = [];
+    for await (const page of pagesOf(store.iterate({ lt: bytes('l') }), 2))
+      found.push(...page.map(([key]) => key));
+    return found.join();
+  };
+  await write(store, 'k', 4);
+  await until(isEven(store));
+  const other = disk.open('/other', { access: 'read-write', create: true });
+  const fill = () => other.truncate(other.size() + disk.space('/').freeBytes);
+  const filling = setInterval(fill, 1).unref();
+  fill();
+  stores.fail('each', 'write', 'THEMIS_DISK_FULL');
+  await store.delete(bytes('k1'));
+  const stalled = () => store.health().findings.filter((one) => one.includes('for the state'));
+  await until(() => stalled().length === 3);
+  assert.is(await keys(), 'k0,k2,k3');
+  await store.delete(bytes('k2'));
+  const next = (leader % 3) + 1;
+  while (store.cluster.groups()[1]?.leader !== next) {
+    await store.cluster.transfer(1, next);
+    await new Promise(setImmediate);
+  }
+  assert.is(await store.get(bytes('k2')), undefined);
+  assert.is(await keys(), 'k0,k3');
+  clearInterval(filling);
+  other.truncate(0);
+  stores.heal();
+  await until(() => store.health().verdict === 'healthy');
+  assert.is(await keys(), 'k0,k3');
   await store.close();
 });
 

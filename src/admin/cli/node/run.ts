@@ -158,7 +158,7 @@ function watch(node: RunningNode, timers: Timers, { report, manager }: Observers
     const { reasons, notes } = readinessOf(node.checks());
     const isReady = reasons.length === 0;
     const state = isReady ? 'Ready' : 'Not ready';
-    const details = [...reasons, ...notes].join('; ').replace(/\.$/, '');
+    const details = [...reasons, ...notes].map((one) => one.replace(/\.$/, '')).join('; ');
     const text = details === '' ? `${state}.` : `${state}${isReady ? ';' : ':'} ${details}.`;
     if (text === reported) return;
     reported = text;
