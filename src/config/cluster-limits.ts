@@ -44,6 +44,8 @@ export const embeddedShardsMax = 64;
 export const splitShardsMax = 64;
 /** How long an operation waits for a shard to have a leader, in milliseconds. */
 export const leaderWaitMs = 10_000;
+/** How long `open` with replicas waits for the end of transactions that a crash has left open. */
+export const settleAtOpenMs = 3_000;
 /** Packets that may be queued for one node; further ones are dropped. */
 export const transportPacketsMax = 4_096;
 /** The same in bytes. */

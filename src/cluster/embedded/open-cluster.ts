@@ -1,7 +1,7 @@
 /** Opens an embedded cluster: locks its folder, starts its nodes and creates their router. */
 import { ThemisError, Undo } from '../../base/index.js';
-import { checkReplicasObjective, type ValidatedOptions } from '../../config/index.js';
-import { backgroundFilesOver, systemFailure } from '../../io/index.js';
+import { checkReplicasObjective, limits, type ValidatedOptions } from '../../config/index.js';
+import { backgroundFilesOver, pause, systemFailure, type Timers } from '../../io/index.js';
 import { SlotMap, shardTitle } from '../../metadata/index.js';
 import { type NodeMachine, nodeTelemetry, observeNodes } from '../../node/index.js';
 import {
@@ -15,6 +15,8 @@ import { Cluster } from './cluster.js';
 import { findOrCreate, prepareLocation } from './cluster-location.js';
 import { ClusterStore } from './cluster-store.js';
 import { ClusterStart } from './start-cluster.js';
+
+const settlePollMs = 10;
 
 export async function openClusterOn(
   backends: ClusterBackends,
@@ -102,10 +104,20 @@ async function openAll(
     shutDown: () => undo.run(),
   });
   await store.whenServed();
+  await whenSettled(cluster, backend.timers);
   if (start.wasUnsafe && !options.readOnly) await skipLostVersions(store, backend.clock.wallMs());
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;
+}
+
+/** `getSync` and `snapshot` cannot wait for the transactions that a crash has left open. */
+async function whenSettled(cluster: Cluster, timers: Timers): Promise<void> {
+  const isSettled = (group: number) => cluster.leaderOf(group)?.barriers.settle() !== false;
+  for (let leftMs: number = limits.settleAtOpenMs; leftMs > 0; leftMs -= settlePollMs) {
+    if (cluster.numbers.every(isSettled)) return;
+    await pause(timers, settlePollMs);
+  }
 }
 
 /** All nodes share the threads, the cache and the options of the store. */

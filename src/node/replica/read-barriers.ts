@@ -33,8 +33,8 @@ export class ReadBarriers {
    * shards. Throws THEMIS_NOT_LEADER while the shards resolve transactions one by one.
    */
   readVersion(): { readonly version: number; readonly committed: Promise<void> | null } {
-    const { participant, locks } = this.#store.transactionShard;
-    if (!participant.settle()) throw notLeader(null);
+    const { locks } = this.#committer;
+    if (!this.settle()) throw notLeader(null);
     const { proposedIndex, committedIndex } = this.#log;
     if ((locks.isEmpty && !this.isBehindCut) || proposedIndex === committedIndex) {
       return { version: committedIndex, committed: null };
@@ -42,6 +42,11 @@ export class ReadBarriers {
     const committed = this.#committer.whenCommitted(proposedIndex);
     committed.catch(() => undefined); // A clear needs the order only, and a read may fail earlier.
     return { version: proposedIndex, committed };
+  }
+
+  /** False while the shards resolve transactions one by one; see Participant.settle. */
+  settle(): boolean {
+    return this.#store.transactionShard.participant.settle();
   }
 
   /**
@@ -95,9 +100,9 @@ export class ReadBarriers {
   decidedVersion(key: Uint8Array): number {
     const { committedIndex } = this.#log;
     if (!this.hasLocks) return committedIndex;
-    const { participant, locks } = this.#store.transactionShard;
+    const { locks } = this.#committer;
     const name = nameOf(key);
-    if (locks.isWritten(name) && !participant.settle()) throw notLeader(null);
+    if (locks.isWritten(name) && !this.settle()) throw notLeader(null);
     return Math.max(committedIndex, locks.endOf([name]));
   }
 

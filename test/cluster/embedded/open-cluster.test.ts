@@ -2,6 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { holdProcess } from '../../../src/io/index.js';
+import { type Attempt, defaultBudget } from '../../../src/transaction/index.js';
+import { Participant } from '../../../src/transaction/participant/participant.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import {
   bytes,
@@ -11,6 +13,7 @@ import {
   openOnDisk,
 } from '../../engine/cluster-world.js';
 import { codeOfFailure } from '../../fixtures/failures.js';
+import { spreadKeys } from '../../promises/keys.js';
 
 const release = holdProcess();
 test.after(release);
@@ -37,6 +40,29 @@ test('one replica is a cluster, too', async () => {
   await store.close();
   const again = await openOnDisk(disk, options);
   assert.is(String(await again.get(bytes('a'))), '1');
+  await again.close();
+});
+
+test('the open ends the transactions that were left open, so that getSync sees them', async () => {
+  const [disk, options] = [newDisk(), clusterOptions({ shards: 4 })];
+  const keys = spreadKeys('k').map(bytes);
+  const store = await openOnDisk(disk, options);
+  const { ask } = Participant.prototype;
+  Participant.prototype.ask = function (name, message) {
+    return message.kind === 'finish' ? new Promise(() => undefined) : ask.call(this, name, message);
+  };
+  const operations = keys.map((key) => ({ type: 'put', key, value: key }) as const);
+  const run = async (attempt: Attempt) => attempt.write(operations);
+  const commit = (attempt: Attempt) => attempt.commit(operations);
+  await store.transactions
+    .run({ run, commit, protocol: 'three-phase' }, defaultBudget)
+    .finally(() => Object.assign(Participant.prototype, { ask }));
+  await store.close();
+  const again = await openOnDisk(disk, options);
+  assert.equal(
+    keys.map((key) => `${again.getSync(key)}`),
+    keys.map(String),
+  );
   await again.close();
 });
 
