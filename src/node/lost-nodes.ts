@@ -4,7 +4,7 @@ import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { eventFileName } from '../events/index.js';
 import { isIgnoredName, readDamaged, systemFailure } from '../io/index.js';
-import { lostName, nodeFileName } from '../store/index.js';
+import { identityName, lostName, nodeFileName } from '../store/index.js';
 import { readSuperblock, superblockPath } from '../wal/index.js';
 import type { ClusterPorts } from './sealed-file.js';
 
@@ -83,6 +83,11 @@ export function setAside(
   while (fileSystem.stat(`${lost}/${number}`) !== null) number++;
   const aside = `${lost}/${number}`;
   fileSystem.makeDirectory(aside);
-  for (const name of names) fileSystem.rename(`${directory}/${name}`, `${aside}/${name}`);
-  for (const folder of [aside, lost, directory]) fileSystem.syncDirectory(folder);
+  const move = (moved: readonly string[]): void => {
+    for (const name of moved) fileSystem.rename(`${directory}/${name}`, `${aside}/${name}`);
+    for (const folder of [aside, lost, directory]) fileSystem.syncDirectory(folder);
+  };
+  // The identity goes last: after an interruption, data without one would be refused for good.
+  move(names.filter((name) => name !== identityName));
+  move(names.filter((name) => name === identityName));
 }

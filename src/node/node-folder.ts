@@ -17,7 +17,7 @@ import { readDamaged, systemFailure } from '../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
 import { removeUnusedTables } from '../state/index.js';
-import { nodeFileName, prepareFolder, stateDirectory } from '../store/index.js';
+import { identityName, nodeFileName, prepareFolder, stateDirectory } from '../store/index.js';
 import {
   prepareSnapshots,
   releaseReserve,
@@ -107,7 +107,7 @@ export class NodeFolder {
       throw systemFailure(`Reading ${path}`, error);
     });
     if (block !== null) return decodeMembership(path, block, kernel.kernel);
-    if (fileSystem.stat(`${this.directory}/identity`) === null) return null;
+    if (fileSystem.stat(`${this.directory}/${identityName}`) === null) return null;
     const message =
       `${this.directory} holds data, but no file ${nodeFileName}: it is no node of a cluster of ` +
       'processes. Choose an empty folder.';

@@ -10,6 +10,7 @@ export type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
+  identityName,
   lostName,
   nodeFileName,
   openFolder,

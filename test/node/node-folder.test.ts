@@ -137,4 +137,18 @@ test('first records of new and emptied replicas count once they are durable', as
   await engine.stop();
 });
 
+test('a folder opens again wherever the move of its old data has stopped', async () => {
+  for (const name of ['identity', 'log', 'superblock']) {
+    const disk = new MemoryFileSystem();
+    const rule = { operation: 'rename', path: `/node/${name}`, error: 'EIO' } as const;
+    const machine = machineOn(new FaultyFileSystem(disk, { rules: [rule] }));
+    const folder = await NodeFolder.open('/node', machine);
+    for (const file of ['identity', 'log/1.wal', 'superblock'])
+      disk.open(`/node/${file}`, { access: 'read-write', create: true }).close();
+    assert.throws(() => folder.clear(), /EIO/);
+    (await NodeFolder.open('/node', machine)).clear();
+    assert.equal(disk.list('/node'), ['lock', 'lost']);
+  }
+});
+
 test.run();

@@ -64,7 +64,7 @@ const crcOffset = limits.blockBytes - 4;
 const copies = 2;
 
 const subfolders = ['log', 'snapshots', 'state', 'aside', 'lock'] as const;
-const identityName = 'identity';
+export const identityName = 'identity';
 /** Holds the former files of a node that rejoined without them (lost-nodes.ts). */
 export const lostName = 'lost';
 /** A node's name, and its copy of the cluster's directory (node-folder.ts). */
