@@ -65,6 +65,8 @@ export const ballastBytes = 16 * MiB;
 export const nodeReserveBytes = 16 * MiB;
 /** The same for each replica of an embedded store, until its log has grown. */
 export const replicaReserveBytes = 2 * MiB;
+/** Part of it that each failed reopening of a state frees, as long as another one is left. */
+export const reserveStepBytes = 2 * MiB;
 /** Interval at which a full disk is checked for room, in milliseconds. */
 export const fullDiskCheckMs = 250;
 /** How long buffered durability leaves writes unsynced, in milliseconds. */

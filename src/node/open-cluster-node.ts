@@ -13,7 +13,12 @@ import {
   reviveGroup,
 } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
-import { type Identity, type LogWriterStatus, withWholeReserve } from '../wal/index.js';
+import {
+  type Identity,
+  type LogWriterStatus,
+  spendReserve,
+  withWholeReserve,
+} from '../wal/index.js';
 import { ClusterNode, type ClusterNodeOptions, type OpenedNode } from './cluster-node.js';
 import { readLogEnds } from './log-ends.js';
 import {
@@ -231,6 +236,13 @@ function createHost(
         const argument = { ...setting, ...query, stream: group, log: place };
         return unpackPage(await backend.compute('read-journal-changes', argument));
       },
+      spendReserve: () =>
+        void spendReserve(
+          backend.fileSystem,
+          node.directory,
+          limits.reserveStepBytes,
+          limits.reserveStepBytes,
+        ),
       metrics,
       ...shared,
       changed,

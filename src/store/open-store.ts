@@ -29,7 +29,12 @@ import {
   SwitchedStore,
 } from '../state/index.js';
 import { MetricsArena } from '../telemetry/index.js';
-import { type LogWriterStatus, setSnapshotAside, withWholeReserve } from '../wal/index.js';
+import {
+  isShortOfSpace,
+  type LogWriterStatus,
+  setSnapshotAside,
+  withWholeReserve,
+} from '../wal/index.js';
 import type { Backend, StartedLogClient } from './backend/backend.js';
 import { createNodeBackend, type NodeBackendOptions } from './backend/backend-node.js';
 import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
@@ -310,6 +315,8 @@ async function assemble(opening: StoreOpening, recovered: Recovered): Promise<St
   observation.health = () => store.health();
   if (options.readOnly) return store;
   await settleDamage(opening, recovered, store, checkpoint);
+  // The log measures only after it has written, and the verdict should not wait for that.
+  if (isShortOfSpace(backend.fileSystem, options.location, 2)) await log.makeRoom();
   expiries.start();
   return store;
 }

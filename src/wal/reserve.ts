@@ -61,9 +61,20 @@ function release(fileSystem: FileSystem, directory: string, wantedBytes: number)
   return isReleased;
 }
 
-/** Frees `bytes` of the reserve for a small file that must be written; false if it lacks them. */
-export function spendReserve(fileSystem: FileSystem, directory: string, bytes: number): boolean {
-  return new Reserve(fileSystem, logDirectory(directory)).spend(bytes, growthBytesMin);
+/** Frees `bytes` of the reserve; false if less than `keptBytes` would be left, or if that fails. */
+export function spendReserve(
+  fileSystem: FileSystem,
+  directory: string,
+  bytes: number,
+  keptBytes = growthBytesMin,
+): boolean {
+  try {
+    return new Reserve(fileSystem, logDirectory(directory)).spend(bytes, keptBytes);
+  } catch (error) {
+    // The caller reports its own lack of space.
+    if (codeOf(error) === undefined) throw error;
+    return false;
+  }
 }
 
 export class Reserve {

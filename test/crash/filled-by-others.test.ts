@@ -48,6 +48,7 @@ async function run(folder: string, filler: string): Promise<void> {
   await db.close();
   fill(filler);
   db = await open(folder);
+  assert.is((await db.health()).verdict, 'failed');
   assert.equal(await db.keys().all(), ['b', 'c']);
   rmSync(filler);
   while ((await outcome(db.put('e', 'e'))) !== 'ok') await setTimeout(20);

@@ -30,4 +30,6 @@ export interface ReplicaHostOptions<Host> {
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
   readonly snapshotLogBytes: number;
+  /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
+  readonly spendReserve?: () => void;
 }

@@ -126,7 +126,9 @@ export class ReplicaHost implements GroupListener {
   }
 
   get isBusy(): boolean {
-    return this.#replica === null || this.#replica.log.isFlooded;
+    if (this.#replica !== null) return this.#replica.log.isFlooded;
+    // A new leader serves no read before a quorum has accepted its first entry.
+    return !(this.#failure.lacksSpace && this.node.room?.isStarved(this.group) === true);
   }
 
   /** Problems of this replica, in sentences. */
@@ -383,6 +385,7 @@ export class ReplicaHost implements GroupListener {
   #restoreLater(error: unknown): void {
     if (this.#isClosed || !this.node.isRunning) return;
     this.#failure.restoreFailed(error);
+    if (this.#failure.lacksSpace) this.#options.spendReserve?.();
     this.#restoreSoon();
   }
 

@@ -33,6 +33,10 @@ export class StateFailure {
     return this.#error !== null;
   }
 
+  get lacksSpace(): boolean {
+    return this.#error?.code === 'THEMIS_DISK_FULL';
+  }
+
   /** Why the state must be rebuilt, or null. */
   get damage(): string | null {
     return this.#damage;
@@ -108,7 +112,7 @@ export class StateFailure {
       const times = `${this.#rebuilds}x since the start`;
       findings.push(`${where}: the state was rebuilt (${times}). ${this.#lastDamage}`);
     }
-    if (this.#error?.code === 'THEMIS_DISK_FULL') {
+    if (this.lacksSpace) {
       // The same for all replicas of the node, so it is listed once.
       findings.push(
         `Node ${node}: its drive has no space for the state. Free some; it then goes on.`,

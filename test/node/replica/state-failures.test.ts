@@ -150,6 +150,26 @@ test('states on disks that others keep full are read, also at the next leader', 
   await store.close();
 });
 
+test('a state that finds no space to reopen gets a part of the reserve', async () => {
+  const disk = new MemoryFileSystem({ capacityBytes: 96 * MiB });
+  const { store, stores, leader } = await openFailing({}, disk);
+  const reserve = disk.open(`/cluster/node-${leader}/log/reserve`, { access: 'read-write' });
+  reserve.truncate(8 * MiB);
+  const other = disk.open('/other', { access: 'read-write', create: true });
+  other.truncate(disk.space('/').freeBytes - 4 * MiB);
+  stores.fail(leader, 'write', 'THEMIS_DISK_FULL', 1);
+  const open = stores.open.bind(stores);
+  stores.open = async (path) => {
+    if (reserve.size() < 8 * MiB) return open(path);
+    throw new ThemisError('THEMIS_DISK_FULL', 'planted: open');
+  };
+  await store.delete(bytes('none'));
+  await until(() => reserve.size() < 8 * MiB);
+  other.truncate(0);
+  await until(() => store.health().verdict === 'healthy');
+  await store.close();
+});
+
 test('a read that meets damage is answered by another replica', async () => {
   const { store, stores, leader } = await openFailing();
   await write(store, 'k');
