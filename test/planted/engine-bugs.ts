@@ -37,8 +37,8 @@ export const engineBugs: readonly SimulatedBug[] = [
   bug(
     'a new leader serves before its state has all that is committed',
     'src/node/replica/shard-replica.js',
-    `await state.client.whenApplied(committedIndex);`,
-    ``,
+    `await state.client.tryToApply(committedIndex);`,
+    `true;`,
   ),
   bug(
     'a deposed leader keeps in its ring what was not committed',
