@@ -56,7 +56,13 @@ async function ofResolve(id: string, target: ConsoleTarget): Promise<ActionForec
     state === 'committed'
       ? 'It is committed: the remaining shards apply its writes.'
       : `Shard ${home} decides: unless it has committed by then, the transaction is aborted. A caller that still waits runs it again.`;
-  return { ...named, effects: [outcome, `Its locks in ${numbered('shard', shards)} are freed.`] };
+  return {
+    ...named,
+    effects: [
+      outcome,
+      `Its locks in ${numbered('shard', shards)} are freed; in a shard without a leader, once it has one.`,
+    ],
+  };
 }
 
 async function ofResume(id: string, target: ConsoleTarget): Promise<ActionForecast> {

@@ -48,6 +48,8 @@ test('an incomplete list says so, and ends with 3', async () => {
     const { exit, out, err } = await machine.run(['transaction', 'list', '--dir', 'd']);
     assert.equal([exit, err], [3, 'The list is incomplete: no answer from shard 1, 4.\n']);
     assert.match(out, listed.length > 0 ? '2-17-4' : 'The other shards have no');
+    const resolved = await machine.run(['transaction', 'resolve', '2-17-4', '--dir', 'd']);
+    assert.is(resolved.out, '2-17-4 is committed; a part in shard 1, 4 ends when that answers\n');
   }
 });
 

@@ -50,7 +50,12 @@ export async function show(context: CommandContext): Promise<Answer> {
 
 export async function resolve(context: CommandContext): Promise<Answer> {
   const [id = ''] = context.words;
-  const outcome = await withStore(context, (store) => store.transactions.resolve(id));
-  const text = `${id} is ${outcome} in all of its shards`;
+  const [outcome, { missingShards }] = await withStore(context, async ({ transactions }) => {
+    return [await transactions.resolve(id), await transactions.list({ allowEmpty: true })] as const;
+  });
+  const text =
+    missingShards.length === 0
+      ? `${id} is ${outcome} in all of its shards`
+      : `${id} is ${outcome}; a part in shard ${missingShards.join(', ')} ends when that answers`;
   return { value: { id, outcome }, isLine: true, text };
 }
