@@ -77,8 +77,11 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
   if (lease !== undefined) checkFence(lease);
   const isSerializable = commitProtocols[protocol].isolation === 'serializable';
   const outer = outerScope(transactions);
+  const gate = clearGateOf(transactions);
   let writes: CallbackWrites | undefined;
+  let runs = 0;
   const run = (attempt: Attempt): Promise<T> => {
+    runs++;
     try {
       records?.begin(attempt);
       const scope = new CallbackScope(transactions, attempt, outer);
@@ -97,11 +100,17 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
       const operations = attempt.operations.concat(records?.operations() ?? []);
       if (operations.length === 0) return attempt.commit(operations);
       if (!isSerializable) operations.push(...(writes?.fences ?? []).map(fenceWrite));
-      const send = () => sendCommit(sending, () => attempt.commit(operations));
-      return clearGateOf(transactions).commit(operations, send);
+      return gate.commit(operations, () => sendCommit(sending, () => attempt.commit(operations)));
     };
-    const start = () => transactions.run({ run, commit, protocol }, budget);
-    return expiryClock?.whenSet()?.then(start) ?? start();
+    const start = (): Promise<T> => {
+      const left = runs === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - runs };
+      return transactions.run({ run, commit, protocol }, left);
+    };
+    const again = (error: unknown): Promise<T> => {
+      if (runs >= budget.attemptsMax) throw error;
+      return gate.repeat(error, start).catch(again);
+    };
+    return (expiryClock?.whenSet()?.then(start) ?? start()).catch(again);
   });
   writes?.committed();
   return result;

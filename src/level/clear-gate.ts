@@ -1,12 +1,23 @@
 /**
  * Keeps the commits of a handle apart from its clears of their keys. A clear spares a key that is
  * written after it began, so a commit during the clear would carry a value over it.
+ *
+ *   a clear begins           it waits for the commits in its range that were sent
+ *   a commit meets a clear   its transaction ends, and runs again after that clear. Later clears
+ *                            wait for it, for the time of a turn at most
+ *
+ * A transaction waits without its place and its turn: a clear may need both, through the earlier
+ * writes that it waits for.
  */
+import { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import { type Timers, within } from '../io/index.js';
 import { WriteOrder } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import { isInRange, nameOf, type Transactions } from '../transaction/index.js';
 
 type Writes = readonly { readonly key: Uint8Array }[];
+type Writers = Map<Promise<unknown>, Writes>;
 
 const gates = new WeakMap<Transactions, ClearGate>();
 
@@ -22,29 +33,61 @@ export function clearGateOf(transactions: Transactions): ClearGate {
 class ClearGate {
   readonly #clears = new WriteOrder();
   #clearing = 0;
-  readonly #commits = new Map<Promise<void>, Writes>();
+  readonly #commits: Writers = new Map();
+  /** Transactions that have met a clear. */
+  readonly #repeated: Writers = new Map();
+  /** The writes of each commit that was refused, by its error. */
+  readonly #refused = new WeakMap<object, Writes>();
 
-  /** Sends a commit after the clears of its keys; its validation then finds what they deleted. */
+  /** Rejects with THEMIS_TRANSACTION_CONFLICT during a clear of one of the keys. */
   commit(writes: Writes, send: () => Promise<void>): Promise<void> {
-    const clears = this.#clearing === 0 ? null : this.#clears.before(writes.map(({ key }) => key));
-    const sent = clears === null ? send() : clears.then(send);
-    const ended = (): void => void this.#commits.delete(sent);
-    this.#commits.set(sent, writes);
-    sent.then(ended, ended);
-    return sent;
+    if (this.#clearsOf(writes) === null) return tracked(this.#commits, send(), writes);
+    const message = 'A clear was deleting keys that the transaction writes; run it again.';
+    const refusal = new ThemisError('THEMIS_TRANSACTION_CONFLICT', message);
+    this.#refused.set(refusal, writes);
+    return Promise.reject(refusal);
   }
 
-  /** Holds back later commits in a range. `commits` resolves when the earlier ones have ended. */
-  clear(range: KeyRange, run: (commits: Promise<unknown> | null) => Promise<void>): Promise<void> {
-    const earlier = [...this.#commits]
-      .filter(([, writes]) => writes.some(({ key }) => isInRange(nameOf(key), range)))
-      .map(([sent]) => sent);
-    const cleared = run(earlier.length === 0 ? null : Promise.allSettled(earlier));
-    const end = this.#clears.enterRange(range);
-    this.#clearing++;
-    return cleared.finally(() => {
-      this.#clearing--;
-      end();
-    });
+  /** Runs a transaction again if `commit` has refused it; throws any other error. */
+  repeat<T>(error: unknown, run: () => Promise<T>): Promise<T> {
+    const writes = this.#refused.get(error as object);
+    if (writes === undefined) throw error;
+    return tracked(this.#repeated, Promise.resolve(this.#clearsOf(writes)).then(run), writes);
   }
+
+  /** Resolves when the repeated transactions of a range have had their turn; null for none. */
+  turnsIn(range: KeyRange, timers: Timers): Promise<unknown> | null {
+    const ended = endOf(this.#repeated, range);
+    return ended && within(timers, limits.transactionTurnMs, ended);
+  }
+
+  /** Refuses commits in a range until `end`. `commits` resolves when earlier ones have ended. */
+  begin(range: KeyRange): { readonly commits: Promise<unknown> | null; readonly end: () => void } {
+    const leave = this.#clears.enterRange(range);
+    this.#clearing++;
+    const end = (): void => {
+      this.#clearing--;
+      leave();
+    };
+    return { commits: endOf(this.#commits, range), end };
+  }
+
+  #clearsOf(writes: Writes): Promise<unknown> | null {
+    return this.#clearing === 0 ? null : this.#clears.before(writes.map(({ key }) => key));
+  }
+}
+
+function tracked<T>(writers: Writers, work: Promise<T>, writes: Writes): Promise<T> {
+  const ended = (): void => void writers.delete(work);
+  writers.set(work, writes);
+  work.then(ended, ended);
+  return work;
+}
+
+/** Resolves when those that write in the range have ended; null if there are none. */
+function endOf(writers: Writers, range: KeyRange): Promise<unknown> | null {
+  const inRange = [...writers]
+    .filter(([, writes]) => writes.some(({ key }) => isInRange(nameOf(key), range)))
+    .map(([work]) => work);
+  return inRange.length === 0 ? null : Promise.allSettled(inRange);
 }

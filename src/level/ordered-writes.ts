@@ -25,11 +25,13 @@ export const drainStalledMs = limits.leaderWaitMs + limits.closeStalledMs;
 
 export class OrderedWrites {
   readonly #store: PublicStore;
+  readonly #timers: Timers;
   readonly #order = new WriteOrder();
   readonly #waiting = new WaitingWrites();
 
-  constructor(store: PublicStore) {
+  constructor(store: PublicStore, timers: Timers) {
     this.#store = store;
+    this.#timers = timers;
   }
 
   /** True while the store may be called directly. */
@@ -96,27 +98,36 @@ export class OrderedWrites {
     return later(before, this.#order.enter([key], before), leave, send);
   }
 
-  /** `send` hands the clear of this range to the store. */
-  clear(range: KeyRange, send: () => Promise<void>): Promise<void> {
-    return clearGateOf(this.#store.transactions).clear(range, (commits) => {
-      const writes = this.isIdle ? null : this.#order.beforeRange(range);
-      if (writes === null && commits === null) return send();
-      const leave = this.#waiting.enter(0);
-      return later(Promise.all([writes, commits]), this.#order.enterRange(range), leave, send);
-    });
+  /** `send` hands the clear of this range to the store, and does not throw. */
+  async clear(range: KeyRange, send: () => Promise<void>): Promise<void> {
+    const gate = clearGateOf(this.#store.transactions);
+    const leave = this.#waiting.enter(0);
+    const writes = this.#order.beforeRange(range);
+    const release = this.#order.enterRange(range);
+    if (writes !== null) await writes;
+    const turns = gate.turnsIn(range, this.#timers);
+    if (turns !== null) await turns;
+    const { commits, end } = gate.begin(range);
+    if (commits !== null) await commits;
+    try {
+      return send().finally(end);
+    } finally {
+      release();
+      leave();
+    }
   }
 
   /**
    * Resolves when the store may be closed without giving up a write, or when none has ended for
    * `drainStalledMs`: a log on a full disk may never answer.
    */
-  async drain(timers: Timers): Promise<void> {
+  async drain(): Promise<void> {
     const none = this.#waiting.none();
     let count = Number.POSITIVE_INFINITY;
     while (this.#waiting.count > 0 && this.#waiting.count < count) {
       count = this.#waiting.count;
       await new Promise<void>((resolve) => {
-        const timer = timers.after(drainStalledMs, resolve);
+        const timer = this.#timers.after(drainStalledMs, resolve);
         void none.then(() => {
           timer.cancel();
           resolve();

@@ -124,7 +124,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     const leases = new HeldLeases({ arbitration, clock, timers, hold: holdProcess });
     this.#level = {
       store,
-      writes: new OrderedWrites(store),
+      writes: new OrderedWrites(store, timers),
       leases,
       calls: store.calls ?? unmeasured,
     };
@@ -136,7 +136,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     this.#level = null;
     if (level !== null && lastUse !== undefined) await lastUse(level.store);
     await outlastCallers();
-    await level?.writes.drain(timers);
+    await level?.writes.drain();
     await level?.leases.close();
     await level?.store.close();
   }

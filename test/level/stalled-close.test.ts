@@ -30,12 +30,12 @@ test('a conditional write without an answer delays the close by drainStalledMs',
   const stalled: Pick<PublicStore, 'afterWrites'> = {
     afterWrites: () => new Promise(() => undefined),
   };
-  const writes = new OrderedWrites(stalled as PublicStore);
+  const writes = new OrderedWrites(stalled as PublicStore, memoryTimers(clock));
   const key = Buffer.from('key');
   const write = checkedWrite([{ type: 'del', key, ifAbsent: true }], clock);
   void writes.writeIf(write, noSignal, (own) => own);
   let isDrained = false;
-  void writes.drain(memoryTimers(clock)).then(() => {
+  void writes.drain().then(() => {
     isDrained = true;
   });
   for (const ms of [drainStalledMs - 1, 1]) {

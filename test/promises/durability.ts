@@ -1,6 +1,7 @@
 /** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
 import * as assert from 'uvu/assert';
 import { steady } from './forms.js';
+import { spreadKeys } from './keys.js';
 import { runChild } from './run-child.js';
 import {
   all,
@@ -168,6 +169,28 @@ export const durability: Topic = {
       await all([streamed, db.clear({ ...range, ...options }).finally(rest.open)]);
       assert.is(await db.has(keys[0]), Object.keys(options).length > 0);
     }
+  },
+
+  'a clear ends behind more transactions than may run at once': marked(
+    { forms: steady },
+    async ({ db, prefix, range }) => {
+      const updates = times(1_100, (at) => db.update(`${prefix}{a}${at}`, () => 'v'));
+      const claimed = db.put(`${prefix}claim`, 'v', { ifAbsent: true });
+      const batch = db.batch(spreadKeys(prefix).map((key) => put(key, 'v')));
+      await Promise.all([...updates, claimed, batch, db.clear(range)]);
+      assert.not(await db.has(`${prefix}claim`));
+    },
+  ),
+
+  'clears starve no transaction': async ({ db, keys: [a], range }) => {
+    const clears: Promise<void>[] = [];
+    const change = async (): Promise<string> => {
+      clears.push(db.clear(range));
+      return 'v';
+    };
+    await db.put(a, 'old');
+    await db.update(a, change, { attemptsMax: 10 });
+    await all(clears);
   },
 
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {
