@@ -101,7 +101,10 @@ export class LeaseQueue {
 
   #acquire(request: AcquireRequest, waitedMs: number, token: number | null): LeaseDecision {
     const { id, holder, ttlMs, waitMs } = request;
-    if (this.#held?.id === id) return this.#renew(this.#held, waitedMs);
+    if (this.#held?.id === id) {
+      // The callers of both requests may rely on their own time.
+      return this.#renew({ ...this.#held, ttlMs: Math.max(this.#held.ttlMs, ttlMs) }, waitedMs);
+    }
     const [first = id] = this.#waiters.keys();
     const isNext = this.#held === null && first === id;
     if (isNext && token !== null) {

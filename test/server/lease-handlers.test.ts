@@ -29,8 +29,10 @@ test('a lease is the same over gRPC and `connect`, also after its shard is split
     const db = await connect(addresses, { insecure: true });
     try {
       const request = { ...wanted, requestId: 'first' };
-      const { lease } = await one.call(service, methods.acquire, request, inTime);
+      const shorter = { ...request, ttlMs: 30_000 };
+      const { lease } = await one.call(service, methods.acquire, shorter, inTime);
       assert.equal((await other.call(service, methods.acquire, request, inTime)).lease, lease);
+      assert.is((await db.leases.get('job'))?.ttlMs, request.ttlMs);
       const second = () => other.call(service, methods.acquire, wanted, inTime);
       assert.is(await codeOfFailure(second), 'THEMIS_LEASE_HELD');
       const write = (value: string, idempotencyKey?: string) => {
