@@ -1,5 +1,5 @@
 /** Builds the router of a client, and all that it needs to reach nodes. */
-import { isThemisError, ThemisError } from '../base/index.js';
+import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ResolverDeps } from '../discovery/index.js';
 import {
@@ -65,11 +65,17 @@ export async function openClientStore(
   const deadlineMs = Math.max(waitMs, limits.clientOpenMs) + limits.clientLeadersMs;
   const stop = new AbortController();
   const release = hold();
-  const opening = openRetrying(places, options, waitMs, { ...machine, signal: stop.signal });
+  let advice = 'Check that a majority of its nodes runs and can be reached, and connect again.';
+  const failed = (error: unknown): void => {
+    advice = `The last attempt ended with: ${messageOf(error)}`;
+  };
+  const opening = openRetrying(places, options, waitMs, {
+    ...machine,
+    signal: stop.signal,
+    failed,
+  });
   return within(timers, deadlineMs, opening, () => {
-    const message =
-      `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. Check that ` +
-      'a majority of its nodes runs and can be reached, and connect again.';
+    const message = `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. ${advice}`;
     stop.abort(new ThemisError('THEMIS_UNAVAILABLE', message));
     // The caller has its error, and cannot close a store that opens late.
     opening.then((store) => store.close()).catch(() => undefined);
@@ -80,6 +86,8 @@ export async function openClientStore(
 interface OpeningMachine extends ClientMachine {
   /** Aborts at the deadline of `openClientStore`. */
   readonly signal: AbortSignal;
+  /** Called with the error of each attempt that is repeated. */
+  readonly failed: (error: unknown) => void;
 }
 
 async function openRetrying(
@@ -102,6 +110,7 @@ async function openRetrying(
       if (passedMs >= (isSilent ? Math.max(waitMs, limits.clientOpenMs) : waitMs)) {
         throw isSilent ? unanswered(places, error) : error;
       }
+      machine.failed(error);
     }
     await pause(timers, limits.clientRefreshMs);
   }

@@ -13,6 +13,7 @@ import { addressOf, isReachable, type Resolver } from './endpoint.js';
 /** One endpoint for each A and AAAA record, as a headless service of Kubernetes has them. */
 export function hostResolver(names: NameLookup, host: string, port: number): Resolver {
   return {
+    source: `The DNS for ${host}`,
     async resolve() {
       const addresses = await names.addresses(host).catch(unresolved(host));
       return addresses.map((address) => ({ address: addressOf(address, port), zone: null }));
@@ -26,6 +27,7 @@ export function hostResolver(names: NameLookup, host: string, port: number): Res
  */
 export function serviceResolver(deps: ServiceDeps, service: string): Resolver {
   return {
+    source: `The DNS for ${service}`,
     async resolve() {
       const records = await searchService(deps, service).catch(unresolved(service));
       const addresses = records.map(({ host, port }) =>

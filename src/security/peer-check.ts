@@ -52,7 +52,8 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
   }
   const identity = trust.identities.identityOf(certificate);
   if (identity === null) {
-    throw refusal('names no node or client', 'issue another, or map its name in "identities"');
+    const advice = 'issue another, or map one of its names in "identities"';
+    throw refusal('names no node or client, or several', advice);
   }
   if (identity.cluster !== own.identity.cluster) {
     throw refusal(`of ${identityText(identity)} is not of ${own.identity.cluster}`);

@@ -36,4 +36,23 @@ test('connect fails at its deadline though a step of it never ends', async () =>
   assert.equal([outcome, holds], ['THEMIS_UNAVAILABLE', 0]);
 });
 
+test('at its deadline connect names what kept it waiting', async () => {
+  const clock = new ManualClock();
+  const real = thisMachine();
+  const names = new Proxy(real.names, { get: () => () => new Promise(() => undefined) });
+  const machine = { ...real, clock, timers: memoryTimers(clock), names };
+  let outcome = '';
+  openClientStore(['srv:silent.test'], { insecure: true }, limits.clientOpenMs, machine).catch(
+    (error) => {
+      outcome = error.message;
+    },
+  );
+  // With long steps the deadline passes during an attempt, as on a busy machine.
+  while (outcome === '') {
+    clock.advance(4_000);
+    await new Promise((resolve) => setImmediate(resolve));
+  }
+  assert.match(outcome, /within \d+ ms.*The DNS for silent.test does not answer/);
+});
+
 test.run();
