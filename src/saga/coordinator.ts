@@ -213,7 +213,9 @@ export class Coordinator<Tx> {
     } catch (error) {
       if (event.kind !== 'answered' || !isThemisError(error, 'THEMIS_CONFIG_INVALID')) throw error;
       // The result is too long for the record.
-      return this.#advance({ kind: 'unstorable', error: error.message });
+      const { state } = this.#record;
+      const { name } = must(isCalled(state) ? this.#steps[state.step] : undefined, 'a step');
+      return this.#advance({ kind: 'unstorable', error: storedFailure(name, error).error });
     }
   }
 

@@ -67,9 +67,10 @@ export function errorOf(record: SagaRecord, caught: unknown): ThemisError {
     const message = `Saga ${id} (${name}) was compensated, because a step failed: ${error}`;
     return new ThemisError('THEMIS_SAGA_COMPENSATED', message, cause);
   }
+  const why = error?.replace(/\.$/, '');
   return new ThemisError(
     'THEMIS_SAGA_PARKED',
-    `Saga ${id} (${name}) cannot go on: ${error}. Remove the cause, then resume it with ` +
+    `Saga ${id} (${name}) cannot go on: ${why}. Remove the cause, then resume it with ` +
       'themis saga resume, or db.sagas.resume.',
     cause,
   );

@@ -54,6 +54,10 @@ test('bad input is refused with what to do', async () => {
     assert.match(failure, expected);
   }
   assert.match(await until(failureOf(sagas.run('long', 1, 'long'))), /COMPENSATED.*large values/);
+  const big = { name: 'big', isPivot: true, run: () => 'x'.repeat(limits.sagaBytesMax) };
+  sagas.register('past', { steps: [big] });
+  const parked = await until(failureOf(sagas.run('past', 1, 'past')));
+  assert.match(parked, /PARKED.*cannot go on: big: .*pass the keys\. Remove/);
 });
 
 test('what fails for good is parked, told, and goes on when it is resumed', async () => {
