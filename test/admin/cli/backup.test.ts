@@ -93,7 +93,8 @@ test('a wrong line is named with its number, and those before it are stored', as
     ['{"key":"a","value64":"?"}', /line 2 has no base64/],
     ['{"key":"a","value":"1","value64":""}', /line 2 has "value" and "value64"/],
     ['{"key":"a","value":"1","more":true}\n{"key":"b","value":"2"}', /line 3 does not go on/],
-    ['{"key":"a","value":"1","expiresMs":"soon"}', /line 2 has no .* as "expiresMs"/],
+    ['{"key":"a","value":"1","expiresMs":"soon"}', /line 2 needs as "expiresMs"/],
+    ['{"key":"a","value":"1","expiresMs":5}', /line 2 .*not before 1973/],
     ['{"themis":"export","format":9}', /line 2 has format 9/],
   ];
   for (const [line, message] of wrong) {

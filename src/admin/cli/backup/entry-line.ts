@@ -69,7 +69,7 @@ export function parseEntryLine(text: string): EntryLine {
   const { more, expiresMs } = fields;
   if (more !== undefined && typeof more !== 'boolean') throw wrong('has no boolean as "more"');
   if (expiresMs !== undefined && !isTime(expiresMs)) {
-    throw wrong('has no whole number of milliseconds since 1970 as "expiresMs"');
+    throw wrong('needs as "expiresMs" a whole number of milliseconds since 1970, not before 1973');
   }
   return {
     kind: 'entry',
