@@ -19,6 +19,10 @@ export const archiveBaseLogBytes = 1 * GiB;
 export const archiveScrubMs = 7 * 24 * 3_600_000;
 /** A share of fewer bytes is filled up with the next values. */
 export const archiveScrubBytes = 1 * GiB;
+/** Versions of a shard in which a new chain looks for the last write of a user. */
+export const archiveLookBackVersions = 4 ** 8;
+/** A writer that has added no segment for this long has stopped. */
+export const archiveSilenceMs = 15_000;
 /** Size at which an object is written. A longer command is not split. */
 export const archiveObjectBytes = 4 * MiB;
 /** Newest commands that a store without replicas keeps for its archive; the rest is read from disk. */

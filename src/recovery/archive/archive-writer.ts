@@ -6,14 +6,17 @@ import { floorOf, versionFloorKey } from '../../state/index.js';
 import { commandOperationBytes } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
-import { fencedByCopy, requireOwner } from './ownership.js';
-import { type ArchiveHeader, type ArchiveSegment, readHead, segmentName } from './segments.js';
-import { continuesIn, Shipper } from './shipper.js';
+import { type Standing, standingOf } from './histories.js';
+import { fencedByCopy, requireOwner, sharedWithCopy } from './ownership.js';
+import { type ArchiveSegment, readHead, segmentName } from './segments.js';
+import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
 
 export interface ArchiveWriterDeps extends BaseKeeperDeps {
   readonly store: ArchivedStore;
   readonly term: number;
+  /** Whether this process still leads in that term. */
+  readonly leads: () => boolean;
   readonly open: () => Promise<ArchiveObjects>;
   /** Called when changes are lost to the archive, with the reason. */
   readonly gap: (why: string) => void;
@@ -28,6 +31,8 @@ interface ArchiveLink {
 
 /** Interval of that look. Numbers are free again once another writer has expired them. */
 const lookMs = 10_000;
+/** Other writers that one remembers. */
+const followedMax = 16;
 
 export class ArchiveWriter {
   readonly keeper: BaseKeeper;
@@ -43,6 +48,10 @@ export class ArchiveWriter {
   #brokenChain: number | null = null;
   /** The archive had writes that the store lacks, and was not written since. */
   #wasBehind = false;
+  /** The other writers after whose segments this one has written. */
+  #followed: string[] = [];
+  /** The newest segment of a copy that this writer gives way to, and when it was first seen. */
+  #awaited: { readonly number: number; readonly sinceMs: number } | null = null;
   #isQuiet = false;
   #isCutting = false;
   /** A snapshot slows writes down, so it is kept only with large values, and to catch up. */
@@ -112,37 +121,54 @@ export class ArchiveWriter {
       throw archiveCorrupt(archive.location, 'the newest segments of its log are missing');
     }
     const last = head?.header;
-    const continues = last !== undefined && (await this.#continues(archive.location, last));
+    const standing = head === null ? 'lacks' : await this.#standing(archive.location, head);
+    const continues = standing === 'continues' && last?.chain !== this.#brokenChain;
+    const shared = standing === 'lacks' ? [] : (last?.shards ?? []);
     this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
-    const deps = { archive, logs, lacking, author: { owner, writer: this.#id, term }, shipped };
+    const author = { owner, writer: this.#id, term };
+    const deps = { archive, logs, lacking, shared, author, shipped };
     return { archive, shipper: new Shipper(deps, head, continues), seenMs: clock.monotonicMs() };
   }
 
-  /** Whether the chain goes on. Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
-  async #continues(location: string, last: ArchiveHeader): Promise<boolean> {
-    const { store, term, gap } = this.#deps;
-    if (last.shards.length === 0) return false;
+  /** Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
+  async #standing(location: string, head: ArchiveSegment): Promise<Standing> {
+    const { store, term, leads, gap } = this.#deps;
+    const last = head.header;
+    if (last.shards.length === 0) return 'lacks';
     const isOwn = last.writer === this.#id;
-    if (isOwn && last.chain === this.#brokenChain) return false;
-    // A deposed leader may write once more before it meets a segment of its successor.
-    if (this.#hasWritten && !isOwn && last.term > term) {
-      throw fencedByCopy(location, 'was taken over by a copy of this store');
-    }
+    if (isOwn && last.chain === this.#brokenChain) return 'lacks';
     // A recovery that accepts a loss raises the floor: it chooses the history that goes on.
     const floor = floorOf(await store.get(versionFloorKey));
     const archived = floorOf(last.floor === null ? undefined : Buffer.from(last.floor, 'base64'));
     if (floor < archived) throw fencedByCopy(location, 'belongs to a recovered copy of this store');
-    if (await continuesIn(logsOf(store), last, this.#wasBehind)) {
-      return last.chain !== this.#brokenChain;
-    }
+    const standing = await standingOf(logsOf(store), last.shards, this.#wasBehind);
+    // A higher term alone proves nothing: a copy counts its own elections.
+    if (last.term > term && !leads()) throw archiveAway(location, 'the next leader writes to it');
+    if (standing === 'continues') return standing;
     if (floor === archived && !isOwn) {
-      this.#wasBehind = true;
-      throw fencedByCopy(location, 'has writes that this store lacks');
+      if (standing === 'lacks') {
+        this.#wasBehind = true;
+        throw fencedByCopy(location, 'has writes that this store lacks');
+      }
+      if (standing === 'equal' && this.#givesWay(head)) throw sharedWithCopy(location);
     }
-    if (last.chain !== this.#brokenChain) gap('the store has lost writes that the archive has');
+    if (last.chain !== this.#brokenChain) {
+      const lost = 'the store has lost writes that the archive has';
+      gap(
+        standing === 'lacks' ? lost : 'it ends with entries that are not in the log of this store',
+      );
+    }
     this.#brokenChain = last.chain;
-    return false;
+    return standing;
+  }
+
+  /** Two idle copies must not write bases in turns: one that took the archive back keeps it. */
+  #givesWay({ number, header }: ArchiveSegment): boolean {
+    if (!this.#followed.includes(header.writer)) return false;
+    const nowMs = this.#deps.clock.monotonicMs();
+    if (this.#awaited?.number !== number) this.#awaited = { number, sinceMs: nowMs };
+    return nowMs - this.#awaited.sinceMs < limits.archiveSilenceMs;
   }
 
   async #ship(link: ArchiveLink, isLast: boolean): Promise<number> {
@@ -190,6 +216,9 @@ export class ArchiveWriter {
     const isWhole = this.#hasWritten && (last?.moments.length ?? 0) > 0;
     if (!isForced && !shipper.hasChanges && isRecent && isWhole) return null;
     const written = await shipper.flush();
+    if (last !== undefined && last.writer !== this.#id && !this.#followed.includes(last.writer)) {
+      this.#followed = [...this.#followed, last.writer].slice(-followedMax);
+    }
     this.#hasWritten = true;
     this.#wasBehind = false;
     return written;

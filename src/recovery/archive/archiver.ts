@@ -296,10 +296,12 @@ export class Archiver implements RunningArchive {
     this.#safeMs = Math.max(this.#safeMs ?? 0, head.header.timeMs);
   }
 
-  #writerFor({ store, events }: ArchiveSubject, term: number): ArchiveWriter {
+  #writerFor(subject: ArchiveSubject, term: number): ArchiveWriter {
+    const { store, events } = subject;
     let isTested = false;
     return new ArchiveWriter({
       ...{ clock: this.#deps.clock, events, store: store(), term },
+      leads: () => subject.term() === term,
       signal: this.#stop.signal,
       retentionMs: this.#retentionMs,
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),

@@ -27,8 +27,17 @@ export function requireOwner(location: string, head: ArchiveSegment | null, id: 
 export function fencedByCopy(location: string, what: string): ThemisError {
   const message =
     `The archive ${location} ${what}, so this store does not write to it. If this is a stale ` +
-    'copy, stop it or give it another archive. If it is the one to go on with, stop all other ' +
-    `copies and run: themis archive release ${location}`;
+    'copy, stop it or give it another archive. If it is the one to go on with, run ' +
+    `"themis archive release ${location}" after you have stopped all other copies.`;
+  return new ThemisError('THEMIS_ARCHIVE_FENCED', message);
+}
+
+/** For a store that gives way to a running copy with the same writes. */
+export function sharedWithCopy(location: string): ThemisError {
+  const message =
+    `Another running copy of this store writes to the archive ${location}, which has all writes ` +
+    'of this one. The first of them that is written to keeps it. Stop the other copy, or give it ' +
+    'another archive; this store then goes on by itself.';
   return new ThemisError('THEMIS_ARCHIVE_FENCED', message);
 }
 

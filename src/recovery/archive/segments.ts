@@ -50,6 +50,14 @@ export interface ShardProgress {
   readonly shipped: number;
   /** The newest of them, by which a store whose log was cut back is recognized. */
   readonly last: { readonly version: number; readonly sha256: string } | null;
+  /** The newest that a user wrote: a copy without it is stale. Absent in older segments. */
+  readonly written?: LogMark;
+}
+
+/** A command of a shard's log, or without a hash only a version. */
+export interface LogMark {
+  readonly version: number;
+  readonly sha256: string | null;
 }
 
 export interface StateCheck {

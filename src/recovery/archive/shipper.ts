@@ -3,10 +3,8 @@
  * continues from the newest moment in the archive: the commands after that moment are then there
  * twice, which changes no later state.
  */
-import { createHash } from 'node:crypto';
-import { bufferOf, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
+import { bufferOf, inLanes, must, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { groupOf } from '../../metadata/index.js';
 import type { WatchedLogs } from '../../shard/index.js';
 import {
   commandHeaderBytes,
@@ -17,6 +15,7 @@ import {
 } from '../../state/index.js';
 import { type CommandOperation, nameOf, readCommand } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
+import { lastCommandsOf, markOf, writtenOf } from './histories.js';
 import type { LackingValues } from './lacking-values.js';
 import { largeAtOnce, referenceOf } from './large-values.js';
 import { ReusedBytes } from './reused-bytes.js';
@@ -25,15 +24,23 @@ import {
   type ArchiveHeader,
   type ArchiveSegment,
   appendSegment,
+  type LogMark,
   type ShardProgress,
   type StateCheck,
 } from './segments.js';
-import { type CommandSpan, type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
+import {
+  type CutVersions,
+  type HeldCut,
+  type LoggedCommand,
+  ShardLogReader,
+} from './store-cuts.js';
 
 export interface ShipperDeps {
   readonly archive: ArchiveObjects;
   readonly logs: WatchedLogs;
   readonly lacking: LackingValues;
+  /** The archive's shards, if the logs have their writes. */
+  readonly shared: readonly ShardProgress[];
   readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
   /** Called for each object that is durable. */
   readonly shipped: (bytes: number) => void;
@@ -45,8 +52,10 @@ interface ShippedShard {
   /** The progress when this shipper began, until it has passed that. */
   readonly found: ShardProgress | null;
   last: ShardProgress['last'];
-  /** The newest command, until the next segment stores its hash in `last`. */
-  newest: CommandSpan['last'] | null;
+  written: LogMark;
+  /** The newest command and write, until their hashes are stored in `last` and `written`. */
+  newest: LoggedCommand | null;
+  newestWrite: LoggedCommand | null;
 }
 
 export class Shipper {
@@ -82,7 +91,8 @@ export class Shipper {
       const { group, marked, last } = found;
       if (marked === null) continue;
       const reader = new ShardLogReader(deps.logs, group, marked);
-      this.#shards.set(group, { reader, marked, found, last, newest: null });
+      const marks = { last, written: writtenOf(found), newest: null, newestWrite: null };
+      this.#shards.set(group, { reader, marked, found, ...marks });
     }
   }
 
@@ -96,11 +106,14 @@ export class Shipper {
 
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
   async begin(cut: CutVersions): Promise<void> {
+    const { logs, shared } = this.#deps;
     const found = Array.from(cut.versions, async ([group, marked]) => {
-      return { group, marked, last: await lastCommandOf(this.#deps.logs, group, marked) };
+      const known = shared.find((shard) => shard.group === group);
+      const marks = await lastCommandsOf(logs, group, marked, known && writtenOf(known));
+      return { group, marked, ...marks };
     });
-    for (const { group, marked, last } of await Promise.all(found)) {
-      Object.assign(this.#addShard(group, marked), { marked, last });
+    for (const { group, marked, last, written } of await Promise.all(found)) {
+      Object.assign(this.#addShard(group, marked), { marked, last, written });
     }
     this.#mark(cut);
   }
@@ -117,6 +130,11 @@ export class Shipper {
         await this.#append(span.memory, span.mayHaveLarge);
         const memory = this.#commands.bytes.subarray(-span.last.memory.length);
         shard.newest = { version: span.last.version, memory };
+        if (span.lastWrite?.version === span.last.version) shard.newestWrite = shard.newest;
+        else if (span.lastWrite !== null) {
+          shard.written = markOf(span.lastWrite);
+          shard.newestWrite = null;
+        }
         span = await shard.reader.next(version);
       }
     }
@@ -160,11 +178,13 @@ export class Shipper {
 
   #progress(): ShardProgress[] {
     const own = Array.from(this.#shards, ([group, shard]): ShardProgress => {
-      const { reader, marked, found, newest } = shard;
-      if (newest !== null) shard.last = { version: newest.version, sha256: hashOf(newest.memory) };
+      const { reader, marked, found, newest, newestWrite } = shard;
+      if (newest !== null) shard.last = markOf(newest);
+      if (newestWrite !== null) shard.written = markOf(newestWrite);
       shard.newest = null;
+      shard.newestWrite = null;
       if (found !== null && found.shipped > reader.version) return { ...found, marked };
-      return { group, marked, shipped: reader.version, last: shard.last };
+      return { group, marked, shipped: reader.version, last: shard.last, written: shard.written };
     });
     const known = this.head?.header.chain === this.chain ? this.head.header.shards : [];
     return [...own, ...known.filter(({ group }) => !this.#shards.has(group))];
@@ -185,7 +205,8 @@ export class Shipper {
     const reader = new ShardLogReader(this.#deps.logs, group, after);
     const known = this.head?.header.chain === this.chain ? this.head.header.shards : [];
     const found = known.find((shard) => shard.group === group) ?? null;
-    const shard = { reader, marked: null, found, last: null, newest: null };
+    const marks = { last: null, written: { version: after, sha256: null } };
+    const shard = { reader, marked: null, found, ...marks, newest: null, newestWrite: null };
     this.#shards.set(group, shard);
     return shard;
   }
@@ -263,66 +284,4 @@ function copyOfBlob(key: Uint8Array, { value }: { readonly value: Uint8Array }):
 
 function isSameBlob(a: CommandOperation, b: CommandOperation): boolean {
   return a.type === 'blob' && b.type === 'blob' && bufferOf(a.value).equals(b.value);
-}
-
-function hashOf(command: Uint8Array): string {
-  return createHash('sha256').update(command).digest('hex').slice(0, 32);
-}
-
-/** Versions that are searched for a command: an election logs an entry without one. */
-const lookBacks = [1, 8, 64];
-
-/** The newest command up to a version. Without it, any longer log would continue a new chain. */
-async function lastCommandOf(
-  logs: WatchedLogs,
-  group: number,
-  version: number,
-): Promise<ShardProgress['last']> {
-  let last: ShardProgress['last'] = null;
-  try {
-    for (const back of lookBacks) {
-      const reader = new ShardLogReader(logs, group, Math.max(0, version - back));
-      for (
-        let span = await reader.next(version);
-        span !== null;
-        span = await reader.next(version)
-      ) {
-        last = { version: span.last.version, sha256: hashOf(span.last.memory) };
-      }
-      if (last !== null) break;
-    }
-  } catch (error) {
-    if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
-  }
-  return last;
-}
-
-/**
- * Whether the store's logs continue what the archive has. They do not after a power cut with
- * buffered writes, an accepted loss, or a return to an earlier copy of the folder. `needsProof`:
- * a log that no longer has the archive's last command does not count.
- */
-export async function continuesIn(
-  logs: WatchedLogs,
-  { shards }: ArchiveHeader,
-  needsProof: boolean,
-): Promise<boolean> {
-  // These calls fail, and update the slot map, if it lacks a split.
-  const asked = logs.shardsOf({}).map(async (shard) => {
-    return [groupOf(shard), await logs.newestOf(shard)] as const;
-  });
-  const newest = new Map(await Promise.all(asked));
-  for (const { group, shipped, last } of shards) {
-    if ((newest.get(group) ?? -1) < shipped) return false;
-    if (last === null) continue;
-    try {
-      const span = await new ShardLogReader(logs, group, last.version - 1).next(last.version);
-      if (span === null || hashOf(span.memory) !== last.sha256) return false;
-    } catch (error) {
-      // The log of a quiet shard may begin after its last command.
-      if (!isThemisError(error, 'THEMIS_REVISION_COMPACTED')) throw error;
-      if (needsProof) return false;
-    }
-  }
-  return shards.length > 0;
 }

@@ -14,6 +14,12 @@ import {
 import {
   BlobReference,
   belongsToData,
+  commandHeaderBytes,
+  commandOperations,
+  isExpiryCommand,
+  nextOperation,
+  operationHeaderBytes,
+  operationKeyBytes,
   type StoreEntry,
   versionFloorKey,
 } from '../../state/index.js';
@@ -125,13 +131,32 @@ function operationOf([key, value, expiresMs]: Readonly<StoreEntry>): CommandOper
     : { type: 'put', key, value, expiresMs };
 }
 
+export interface LoggedCommand {
+  readonly version: number;
+  readonly memory: Uint8Array;
+}
+
+/** False for the commands that a store logs by itself: expiries and probes. */
+function isWrite(command: Uint8Array): boolean {
+  if (isExpiryCommand(command, 0)) return false;
+  let at = commandHeaderBytes;
+  for (let left = commandOperations(command, 0); left > 0; left--) {
+    const keyAt = at + operationHeaderBytes;
+    if (belongsToData(command.subarray(keyAt, keyAt + operationKeyBytes(command, at)))) return true;
+    at = nextOperation(command, at);
+  }
+  return false;
+}
+
 /** Consecutive commands of one shard. Their memory is valid until the reader's next call. */
 export interface CommandSpan {
   readonly memory: Uint8Array;
   /** False if none of them puts a large value. */
   readonly mayHaveLarge: boolean;
   /** The last of them. */
-  readonly last: { readonly version: number; readonly memory: Uint8Array };
+  readonly last: LoggedCommand;
+  /** The last that a user wrote. */
+  readonly lastWrite: LoggedCommand | null;
 }
 
 /** Reads without progress after which a shard counts as unavailable, and their interval. */
@@ -186,7 +211,12 @@ export class ShardLogReader {
     if (count <= this.#next) return null;
     const from = (at: number) => memory.subarray(commands.startAt(at), commands.startAt(count));
     const last = { version: commands.versionAt(count - 1), memory: from(count - 1) };
-    const span = { memory: from(this.#next), mayHaveLarge: hasLarge, last };
+    let lastWrite: LoggedCommand | null = null;
+    for (let at = count - 1; at >= this.#next && lastWrite === null; at--) {
+      const command = memory.subarray(commands.startAt(at), commands.startAt(at + 1));
+      if (isWrite(command)) lastWrite = { version: commands.versionAt(at), memory: command };
+    }
+    const span = { memory: from(this.#next), mayHaveLarge: hasLarge, last, lastWrite };
     this.#next = count;
     this.version = last.version;
     return span;

@@ -48,6 +48,7 @@ export class Stepped {
     archive: ArchiveOptions,
     options: ThemisOptions = {},
     nowMs = Date.now(),
+    term = 0,
   ): Promise<Stepped> {
     const time = { nowMs, tick: (): void => undefined };
     const every = (_: number, tick: () => void) => {
@@ -63,7 +64,7 @@ export class Stepped {
       options.replicas === undefined ? small : { computeThreads: 1, segmentBytes: 4 * MiB };
     const store = await openAnyStore(validateOptions(folder, { ...own, ...options }));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
-    stepped.archiver.start({ events: stepped.events, store: () => store, term: () => 0 });
+    stepped.archiver.start({ events: stepped.events, store: () => store, term: () => term });
     await stepped.archiver.flush();
     return stepped;
   }

@@ -5,6 +5,7 @@ import * as assert from 'uvu/assert';
 import { open, restore, restoreFrom } from '../../../src/engine/index.js';
 import { openArchive, releaseArchive, restorePointAt } from '../../../src/recovery/index.js';
 import { skipLostVersions } from '../../../src/shard/index.js';
+import { probeKeysStart } from '../../../src/state/index.js';
 import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
 
 const stateOf = ({ archiver }: Stepped) => archiver.status().state;
@@ -25,7 +26,7 @@ for (const options of [{}, { replicas: 3, shards: 1 }]) {
       await original.store.put(bytes('n'), bytes('1'));
       const copy = await Stepped.open(at('copy'), { archive }, options, await original.step());
       assert.is(stateOf(copy), 'fenced');
-      assert.match(copy.archiver.status().problem ?? '', 'themis archive release');
+      assert.match(copy.archiver.status().problem ?? '', /"themis archive release .*".*\.$/);
       // It passes the version that the archive has, with other writes.
       for (const value of '12345') await copy.store.put(bytes('a'), bytes(value));
       for (let second = 0; second < 6; second++) await copy.step();
@@ -58,6 +59,86 @@ test('a copy that is up to date, and is only opened, does not keep the archive',
     for (let second = 0; second < 3; second++) await original.step(10_000);
     assert.is(stateOf(original), 'shipping');
     await original.close();
+    assert.equal(await stateAt(archive, null), { n: '1' });
+  }));
+
+/** Logs what a store logs by itself: a probe, or the expiry of `key`. */
+function upkeep({ store }: Stepped, key: string, kind: 'probe' | 'expiry'): Promise<unknown> {
+  if (kind === 'probe') return store.put(Buffer.concat([probeKeysStart, bytes(key)]), bytes('1'));
+  return store.write([{ type: 'del', key: bytes(key), expiresMs: 1_000_000_000_000 }]);
+}
+
+async function settled(stepped: Stepped): Promise<string> {
+  // A fenced store looks at its archive with every fifth step.
+  for (let round = 0; round < 6; round++) await stepped.step(10_000);
+  await stepped.archiver.job;
+  return stateOf(stepped);
+}
+
+for (const [term, writes] of [
+  [1, '1'],
+  [0, '123456789'],
+] as const) {
+  test(`the elections of a copy neither fence the original nor hide its writes, term ${term}`, () =>
+    inFolder(async (at) => {
+      const [archive, options] = [at('archive'), { replicas: 3, shards: 1 }];
+      const original = await withCopy(at, options);
+      for (let start = 0; start < 3; start++) {
+        await (await Stepped.open(at('copy'), { archive }, options, Date.now(), term)).close();
+      }
+      for (const key of writes) await original.store.put(bytes(key), bytes('x'));
+      assert.is(await settled(original), 'shipping');
+      await original.close();
+      assert.equal(Object.keys(await stateAt(archive, null)), [...writes]);
+    }));
+}
+
+for (const kind of ['probe', 'expiry'] as const) {
+  test(`a copy's ${kind} is no write, and does not make up for one`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const first = await withCopy(at);
+      await first.store.put(bytes('n'), bytes('1'));
+      await upkeep(first, 'first', kind);
+      await first.close();
+      cpSync(at('db'), at('equal'), { recursive: true });
+      const equal = await Stepped.open(at('equal'), { archive });
+      for (const key of 'abc') await upkeep(equal, key, kind);
+      await equal.close();
+      const original = await Stepped.open(at('db'), { archive });
+      assert.is(await settled(original), 'shipping');
+      await original.close();
+      for (let start = 0; start < 2; start++) {
+        const stale = await Stepped.open(at('copy'), { archive });
+        for (const key of 'abcde') await upkeep(stale, key, kind);
+        assert.is(await settled(stale), 'fenced');
+        await stale.close();
+      }
+      assert.equal(await stateAt(archive, null), { n: '1' });
+    }));
+}
+
+test('of two idle copies one gives way, until the other stops or it is written to', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const original = await withCopy(at);
+    const copy = await Stepped.open(at('copy'), { archive });
+    const gapsOf = ({ eventNames }: Stepped) => eventNames.filter((one) => one === 'archive gap');
+    for (let round = 0; round < 4; round++) {
+      for (const [name, one] of Object.entries({ copy, original })) {
+        await upkeep(one, name, 'probe');
+        await one.step();
+        await one.step();
+        await one.archiver.job;
+      }
+    }
+    assert.equal([stateOf(original), stateOf(copy)], ['shipping', 'fenced']);
+    assert.equal([gapsOf(original).length, gapsOf(copy).length], [1, 0]);
+    for (let round = 0; round < 2; round++) await settled(copy);
+    assert.is(stateOf(copy), 'shipping');
+    await original.store.put(bytes('n'), bytes('1'));
+    assert.equal([await settled(original), await settled(copy)], ['shipping', 'fenced']);
+    await Promise.all([original.close(), copy.close()]);
     assert.equal(await stateAt(archive, null), { n: '1' });
   }));
 
