@@ -3,6 +3,13 @@ import { ThemisError } from '../base/index.js';
 import type { Timers } from '../io/index.js';
 import type { StoreCursor } from '../state/index.js';
 
+const advice = {
+  read: 'Read again, or raise timeoutMs.',
+  write: 'A write may still take effect; read it before you write it again.',
+} as const;
+
+export type BoundedKind = keyof typeof advice;
+
 export class CallTimeout {
   readonly #timers: Timers;
   readonly #timeoutMs: number;
@@ -18,14 +25,12 @@ export class CallTimeout {
   }
 
   /** Rejects with THEMIS_DEADLINE_EXCEEDED; the call itself goes on. */
-  of<T>(call: Promise<T>, late: (error: ThemisError) => void = () => undefined): Promise<T> {
+  of<T>(call: Promise<T>, kind: BoundedKind, late?: (error: ThemisError) => void): Promise<T> {
     return new Promise((resolve, reject) => {
       const timer = this.#timers.after(this.#timeoutMs, () => {
-        const message =
-          `No answer came within timeoutMs (${this.#timeoutMs}). A write may still take effect; ` +
-          'read it before you write it again.';
+        const message = `No answer came within timeoutMs (${this.#timeoutMs}). ${advice[kind]}`;
         const error = new ThemisError('THEMIS_DEADLINE_EXCEEDED', message);
-        late(error);
+        late?.(error);
         reject(error);
       });
       call.then(resolve, reject).finally(() => timer.cancel());
@@ -40,14 +45,14 @@ export class CallTimeout {
     };
     return {
       nextv: (count) =>
-        failure === null ? this.of(cursor.nextv(count), late) : Promise.reject(failure),
+        failure === null ? this.of(cursor.nextv(count), 'read', late) : Promise.reject(failure),
       seek: (target) => {
         if (failure === null) cursor.seek(target);
       },
       close: async () => {
         // The node closes it when it answers again, or with the session.
         const closed = cursor.close().catch(() => undefined);
-        if (failure === null) await this.of(closed).catch(() => undefined); // The same.
+        if (failure === null) await this.of(closed, 'read').catch(() => undefined); // The same.
       },
     };
   }

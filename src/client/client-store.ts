@@ -30,7 +30,7 @@ import type { StoreCursor } from '../state/index.js';
 import { arenaText, scrapeOf } from '../store/index.js';
 import type { MetricsArena, Scrape } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
-import { CallTimeout } from './call-timeout.js';
+import { type BoundedKind, CallTimeout } from './call-timeout.js';
 import { reportOf, statusOf } from './cluster-report.js';
 import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
@@ -149,15 +149,15 @@ export class ClientStore extends RoutedStore {
   }
 
   override get(...taken: ArgumentsOf<'get'>): ReturnType<RoutedStore['get']> {
-    return this.bounded(super.get(...taken));
+    return this.bounded(super.get(...taken), 'read');
   }
 
   override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
-    return this.bounded(super.getMany(...taken));
+    return this.bounded(super.getMany(...taken), 'read');
   }
 
   override stat(...taken: ArgumentsOf<'stat'>): ReturnType<RoutedStore['stat']> {
-    return this.bounded(super.stat(...taken));
+    return this.bounded(super.stat(...taken), 'read');
   }
 
   override put(...taken: ArgumentsOf<'put'>): Promise<void> {
@@ -230,8 +230,8 @@ export class ClientStore extends RoutedStore {
     await this.#deps.close();
   }
 
-  bounded<T>(call: Promise<T>): Promise<T> {
-    return this.#timeout?.of(call) ?? call;
+  bounded<T>(call: Promise<T>, kind: BoundedKind = 'write'): Promise<T> {
+    return this.#timeout?.of(call, kind) ?? call;
   }
 
   /** Null also where the record cannot be read in time: the other shards can still be used. */

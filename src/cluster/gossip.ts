@@ -20,6 +20,8 @@ export interface GossipDeps {
 export class Gossip {
   /** Nodes whose disk was full when they last answered. */
   readonly fullNodes = new Set<number>();
+  /** Those of them whose log had room for elections only. */
+  readonly exhaustedNodes = new Set<number>();
   /** Rises when a node misses a round, or answers with news. */
   changes = 0;
   readonly #deps: GossipDeps;
@@ -46,8 +48,11 @@ export class Gossip {
     this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
     const { membership, vitals } = other;
     if (membership === null || !isTakingPart(other)) return;
-    if (vitals?.isDiskFull === true) this.fullNodes.add(membership.self.node);
-    else this.fullNodes.delete(membership.self.node);
+    const { node } = membership.self;
+    if (vitals?.isDiskFull === true) this.fullNodes.add(node);
+    else this.fullNodes.delete(node);
+    if (vitals?.isLogExhausted === true) this.exhaustedNodes.add(node);
+    else this.exhaustedNodes.delete(node);
   }
 
   /** Queries `count` nodes in rotation, or all; none that has a query in flight. */

@@ -82,6 +82,7 @@ export class Failover {
       wantsSpare,
       isSlow: log === 'slow',
       isDiskFull: engine()?.isDiskFull === true,
+      isLogExhausted: engine()?.isLogExhausted === true,
       isStalled: log === 'hung' || log === 'full',
       risks: engine()?.valueRisks ?? [],
     };

@@ -47,7 +47,7 @@ export type GroupEvent =
   /** Whether this replica's state can serve. The replica leads only while it can. */
   | { readonly type: 'stateUsable'; readonly isUsable: boolean }
   /** Rewrites the journal's base, so that older segments can be released. */
-  | { readonly type: 'rebase' };
+  | { readonly type: 'rebase'; readonly bytesMax?: number | undefined };
 
 export type MembershipChange =
   | { readonly type: 'addLearner'; readonly member: MemberName }

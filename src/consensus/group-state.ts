@@ -406,12 +406,13 @@ export class GroupState {
    * Rewrites the base, and the entries after it as one record, so that older records become
    * obsolete. Skipped while those entries are too many or incomplete: a snapshot must come first.
    */
-  rebase(): void {
+  rebase(bytesMax = Number.POSITIVE_INFINITY): void {
     const { log } = this;
     const first = this.#journalBase.index + 1;
     if (log.firstIndex > first || log.holes.length > 0) return;
     const block = joined(log.blocksBetween(first, log.lastIndex, this.blockBytesMax));
     if ((block?.lastIndex ?? first - 1) < log.lastIndex) return;
+    if (block !== null && block.frames.length > bytesMax) return;
     this.#writeBase(false);
     const { commitIndex } = this;
     const endKnown = this.#tailKnown;

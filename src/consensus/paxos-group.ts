@@ -216,7 +216,7 @@ export class PaxosGroup implements GroupReplica {
         this.#leadership?.leave();
         break;
       case 'rebase':
-        state.rebase();
+        state.rebase(event.bytesMax);
         break;
       default:
         unreachable(event);

@@ -248,7 +248,7 @@ export class AppendQueue {
 
 const fullFault: DeviceFault = {
   kind: 'full',
-  why: 'the free space is reserved for compaction',
+  why: 'no more is free than compaction needs',
   cause: undefined,
 };
 

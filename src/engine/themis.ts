@@ -295,7 +295,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
     const read = (store: PublicStore) => {
       const entry = readEntry({ db: this, clock: this.#clock }, store, key, optionsOf(options));
-      return store.bounded?.(entry) ?? entry;
+      return store.bounded?.(entry, 'read') ?? entry;
     };
     return this[callStore](options, read, optionNames.read);
   }

@@ -84,6 +84,8 @@ export interface NodeVitals {
   readonly isStalled: boolean;
   /** Its disk has room for deletes at most. */
   readonly isDiskFull?: boolean;
+  /** Its log has room for elections only. */
+  readonly isLogExhausted?: boolean;
   /** Of the shards that it leads, if their large values were not surveyed yet or are at risk. */
   readonly risks: readonly ValueRisk[];
 }

@@ -212,6 +212,10 @@ export class NodeEngine {
     return this.#running?.room?.isFull === true;
   }
 
+  get isLogExhausted(): boolean {
+    return this.#running?.room?.isExhausted === true;
+  }
+
   /** Damage hides a part of its log. */
   get isDamaged(): boolean {
     return this.node.report.damages.length > 0;

@@ -92,7 +92,7 @@ export interface PublicStore extends Observable {
   /** The database counts its calls here; absent where nodes or another process do. */
   readonly calls?: CallMeter | undefined;
   /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */
-  bounded?<T>(call: Promise<T>): Promise<T>;
+  bounded?<T>(call: Promise<T>, kind: 'read' | 'write'): Promise<T>;
   /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */
   drain?(): Promise<void>;
   close(): Promise<void>;

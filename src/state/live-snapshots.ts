@@ -83,8 +83,17 @@ export class LiveSnapshots {
   }
 
   release(version: number): void {
-    const held = must(this.#held.get(version), 'a snapshot that is released is held');
     this.#open--;
+    this.unshare(version);
+  }
+
+  /** Keeps a held version for a read until `unshare`. Reads do not count for the limit. */
+  share(version: number): void {
+    must(this.#held.get(version), 'a snapshot that is shared is held').holders++;
+  }
+
+  unshare(version: number): void {
+    const held = must(this.#held.get(version), 'a snapshot that is released is held');
     if (--held.holders > 0) return;
     this.#held.delete(version);
     this.#free.push(held.slot);
@@ -97,7 +106,7 @@ export class LiveSnapshots {
 
   /** True when the version was acquired here and not released. */
   holds(version: number): boolean {
-    return this.#open > 0 && this.#held.has(version);
+    return this.#held.size > 0 && this.#held.has(version);
   }
 
   /** A rebuilt state has no value that a write replaced before this version. */

@@ -344,11 +344,11 @@ export class VersionedReader {
     version: number,
     hasExpired?: HasExpired,
   ): Promise<(StoredValue | undefined)[]> {
-    this.#live.acquire(version);
+    this.#live.share(version);
     try {
       return await Promise.all(keys.map((key) => this.#getExact(key, version, hasExpired)));
     } finally {
-      this.#live.release(version);
+      this.#live.unshare(version);
       // The state may have been rebuilt meanwhile.
       this.#live.check(version);
     }

@@ -131,6 +131,7 @@ export class LogLoop {
   refuse(refusal: keyof typeof logRefusals): void {
     Atomics.store(this.#control, logWords.refusal, logRefusals[refusal]);
     Atomics.store(this.#control, logWords.exhausted, Number(this.#writer.isExhausted));
+    Atomics.store(this.#control, logWords.dry, Number(this.#writer.isDry));
     if (refusal === 'noSpace') this.#signal();
   }
 

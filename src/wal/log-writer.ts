@@ -251,6 +251,10 @@ export class LogWriter {
     return this.#store.isOverdrawn;
   }
 
+  get isDry(): boolean {
+    return this.#store.isDry;
+  }
+
   get isExhausted(): boolean {
     return this.#store.isExhausted;
   }

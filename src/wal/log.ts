@@ -146,6 +146,11 @@ export class Log {
     return Atomics.load(this.#control, logWords.overdrawn) === 1;
   }
 
+  /** See SegmentStore.isDry. */
+  get isDry(): boolean {
+    return Atomics.load(this.#control, logWords.dry) === 1;
+  }
+
   /** See SegmentStore.isExhausted. */
   get isExhausted(): boolean {
     return Atomics.load(this.#control, logWords.exhausted) === 1;

@@ -1,7 +1,7 @@
 /**
  * The file `log/reserve`: space for the next open. Free space that is merely left alone, and a
  * ballast that was released, go to whoever else writes to the disk. So this file stays while the
- * log runs, also on a full disk; a log without room for a segment gets half of it at most.
+ * log runs, also on a full disk; a log without room for a segment gets a part of it.
  */
 import { codeOf, isThemisError, KiB } from '../base/index.js';
 import { limits } from '../config/index.js';

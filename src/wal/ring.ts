@@ -49,6 +49,8 @@ export const logWords = {
   overdrawn: 85,
   /** 1 while SegmentStore.isExhausted. */
   exhausted: 86,
+  /** 1 while SegmentStore.isDry. */
+  dry: 87,
   /** 1 when the log may soon need the file that is prepared for it. */
   hurry: 84,
   /** 1 where several nodes share few cores: the log thread sleeps instead of spinning. */

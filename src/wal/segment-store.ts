@@ -45,6 +45,8 @@ export interface SegmentStoreDeps {
   readonly ballastBytes?: number;
   /** Least size of the reserve, which grows with the log. Default: it keeps none. */
   readonly reserveBytes?: number;
+  /** The part of the reserve that no segment gets. Default: half. */
+  readonly keptShare?: number | undefined;
   /** Bytes of retired segments that are kept while there is space. Default 0. */
   readonly historyBytes?: number | undefined;
 }
@@ -71,6 +73,7 @@ export class SegmentStore {
   readonly #sparesWanted: number;
   readonly #ballastBytes: number;
   readonly #reserveBytes: number | undefined;
+  readonly #keptShare: number;
   readonly #reserve: Reserve;
   readonly #spares: SpareMaker;
   readonly #history: SegmentHistory;
@@ -83,9 +86,11 @@ export class SegmentStore {
   #borrowedBytes = 0;
   /** Set by `measureSpace`: deletes have taken a large part of the space that the state needs. */
   isOverdrawn = false;
-  /** Set by `measureSpace`: no segment fits, and half of the reserve's part for them is spent. */
+  /** Set by `measureSpace`: not even the shortest segment fits. */
+  isDry = false;
+  /** Set by `measureSpace`: it is dry, and a quarter of the reserve is spent. */
   isExhausted = false;
-  /** The shortest segment was refused, and no space for one has shown since. */
+  /** The shortest segment was refused, and space has been low since. */
   #livesOnReserve = false;
   #ballast: 'kept' | 'released' = 'released';
   /** While another thread creates the ballast: whether to release it as soon as it is complete. */
@@ -105,6 +110,7 @@ export class SegmentStore {
     this.#sparesWanted = deps.spareSegments ?? limits.spareSegments;
     this.#ballastBytes = deps.ballastBytes ?? limits.ballastBytes;
     this.#reserveBytes = deps.reserveBytes;
+    this.#keptShare = deps.keptShare ?? 1 / 2;
     this.#reserve = new Reserve(fileSystem, this.#folder);
     if (fileSystem.stat(this.#folder) === null) {
       fileSystem.makeDirectory(this.#folder);
@@ -151,8 +157,10 @@ export class SegmentStore {
     if (left > 0) this.#borrowedBytes = 0;
     // Earlier opens may have borrowed most of the space.
     this.isOverdrawn = this.#borrowedBytes > (space.freeBytes < needed / 4 ? 0 : needed / 4);
-    this.#livesOnReserve &&= space.freeBytes < firstBytes;
-    this.isExhausted = this.#livesOnReserve && this.#reserve.bytes < 0.75 * this.#reserveWanted;
+    this.#livesOnReserve &&= this.#isSpaceLow;
+    this.isDry = space.freeBytes < firstBytes;
+    this.isExhausted =
+      this.isDry && this.#livesOnReserve && this.#reserve.bytes < 0.75 * this.#reserveWanted;
     if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
     if (this.#spares.discard()) return this.measureSpace();
     if (2 * space.freeBytes < needed) this.releaseBallast();
@@ -371,7 +379,7 @@ export class SegmentStore {
         if (!isThemisError(error, 'THEMIS_DISK_FULL')) throw error;
         if (this.#shorten(roomBytes)) continue;
         this.#livesOnReserve = true;
-        if (this.#reserve.spend(this.#nextBytes, this.#reserveWanted / 2)) continue;
+        if (this.#reserve.spend(this.#nextBytes, this.#keptShare * this.#reserveWanted)) continue;
         // A part of a segment would only keep its space from the state.
         this.#spares.discard();
         throw error;

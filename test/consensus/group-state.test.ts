@@ -183,13 +183,16 @@ test('a snapshot replaces what is another log, and keeps what may be the same on
   assert.equal([other.state.log.firstIndex, other.state.log.lastIndex], [4, 3]);
 });
 
-test('a rebase writes the base and what is behind it, unless something is missing', () => {
+test('a rebase writes the base and what is behind it, unless incomplete or too long', () => {
   const whole = stateOf({ blocks });
   whole.state.rebase();
   assert.equal(appendsIn(whole.effects), ['base', 'accept 1..6']);
   const holed = stateOf({ blocks: [blocks[0], blocks[2]] });
   holed.state.rebase();
   assert.equal(appendsIn(holed.effects), []);
+  const long = stateOf({ blocks });
+  long.state.rebase(1);
+  assert.equal(appendsIn(long.effects), []);
 });
 
 test('entries that are not committed take no more room than there is', () => {

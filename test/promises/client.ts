@@ -181,9 +181,13 @@ export const client: Topic = {
       const { db, hold } = await nodes.lateClient({ timeoutMs: 1_000 });
       const [a] = trial.keys;
       const send = hold(a);
-      const code = await trial.own(db).getEntry(a).catch(codeOf);
+      const error = await trial
+        .own(db)
+        .getEntry(a)
+        .catch((error) => error);
       send();
-      assert.is(code, 'THEMIS_DEADLINE_EXCEEDED');
+      assert.is(codeOf(error), 'THEMIS_DEADLINE_EXCEEDED');
+      assert.not.match(error.message, /write/);
     },
     ['connect'],
   ),

@@ -2,6 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { isThemisError } from '../../src/base/index.js';
+import { limits } from '../../src/config/index.js';
 import { historyKey, versionsKey } from '../../src/state/state-key.js';
 import { MemoryStores } from '../doubles/index.js';
 import { StateUnderTest } from './state-under-test.js';
@@ -87,6 +88,15 @@ test('a read whose snapshot is closed before the answer still gets its version',
   while (await state.applier.prune());
   assert.equal(await answer, Buffer.from('old'));
   assert.is(state.live.count, 0, 'the read let go of the version');
+});
+
+test('reads in flight at a snapshot do not count as snapshots', async () => {
+  const { state, held } = await withHistory(new MemoryStores());
+  const reads = Array.from({ length: limits.liveSnapshotsMax + 1 }, () => {
+    return state.reader.get(key, held);
+  });
+  state.live.acquire(2);
+  assert.equal((await Promise.all(reads)).at(-1), Buffer.from('old'));
 });
 
 test('reads that never wait ask the store now and then, for the event loop', async () => {

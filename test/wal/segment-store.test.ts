@@ -1,7 +1,7 @@
 /** The files of the log: spares are zero before use, segments have no holes, the ballast yields. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { GiB, isThemisError, MiB } from '../../src/base/index.js';
+import { GiB, isThemisError, KiB, MiB } from '../../src/base/index.js';
 import type { Space } from '../../src/io/index.js';
 import { logDirectory, releaseReserve } from '../../src/wal/reserve.js';
 import { segmentDataOffset } from '../../src/wal/segment.js';
@@ -156,6 +156,25 @@ test('on a disk that others fill, half of the reserve is for segments, half for 
   assert.throws(() => store.take(headerOf(3)));
   releaseReserve(fs, dir);
   assert.is(fs.space(dir).freeBytes, reserveBytes / 2);
+});
+
+test('a log stays exhausted when another program takes what it has freed', () => {
+  const fs = folder(256 * segmentBytes + 4 * MiB);
+  const reserveBytes = 4 * segmentBytes;
+  const options = { fileSystem: fs, directory: dir, kernel, segmentBytes, spareSegments: 0 };
+  const sizes = { ballastBytes: reserveBytes, reserveBytes, keptShare: 1 / 4 };
+  const store = new SegmentStore({ ...options, ...sizes });
+  const other = fs.open(`${dir}/other`, { access: 'read-write', create: true });
+  const full = fs.space(dir).freeBytes;
+  other.truncate(full);
+  for (const sequence of [1, 2, 3]) store.take(headerOf(sequence));
+  assert.throws(() => store.take(headerOf(4)));
+  const states = [full, full - 256 * KiB, full].map((bytes) => {
+    other.truncate(bytes);
+    store.measureSpace();
+    return store.isExhausted;
+  });
+  assert.equal(states, [true, false, true]);
 });
 
 /** A quota: less can be written than the file system reports as free. */

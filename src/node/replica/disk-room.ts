@@ -17,6 +17,7 @@ import type { Log } from '../../wal/index.js';
 /** The disks of the other nodes. */
 export interface PeerDisks {
   readonly fullNodes: ReadonlySet<number>;
+  readonly exhaustedNodes: ReadonlySet<number>;
   /** Sends this node's state to the others. */
   round(): Promise<void>;
 }
@@ -46,6 +47,8 @@ export class DiskRoom {
   readonly #deps: DiskRoomDeps;
   /** Runs while the disk is full. */
   #checks: TimerHandle | null = null;
+  /** As the other nodes were last told. */
+  #wasExhausted = false;
   #isClosed = false;
 
   constructor(deps: DiskRoomDeps) {
@@ -58,6 +61,11 @@ export class DiskRoom {
 
   get isFull(): boolean {
     return this.#deps.log.isFull;
+  }
+
+  /** Whether the rest of the log is kept for elections. */
+  get isExhausted(): boolean {
+    return this.#deps.log.isExhausted && this.isFull;
   }
 
   /** Bytes that may be written before the disk counts as full. */
@@ -87,13 +95,18 @@ export class DiskRoom {
 
   /**
    * Throws THEMIS_DISK_FULL unless the group's leader may propose deletes. Elections need the rest
-   * of the log, and scans would wait for a delete that cannot be committed.
+   * of each voter's log, and scans would wait for a delete that cannot be committed.
    */
   checkDeletes(group: number): void {
-    if (!this.#deps.log.isExhausted || group === metadataGroup || !this.usesReserve) return;
+    const { node: own, log, peers } = this.#deps;
+    if ((!log.isExhausted && !peers?.exhaustedNodes.size) || group === metadataGroup) return;
+    const others = this.isStarved(group) ? this.#heardVoters(group) : [];
+    const exhausted = others.filter((node) => peers?.exhaustedNodes.has(node));
+    if (log.isExhausted && this.usesReserve) exhausted.unshift(own);
+    if (exhausted.length === 0) return;
     const message =
       `No space is left for shard ${group}, not even for deletes: other files have filled the ` +
-      `disk of node ${this.#deps.node}. Free space there, then write again.`;
+      `disk of node ${exhausted.join(', ')}. Free space there, then write again.`;
     throw new ThemisError('THEMIS_DISK_FULL', message);
   }
 
@@ -146,11 +159,14 @@ export class DiskRoom {
   #check(): void {
     const { events, peers, relieve } = this.#deps;
     if (this.isFull) {
+      if (this.isExhausted !== this.#wasExhausted) void peers?.round();
+      this.#wasExhausted = this.isExhausted;
       relieve();
       return;
     }
     this.#checks?.cancel();
     this.#checks = null;
+    this.#wasExhausted = false;
     events?.record('info', 'disk has room', 'The disk has room again.');
     void peers?.round();
   }

@@ -12,7 +12,7 @@ import type { ReplicaNodeOptions } from './replica-node-options.js';
 interface PinningGroups {
   /** Undefined once the node has stopped. */
   readonly hosted: (group: number) => HostedReplica | undefined;
-  readonly rebase: (group: number) => void;
+  readonly rebase: (group: number, bytesMax?: number) => void;
 }
 
 export function watchPinnedSegments(
@@ -24,7 +24,8 @@ export function watchPinnedSegments(
       const hosted = groups.hosted(group);
       if (hosted === undefined) continue;
       const { appends } = hosted;
-      groups.rebase(group);
+      // The copy would be paid from the reserve, and another program takes the space that it frees.
+      groups.rebase(group, log.isDry ? limits.dryRebaseBytesMax : undefined);
       // No append: the journal is too long to be written again, and must be shortened first.
       const isTooLong = hosted.appends === appends && longSegments > logSegmentsMax;
       if (isTooLong) hosted.listener.compactionWanted();

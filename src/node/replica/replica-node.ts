@@ -83,7 +83,7 @@ export class ReplicaNode {
     });
     this.#pinnedCheck = watchPinnedSegments(options, {
       hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
-      rebase: (group) => this.#stepGroup(group, { type: 'rebase' }),
+      rebase: (group, bytesMax) => this.#stepGroup(group, { type: 'rebase', bytesMax }),
     });
   }
 

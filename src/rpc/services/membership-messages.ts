@@ -53,6 +53,7 @@ export function introductionMessage(introduction: Introduction): IntroductionMes
     journals: [...journals],
     vitals: vitals && {
       isDiskFull: false,
+      isLogExhausted: false,
       ...vitals,
       risks: vitals.risks.map((risk) => ({ ...risk, surveyed: [...risk.surveyed] })),
     },

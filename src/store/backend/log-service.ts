@@ -161,6 +161,8 @@ function readLog(start: LogStart, deps: LogFiles) {
     staging: deps.staging,
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
     reserveBytes: start.reserveBytes ?? 0,
+    // Leaders refuse deletes early, and a node without a log takes part in no election.
+    keptShare: start.journals === undefined ? undefined : limits.nodeReserveKeptShare,
     historyBytes: start.historyBytes,
     reached: (position: number) => {
       raiseLogPosition(fileSystem, start.directory, kernel, position);

@@ -125,6 +125,8 @@ test('states on disks that others keep full are read, also at the next leader', 
   };
   await write(store, 'k', 4);
   await until(isEven(store));
+  // A state without a folder counts as one that has space to reopen.
+  for (const node of [1, 2, 3]) disk.makeDirectory(`/cluster/node-${node}/shards/group-1/state`);
   const other = disk.open('/other', { access: 'read-write', create: true });
   const fill = () => other.truncate(other.size() + disk.space('/').freeBytes);
   const filling = setInterval(fill, 1).unref();

@@ -29,7 +29,14 @@ export async function run(context: CommandContext): Promise<Answer> {
     move: `Shard ${first} moves from node ${from} to node ${to}.`,
     split: `Half of the keys of shard ${first} move to a new shard.`,
   }[verb];
-  return { value: wanted, isLine: true, text: `${text} See themis cluster status.` };
+  const warning = verb === 'split' ? await splitWarning(context) : '';
+  return { value: wanted, isLine: true, text: `${text}${warning} See themis cluster status.` };
+}
+
+/** The directory accepts a split also while no shard can store its copy. */
+async function splitWarning(context: CommandContext): Promise<string> {
+  const { verdict, sentence } = judge((await readReport(context)).report);
+  return verdict === 'failed' ? ` That may have to wait: ${sentence}` : '';
 }
 
 async function drain(context: CommandContext, node: number): Promise<Answer> {

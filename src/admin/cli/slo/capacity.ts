@@ -48,7 +48,7 @@ function growthPairs(report: CapacityReport): Pair[] {
   };
   const rate = (calls: number): string => `${countText(calls)}/s`;
   const time = (ms: number | null): string => (ms === null ? 'unknown' : durationText(ms));
-  const copies = `${bytesText(dataBytes)} in ${plural(report.replicas, 'copy', 'copies')}`;
+  const copies = `${bytesText(dataBytes)} a copy, ${plural(report.replicas, 'copy', 'copies')}`;
   const calls = `${rate(callsPerSecond)}, peak ${rate(report.peakCallsPerSecond)}`;
   return [
     ['history', spanText(report.historySeconds)],
