@@ -24,11 +24,13 @@ export interface ReplicatedLog {
   /**
    * Offset in `memory` for a command, or -1 while there is no room. The caller fills it at once.
    * A full disk refuses commands with THEMIS_DISK_FULL, at first only those that do more than
-   * delete.
+   * delete. `isPromised`: a step of an accepted transaction, which is refused last.
    */
-  reserve(commandBytes: number, isDelete?: boolean): number;
+  reserve(commandBytes: number, isDelete?: boolean, isPromised?: boolean): number;
   /** Throws as `reserve` does for more than deletes. Absent where no transaction is prepared. */
   checkGrowth?(): void;
+  /** The same for deletes. */
+  checkDeletes?(): void;
   /** Proposes the reserved command, for a session if it has one; returns its index. */
   propose(commandBytes: number, number?: WriteNumber): number;
   /** Frees room up to a committed position, once it was applied. */

@@ -16,6 +16,8 @@ export interface WriteSize {
   readonly bytes: number;
   /** It frees space, or is a record of the shard itself, so a full disk takes it. */
   readonly isDelete: boolean;
+  /** See `sizeOf`. A log that refuses deletes takes it. */
+  readonly isPromised?: boolean;
 }
 
 /** `isPromised`: a step of a transaction that was accepted; others wait for its locks. */
@@ -26,7 +28,7 @@ export function sizeOf(
 ): WriteSize {
   const isDelete =
     isPromised || operations.every(({ type, key }) => type === 'del' || staysWithShard(key));
-  return { count: operations.length, bytes, isDelete };
+  return { count: operations.length, bytes, isDelete, isPromised };
 }
 
 /** Bytes of the command; throws when it exceeds a limit. */

@@ -379,9 +379,9 @@ export class Committer {
     }
   }
 
-  #reserve({ bytes, count, isDelete }: WriteSize): number {
+  #reserve({ bytes, count, isDelete, isPromised }: WriteSize): number {
     const isCrowded = this.#pending.size + count > limits.pendingOperationsMax;
-    const offset = isCrowded ? -1 : this.#log.reserve(bytes, isDelete);
+    const offset = isCrowded ? -1 : this.#log.reserve(bytes, isDelete, isPromised);
     if (offset < 0 && this.#isStalled?.() === true) throw noSpaceForState();
     return offset;
   }

@@ -90,6 +90,7 @@ export class StoreShard implements TransactionShard {
         hasRoom: (operations) => committer.hasRoomAhead(operations),
         checkRoom: (operations) => {
           if (operations.some(({ type }) => type !== 'del')) log.checkGrowth?.();
+          else log.checkDeletes?.();
         },
         nextIndex: () => log.proposedIndex + 1,
         confirm: async () => {

@@ -162,13 +162,17 @@ export class ShardLog implements ReplicatedLog {
     this.#options.checkGrowth?.();
   }
 
-  reserve(commandBytes: number, isDelete = false): number {
+  checkDeletes(): void {
+    this.#options.checkDeletes?.();
+  }
+
+  reserve(commandBytes: number, isDelete = false, isPromised = false): number {
     const replica = this.#options.replica();
     if (this.#ballot === 0 || replica?.canPropose !== true) {
       throw notLeader(replica?.leader ?? null);
     }
-    if (isDelete) this.#options.checkDeletes?.();
-    else this.checkGrowth();
+    if (!isDelete) this.checkGrowth();
+    else if (!isPromised) this.checkDeletes();
     if (this.#options.isOverloaded()) return -1;
     if (this.#draftBytes + commandBytes > this.#options.blockBytesMax) this.flush();
     if (this.#drafts.length === 0 && !this.#catchUp(replica)) return -1;

@@ -1,7 +1,7 @@
 /** The log of a shard: a ring before a group, with a scripted replica in the group's place. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { KiB } from '../../../src/base/index.js';
+import { KiB, ThemisError } from '../../../src/base/index.js';
 import {
   blockOf,
   type EntryBlock,
@@ -46,7 +46,7 @@ class PlayedReplica {
   }
 }
 
-function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB) {
+function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB, checkDeletes = (): void => undefined) {
   const replica = new PlayedReplica();
   const memory = new Uint8Array(ringBytes);
   const tasks: (() => void)[] = [];
@@ -59,6 +59,7 @@ function world(ringBytes = 4 * KiB, blockBytesMax = 1 * KiB) {
     propose: (drafts) => replica.append(20, drafts).firstIndex,
     blockBytesMax,
     isOverloaded: () => false,
+    checkDeletes,
     endOfTurn: (task) => tasks.push(task),
   });
   log.listener = {
@@ -264,6 +265,18 @@ test('lost leadership takes the ring back, and says what was never proposed', ()
     [3, 30, 0],
     [4, 30, 1],
   ]);
+});
+
+test('a log that refuses deletes takes the steps of accepted transactions', () => {
+  const { log } = world(4 * KiB, KiB, () => {
+    throw new ThemisError('THEMIS_DISK_FULL', 'planted');
+  });
+  log.serve(20);
+  assert.is(
+    codeThrown(() => log.reserve(64, true)),
+    'THEMIS_DISK_FULL',
+  );
+  assert.ok(log.reserve(64, true, true) >= 0);
 });
 
 test.run();
