@@ -53,7 +53,7 @@ test('a shard is split when all nodes are of this release, one shard at a time',
   const { move, shards } = await directory.read();
   assert.equal(move, { from: 1, to: 3, attempt: 0, phase: 'copying' });
   assert.is(shards.at(-1)?.founders?.length, 3);
-  assert.is(await split(2), 'THEMIS_CONFIG_INVALID', 'until the first one is over');
+  assert.is(await split(2), 'THEMIS_UNAVAILABLE', 'until the first one is over');
   await store.close();
 });
 

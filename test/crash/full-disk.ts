@@ -132,9 +132,10 @@ async function play(
 ): Promise<boolean> {
   const capacity = fillerBytes + 6 * segmentBytes + extra * 4096;
   const machine = newMachine(capacity);
-  fill(machine);
   const random = seededRandom(size.seed).stream(`full ${extra}`);
   const opened = await openOn(machine, size.store);
+  // A store that is opened on a full disk would refuse its first write.
+  fill(machine);
   const scene: Scene = { machine, model: new StoreModel(), random, opened, serial: 0 };
   const waiting = await fillUp(scene, extra % 2 === 0);
   // Reads go on.

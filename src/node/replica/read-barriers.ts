@@ -33,7 +33,7 @@ export class ReadBarriers {
    * shards. Throws THEMIS_NOT_LEADER while the shards resolve transactions one by one.
    */
   readVersion(): { readonly version: number; readonly committed: Promise<void> | null } {
-    const { locks } = this.#committer;
+    const { locks } = this.#store.transactionShard;
     if (!this.settle()) throw notLeader(null);
     const { proposedIndex, committedIndex } = this.#log;
     if ((locks.isEmpty && !this.isBehindCut) || proposedIndex === committedIndex) {
