@@ -1,6 +1,7 @@
 /** Mutual TLS over sockets of the loopback interface: who gets in, and how certificates change. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
+import { connect as connectTcp } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
 import { Client, credentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
@@ -11,6 +12,7 @@ import { nodeTimers } from '../../src/io/index.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
 import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
 import type { CertificateFolder, CertificateIdentity } from '../../src/security/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import {
   authority,
   client,
@@ -170,6 +172,33 @@ async function handshake(port: number, options: ConnectionOptions): Promise<stri
     socket.destroy();
   }
 }
+
+test('a socket without a handshake is closed in time, and holds up no stop', async () => {
+  const clock = new ManualClock();
+  const own = await new TestFolder('client', issueFor(web)).open();
+  const closed: Promise<unknown>[] = [];
+  await withServer(
+    serverFolder,
+    async (open, { server }) => {
+      const channel = await open(own);
+      const stall = async (): Promise<void> => {
+        const socket = connectTcp(server.port, '127.0.0.1').on('error', () => undefined);
+        closed.push(new Promise((resolve) => socket.resume().once('close', resolve)));
+        await once(socket, 'connect');
+        // The server accepts in order.
+        await get(await open(own));
+      };
+      await get(channel);
+      await stall();
+      clock.advance(limits.rpcHandshakeMs);
+      await closed[0];
+      await get(channel);
+      await stall();
+    },
+    { timers: memoryTimers(clock) },
+  );
+  await closed[1];
+});
 
 test('a certificate and TLS 1.3 are required, also after certificates were replaced', async () => {
   const folder = new TestFolder();

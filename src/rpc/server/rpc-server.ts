@@ -49,6 +49,8 @@ export class RpcServer {
   readonly #runner: CallRunner;
   readonly #grpc: GrpcCarrier | null;
   readonly #accepted = new Set<AcceptedSocket>();
+  /** Sockets in their TLS handshake, by the address of the peer. */
+  readonly #handshakes = new Map<string, { readonly socket: ByteSocket; end(): void }>();
   readonly #looks: TimerHandle;
   readonly #partialMessages = new PartialMessages();
   readonly #unfollow: () => void = () => undefined;
@@ -82,7 +84,11 @@ export class RpcServer {
         noDelay: true,
         ALPNProtocols: [bareProtocol, 'h2'],
       };
-      const server = createTlsServer(tls, (socket) => this.#accept(socket));
+      const server = createTlsServer(tls, (socket) => {
+        this.#handshakes.get(peerOf(socket))?.end();
+        this.#accept(socket);
+      });
+      server.on('connection', (socket: ByteSocket) => this.#awaitHandshake(socket));
       this.#unfollow = followCertificates(certificates, server);
       this.#server = server;
     }
@@ -110,6 +116,7 @@ export class RpcServer {
   async stop(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#isStopped = true;
+    for (const { socket } of this.#handshakes.values()) socket.destroy();
     for (const accepted of this.#accepted) endConnection(accepted, stopping());
     await closed;
     this.#release();
@@ -137,6 +144,18 @@ export class RpcServer {
     this.#looks.cancel();
     this.#unfollow();
     this.#grpc?.close();
+  }
+
+  /** Node.js leaves a socket open whose handshake never ends, and `close` waits for it. */
+  #awaitHandshake(socket: ByteSocket): void {
+    const peer = peerOf(socket);
+    const silence = this.#options.timers.after(limits.rpcHandshakeMs, () => socket.destroy());
+    const end = (): void => {
+      silence.cancel();
+      if (this.#handshakes.get(peer)?.socket === socket) this.#handshakes.delete(peer);
+    };
+    this.#handshakes.set(peer, { socket, end });
+    socket.once('close', end);
   }
 
   #accept(socket: ByteSocket): void {
@@ -171,7 +190,7 @@ export class RpcServer {
   #depsOf(accepted: AcceptedSocket): ServerConnectionDeps {
     const { socket } = accepted;
     const { certificates, timers } = this.#options;
-    const address = `${socket.remoteAddress}:${socket.remotePort}`;
+    const address = peerOf(socket);
     const peer =
       certificates === null
         ? { name: null, authorize: () => undefined }
@@ -189,6 +208,10 @@ export class RpcServer {
 function endConnection({ socket, connection }: AcceptedSocket, reason: ThemisError): void {
   if (connection === null) socket.destroy();
   else connection.end(reason);
+}
+
+function peerOf({ remoteAddress, remotePort }: ByteSocket): string {
+  return `${remoteAddress}:${remotePort}`;
 }
 
 function stopping(): ThemisError {
