@@ -106,9 +106,9 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
       const left = runs === 0 ? budget : { ...budget, attemptsMax: budget.attemptsMax - runs };
       return transactions.run({ run, commit, protocol }, left);
     };
-    const again = (error: unknown): Promise<T> => {
+    const again = (error: unknown, wasRepeated = false): Promise<T> => {
       if (runs >= budget.attemptsMax) throw error;
-      return gate.repeat(error, start).catch(again);
+      return gate.repeat(error, start, wasRepeated).catch((next) => again(next, true));
     };
     return (expiryClock?.whenSet()?.then(start) ?? start()).catch(again);
   });

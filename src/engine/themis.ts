@@ -1,6 +1,6 @@
 /** The public database class: the methods that Themis adds to abstract-level's. */
 
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import type { AbstractLevel, AbstractSublevelOptions } from 'abstract-level';
 import type { RepairJob } from '../blob/index.js';
 import type { EncodingOption, ThemisOptions, ValidatedOptions } from '../config/index.js';
@@ -15,12 +15,12 @@ import {
 } from '../io/index.js';
 import {
   abortable,
+  abortableStream,
   callStore,
   checkedRange,
   checkStreamEncoding,
   currentStore,
   expiryClock,
-  failOnAbort,
   heldLeases,
   type KeyOptions,
   levelIn,
@@ -161,8 +161,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     optionNames.getStream.warnOf(checkedRange(options));
     // An invalid key fails the stream, not this call.
     const own = key instanceof Uint8Array ? Uint8Array.from(key) : key;
-    const stream = Readable.from(this.#chunks(own, { ...options }), { objectMode: false });
-    return failOnAbort(stream, options.signal);
+    return abortableStream(this.#chunks(own, { ...options }), options.signal);
   }
 
   /** The length of a value, and its layout if it is large; undefined for no value. */

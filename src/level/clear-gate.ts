@@ -17,7 +17,7 @@ import type { KeyRange } from '../state/index.js';
 import { isInRange, nameOf, type Transactions } from '../transaction/index.js';
 
 type Writes = readonly { readonly key: Uint8Array }[];
-type Writers = Map<Promise<unknown>, Writes>;
+type Writers = Map<Promise<unknown>, Writes | 'all'>;
 
 const gates = new WeakMap<Transactions, ClearGate>();
 
@@ -48,11 +48,16 @@ class ClearGate {
     return Promise.reject(refusal);
   }
 
-  /** Runs a transaction again if `commit` has refused it; throws any other error. */
-  repeat<T>(error: unknown, run: () => Promise<T>): Promise<T> {
+  /**
+   * Runs a transaction again if `commit` has refused it; throws any other error. One that was
+   * repeated before may write other keys in each run, so it keeps all clears away.
+   */
+  repeat<T>(error: unknown, run: () => Promise<T>, wasRepeated: boolean): Promise<T> {
     const writes = this.#refused.get(error as object);
     if (writes === undefined) throw error;
-    return tracked(this.#repeated, Promise.resolve(this.#clearsOf(writes)).then(run), writes);
+    const clears = wasRepeated ? this.#clears.beforeRange({}) : this.#clearsOf(writes);
+    const repeated = Promise.resolve(clears).then(run);
+    return tracked(this.#repeated, repeated, wasRepeated ? 'all' : writes);
   }
 
   /** Resolves when the repeated transactions of a range have had their turn; null for none. */
@@ -77,7 +82,7 @@ class ClearGate {
   }
 }
 
-function tracked<T>(writers: Writers, work: Promise<T>, writes: Writes): Promise<T> {
+function tracked<T>(writers: Writers, work: Promise<T>, writes: Writes | 'all'): Promise<T> {
   const ended = (): void => void writers.delete(work);
   writers.set(work, writes);
   work.then(ended, ended);
@@ -87,7 +92,9 @@ function tracked<T>(writers: Writers, work: Promise<T>, writes: Writes): Promise
 /** Resolves when those that write in the range have ended; null if there are none. */
 function endOf(writers: Writers, range: KeyRange): Promise<unknown> | null {
   const inRange = [...writers]
-    .filter(([, writes]) => writes.some(({ key }) => isInRange(nameOf(key), range)))
+    .filter(
+      ([, writes]) => writes === 'all' || writes.some(({ key }) => isInRange(nameOf(key), range)),
+    )
     .map(([work]) => work);
   return inRange.length === 0 ? null : Promise.allSettled(inRange);
 }

@@ -47,8 +47,8 @@ export { callStore, ReportingLevel } from './reporting-level.js';
 export type { RunningCalls } from './running-calls.js';
 export {
   abortable,
+  abortableStream,
   checkSignal,
-  failOnAbort,
   onAbort,
   type SignalOptions,
   sendCommit,

@@ -1,5 +1,5 @@
 /** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
-import type { Readable } from 'node:stream';
+import { Readable } from 'node:stream';
 import { isThemisError, ThemisError } from '../base/index.js';
 
 export interface SignalOptions {
@@ -83,12 +83,30 @@ export function abortable<T>(
   });
 }
 
-/** Destroys the stream with THEMIS_ABORTED when the signal fires. */
-export function failOnAbort(stream: Readable, signal: AbortSignal | undefined): Readable {
-  if (signal === undefined || signal === null) return stream;
+/** A stream of the chunks; it is destroyed with THEMIS_ABORTED when the signal fires. */
+export function abortableStream(
+  chunks: AsyncGenerator<Buffer, void, undefined>,
+  signal: AbortSignal | undefined,
+): Readable {
+  if (signal === undefined || signal === null) return Readable.from(chunks, { objectMode: false });
+  const stream = Readable.from(untilAborted(chunks, signal), { objectMode: false });
   const closed = new Promise((resolve) => stream.once('close', resolve));
   abortable(signal, () => closed).catch((error: Error) => stream.destroy(error));
   return stream;
+}
+
+/** A stream is destroyed only when its source has ended, so that must not wait for the store. */
+async function* untilAborted(chunks: AsyncGenerator<Buffer, void, undefined>, signal: AbortSignal) {
+  try {
+    for (;;) {
+      const { done, value } = await abortable(signal, () => chunks.next());
+      if (done === true) return;
+      yield value;
+    }
+  } finally {
+    const ended = chunks.return().catch(() => undefined); // The stream has its own outcome.
+    if (!signal.aborted) await ended;
+  }
 }
 
 /** Calls the listener when the signal fires, until the returned function is called. */

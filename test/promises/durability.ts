@@ -1,5 +1,6 @@
 /** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
 import * as assert from 'uvu/assert';
+import type { Transaction } from '../../src/index.js';
 import { steady } from './forms.js';
 import { spreadKeys } from './keys.js';
 import { runChild } from './run-child.js';
@@ -182,15 +183,17 @@ export const durability: Topic = {
     },
   ),
 
-  'clears starve no transaction': async ({ db, keys: [a], range }) => {
+  'clears starve no transaction': async ({ db, prefix }) => {
     const clears: Promise<void>[] = [];
-    const change = async (): Promise<string> => {
-      clears.push(db.clear(range));
-      return 'v';
-    };
-    await db.put(a, 'old');
-    await db.update(a, change, { attemptsMax: 10 });
-    await all(clears);
+    for (const keyOf of [() => prefix, () => `${prefix}${clears.length}`]) {
+      const write = (tx: Transaction): Promise<void> => {
+        const key = keyOf();
+        clears.push(db.clear({ gte: key, lte: key }));
+        return tx.put(key, 'v');
+      };
+      await db.transaction(write, { attemptsMax: 10 });
+      await all(clears);
+    }
   },
 
   'clear is ordered among the writes around it': async ({ db, keys: [a, b, c], range }) => {

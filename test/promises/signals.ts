@@ -1,5 +1,5 @@
 /** "Signals" of docs/REFERENCE.md; options.ts has the writing methods with a signal that has fired. */
-import { getEventListeners } from 'node:events';
+import { getEventListeners, once } from 'node:events';
 import * as assert from 'uvu/assert';
 import type { SignalOptions, Themis, Transaction } from '../../src/index.js';
 import { all, codeOf, gate, outcome, refused, type Topic, times, until } from './trial.js';
@@ -44,6 +44,20 @@ export const signals: Topic = {
       const code = await outcome(() => call(db, a, { signal: AbortSignal.abort() }));
       assert.is(code, 'THEMIS_ABORTED', `${call}`);
     }
+  },
+
+  'a signal ends a stream whose store does not answer': async (trial) => {
+    const [a] = trial.keys;
+    await trial.db.put(a, 'v');
+    const late = await trial.late();
+    const release = late.hold(a);
+    const stop = new AbortController();
+    const stream = late.db.getStream(a, { signal: stop.signal }).pause();
+    const failed = once(stream, 'error');
+    stream.read();
+    await new Promise(setImmediate);
+    stop.abort();
+    assert.is(codeOf((await failed.finally(release))[0]), 'THEMIS_ABORTED');
   },
 
   'a signal ends the calls under way, with its reason as the cause': async ({ db, keys: [a] }) => {
