@@ -86,7 +86,7 @@ export class RoutedPeers {
         return node !== number && gossip.answers.get(address)?.heard.includes(number) === true;
       })
       .map((record) => this.#reach(record))
-      .filter(({ dialer }) => !dialer.isRelayed)
+      .filter(({ dialer }) => !dialer.isRelayed && !dialer.isDialling)
       .map(({ node: relay, address }) => ({
         kind: 'relayed',
         through: address,

@@ -51,6 +51,11 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
     this.#tryNext();
   }
 
+  /** False while routes are being tried. */
+  get isSettled(): boolean {
+    return this.#isSettled;
+  }
+
   send(frame: Uint8Array): boolean {
     if (this.#port !== null) return this.#port.send(frame);
     if (!this.#isSettled) this.#unsent.push(frame);

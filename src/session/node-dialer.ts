@@ -30,6 +30,7 @@ export class NodeDialer {
   readonly #deps: NodeDialerDeps;
   /** The route of the newest connection; null if that failed. */
   #used: NamedRoute | null = null;
+  #attempt: CheckedPort<NamedRoute> | null = null;
   #hasOwnWorked = false;
   /** When the first of the attempts began that failed since the node's own address worked. */
   #failingSinceMs: number | null = null;
@@ -44,7 +45,12 @@ export class NodeDialer {
 
   /** The newest connection reached the node without a relay, so it can relay for others. */
   get canRelay(): boolean {
-    return this.#used !== null && this.#used.kind !== 'relayed';
+    return this.#used !== null && !this.isRelayed && !this.isDialling;
+  }
+
+  /** Such a node must not be chosen as a relay: two attempts could wait for each other for good. */
+  get isDialling(): boolean {
+    return this.#attempt?.isSettled === false;
   }
 
   get isRelayed(): boolean {
@@ -69,7 +75,8 @@ export class NodeDialer {
       else this.#failingSinceMs ??= nowMs;
       if (route !== null && route !== own && isOwnFirst) this.#keepDetour(nowMs);
     };
-    return new CheckedPort({ timers, routes, isFirstFinal, settled });
+    this.#attempt = new CheckedPort({ timers, routes, isFirstFinal, settled });
+    return this.#attempt;
   }
 
   /** The one that was used last comes first; the others rotate. */

@@ -52,11 +52,13 @@ for (const [states, expected] of cases) {
     for (const _ of states) {
       const [port, beganMs] = [dialer.connect(), clock.monotonicMs()];
       used = 'none';
+      assert.not(dialer.canRelay, 'two attempts could wait for each other');
       await time.until(
         new Promise<unknown>((resolve) => {
           port.listener = { ...noListener, received: resolve, ended: resolve };
         }),
       );
+      assert.is(dialer.canRelay, used === 'own');
       outcomes.push(`${used} after ${clock.monotonicMs() - beganMs}`);
       await time.pass(limits.relayAfterMs);
     }
