@@ -1,5 +1,5 @@
 /** themis cluster leave and stay, themis node drain and fence, themis shard move and split: the nodes carry them out. */
-import { ThemisError, untilAborted } from '../../../base/index.js';
+import { isThemisError, ThemisError, untilAborted } from '../../../base/index.js';
 import { judge } from '../../../shard/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
@@ -35,8 +35,14 @@ export async function run(context: CommandContext): Promise<Answer> {
 
 /** The directory accepts a split also while no shard can store its copy. */
 async function splitWarning(context: CommandContext): Promise<string> {
-  const { verdict, sentence } = judge((await readReport(context)).report);
-  return verdict === 'failed' ? ` That may have to wait: ${sentence}` : '';
+  try {
+    const { verdict, sentence } = judge((await readReport(context)).report);
+    return verdict === 'failed' ? ` That may have to wait: ${sentence}` : '';
+  } catch (error) {
+    // The split has begun: after a failure the operator would split again.
+    if (!isThemisError(error)) throw error;
+    return '';
+  }
 }
 
 async function drain(context: CommandContext, node: number): Promise<Answer> {

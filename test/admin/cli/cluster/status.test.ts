@@ -163,6 +163,22 @@ test('changes are made by the node that leads the metadata shard', async () => {
   for (const server of servers) await server.stop();
 });
 
+test('a split that has begun succeeds, also if the nodes are then out of reach', async () => {
+  const { servers } = await startServers(2);
+  let connections = 0;
+  const tunnel = createServer((socket) => {
+    if (connections++ > 0) return void socket.destroy();
+    pipeline(socket, connect(servers[0]?.port ?? 0, '127.0.0.1'), socket, () => undefined);
+  });
+  await once(tunnel.listen(0, '127.0.0.1'), 'listening');
+  const address = `127.0.0.1:${(tunnel.address() as AddressInfo).port}`;
+  const words = ['shard', 'split', '1', '--insecure', '--endpoints', address];
+  const { exit, err } = await new Machine().run(words);
+  tunnel.close();
+  for (const server of servers) await server.stop();
+  assert.equal([exit, err, changes.pop()], [0, '', { kind: 'split', shard: 1 }]);
+});
+
 test('a change waits for a leader, and is not repeated when it may have been made', async () => {
   changes.length = 0;
   const { nodes, servers } = await startServers(3);
