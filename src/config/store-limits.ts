@@ -67,8 +67,8 @@ export const nodeReserveBytes = 16 * MiB;
 export const replicaReserveBytes = 2 * MiB;
 /** Part of it that each failed reopening of a state frees, as long as another one is left. */
 export const reserveStepBytes = 2 * MiB;
-/** The share of a node's reserve that its journals never get. */
-export const nodeReserveKeptShare = 1 / 16;
+/** Journals get all of a node's reserve but one of this many parts. */
+export const nodeReserveParts = 16;
 /** Longest journal that is written again to free a segment, while the disk has no free space. */
 export const dryRebaseBytesMax = 16 * KiB;
 /** Interval at which a full disk is checked for room, in milliseconds. */

@@ -162,7 +162,7 @@ function readLog(start: LogStart, deps: LogFiles) {
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
     reserveBytes: start.reserveBytes ?? 0,
     // Leaders refuse deletes early, and a node without a log takes part in no election.
-    keptShare: start.journals === undefined ? undefined : limits.nodeReserveKeptShare,
+    keptShare: start.journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes: start.historyBytes,
     reached: (position: number) => {
       raiseLogPosition(fileSystem, start.directory, kernel, position);
