@@ -89,14 +89,17 @@ export function abortableStream(
   signal: AbortSignal | undefined,
 ): Readable {
   if (signal === undefined || signal === null) return Readable.from(chunks, { objectMode: false });
-  const stream = Readable.from(untilAborted(chunks, signal), { objectMode: false });
+  const stream = Readable.from(chunksUntilAborted(chunks, signal), { objectMode: false });
   const closed = new Promise((resolve) => stream.once('close', resolve));
   abortable(signal, () => closed).catch((error: Error) => stream.destroy(error));
   return stream;
 }
 
 /** A stream is destroyed only when its source has ended, so that must not wait for the store. */
-async function* untilAborted(chunks: AsyncGenerator<Buffer, void, undefined>, signal: AbortSignal) {
+async function* chunksUntilAborted(
+  chunks: AsyncGenerator<Buffer, void, undefined>,
+  signal: AbortSignal,
+) {
   try {
     for (;;) {
       const { done, value } = await abortable(signal, () => chunks.next());

@@ -322,14 +322,16 @@ export class ClusterStart {
     const away = [...missing, ...nodes.flatMap(missingOf)].filter(({ kind }) => kind === 'away');
     for (const { number, lostBecause } of nodes) {
       if (lostBecause === null || away.some(({ node }) => node === number)) continue;
+      // The later sentences of an error say what to do, which the store does by itself.
+      const cause = lostBecause.replace(/\.( [A-Z].*)?$/s, '');
       if (options.readOnly) {
         const when = 'It is rebuilt when the store is opened without readOnly';
-        notes.push(`Node ${number} has lost its data (${lostBecause}). ${when}.`);
+        notes.push(`Node ${number} has lost its data (${cause}). ${when}.`);
         continue;
       }
       const aside = `${nodeFolder(options.location, number)}/${lostName}`;
       const kept = backend.fileSystem.stat(aside) === null ? '' : `; its old files lie in ${aside}`;
-      notes.push(`Node ${number} came back without its data (${lostBecause})${kept}.`);
+      notes.push(`Node ${number} came back without its data (${cause})${kept}.`);
     }
     for (const { node, why } of away) {
       notes.push(`Node ${node} takes no part, since its folder cannot be used: ${why}`);

@@ -102,6 +102,7 @@ for (const [what, befall, why] of losses) {
     const store = await openOnDisk(disk, clusterOptions());
     assert.match(store.health().findings[0] ?? '', /Node 2 came back without its data/);
     assert.match(store.health().findings[0] ?? '', why);
+    assert.not.match(store.health().findings[0] ?? '', /backup/);
     assert.equal(await whenWhole(store), [1, 2, 1]);
     assert.ok(disk.fileSystem.list(`${own}/lost/1`).includes('identity'));
     await store.close();
