@@ -86,9 +86,9 @@ export class SegmentStore {
   #borrowedBytes = 0;
   /** Set by `measureSpace`: deletes have taken a large part of the space that the state needs. */
   isOverdrawn = false;
-  /** Set by `measureSpace`: not even the shortest segment fits. */
+  /** Set by `measureSpace`: a segment for the copy of a journal may not fit. */
   isDry = false;
-  /** Set by `measureSpace`: it is dry, and a quarter of the reserve is spent. */
+  /** Set by `measureSpace`: no segment fits, and a quarter of the reserve is spent. */
   isExhausted = false;
   /** The shortest segment was refused, and space has been low since. */
   #livesOnReserve = false;
@@ -158,9 +158,9 @@ export class SegmentStore {
     // Earlier opens may have borrowed most of the space.
     this.isOverdrawn = this.#borrowedBytes > (space.freeBytes < needed / 4 ? 0 : needed / 4);
     this.#livesOnReserve &&= this.#isSpaceLow;
-    this.isDry = space.freeBytes < firstBytes;
-    this.isExhausted =
-      this.isDry && this.#livesOnReserve && this.#reserve.bytes < 0.75 * this.#reserveWanted;
+    this.isDry = space.freeBytes < 2 * Math.min(limits.acceptBytesMax, this.#segmentBytes);
+    const isSpending = this.#livesOnReserve && space.freeBytes < firstBytes;
+    this.isExhausted = isSpending && this.#reserve.bytes < 0.75 * this.#reserveWanted;
     if (left > 0) return this.#isLimited ? Math.min(left, this.#ballastWanted) : left;
     if (this.#spares.discard()) return this.measureSpace();
     if (2 * space.freeBytes < needed) this.releaseBallast();
@@ -387,9 +387,12 @@ export class SegmentStore {
     }
   }
 
-  /** Starts again from the first size; false when the next one was that short already. */
+  /** Starts again from the least size for the batch; false when the next one was that short. */
   #shorten(roomBytes: number): boolean {
-    const shortest = this.#fitting(Math.min(firstBytes, this.#segmentBytes), roomBytes);
+    const shortest = Math.min(
+      alignUp(segmentDataOffset + roomBytes, firstBytes),
+      this.#segmentBytes,
+    );
     if (shortest >= this.#nextBytes) return false;
     this.#nextBytes = shortest;
     this.#spares.resize(shortest);
@@ -449,7 +452,7 @@ export class SegmentStore {
     const space = spaceOf(this.#fileSystem, this.#folder);
     const most = space === null ? openBytes : Math.ceil(stateSpaceOf(space) / 4);
     const logged = this.#newest <= 1 ? firstBytes : 2 * this.#writtenBytesMax;
-    return Math.min(Math.max(this.#reserveBytes, logged), this.#ballastBytes, most);
+    return Math.min(Math.max(this.#reserveBytes, Math.min(logged, this.#ballastBytes)), most);
   }
 
   /** Upper bound of all bytes ever written, and so of the state: small for a new store. */

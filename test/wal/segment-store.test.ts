@@ -177,6 +177,32 @@ test('a log stays exhausted when another program takes what it has freed', () =>
   assert.equal(states, [true, false, true]);
 });
 
+function largeStore(fs: MemoryFileSystem, reserveBytes: number): SegmentStore {
+  const options = { fileSystem: fs, directory: dir, kernel, segmentBytes: 4 * MiB };
+  return new SegmentStore({ ...options, spareSegments: 0, reserveBytes });
+}
+
+test('a long batch takes no more of the reserve than it needs', () => {
+  const fs = folder(64 * MiB);
+  const store = largeStore(fs, 4 * MiB);
+  fs.open(`${dir}/other`, { access: 'read-write', create: true }).truncate(fs.space(dir).freeBytes);
+  store.begin(headerOf(1), MiB);
+  assert.is(fs.stat(store.path(1))?.bytes, MiB + 256 * KiB);
+});
+
+test('a log is dry while the copy of a journal may not fit', () => {
+  const fs = folder(64 * MiB);
+  const store = largeStore(fs, 0);
+  const other = fs.open(`${dir}/other`, { access: 'read-write', create: true });
+  const full = fs.space(dir).freeBytes;
+  const states = [MiB, 2 * MiB].map((freeBytes) => {
+    other.truncate(full - freeBytes);
+    store.measureSpace();
+    return store.isDry;
+  });
+  assert.equal(states, [true, false]);
+});
+
 /** A quota: less can be written than the file system reports as free. */
 class LimitedFileSystem extends MemoryFileSystem {
   override space(path: string): Space {

@@ -98,11 +98,11 @@ export class DiskRoom {
    * of each voter's log, and scans would wait for a delete that cannot be committed.
    */
   checkDeletes(group: number): void {
-    const { node: own, log, peers } = this.#deps;
-    if ((!log.isExhausted && !peers?.exhaustedNodes.size) || group === metadataGroup) return;
+    const { node: own, peers } = this.#deps;
+    if ((!this.isExhausted && !peers?.exhaustedNodes.size) || group === metadataGroup) return;
     const others = this.isStarved(group) ? this.#heardVoters(group) : [];
     const exhausted = others.filter((node) => peers?.exhaustedNodes.has(node));
-    if (log.isExhausted && this.usesReserve) exhausted.unshift(own);
+    if (this.isExhausted && this.usesReserve) exhausted.unshift(own);
     if (exhausted.length === 0) return;
     const message =
       `No space is left for shard ${group}, not even for deletes: other files have filled the ` +

@@ -356,6 +356,8 @@ export class ShardReplica {
     await new Promise<void>((resolve) => backend.endOfTurn(resolve));
     this.log.flush();
     if (this.log.ballot === 0) throw notLeader(null);
+    // No write of the session would be taken, and its entry would use the space of elections.
+    this.log.checkDeletes();
     const draft = { payload: new Uint8Array(0), client: 0, clientSequence: 0 };
     const index = node.propose(group, [{ ...draft, kind: entryKinds.sessionStart }]);
     await this.#committer.whenCommitted(index);

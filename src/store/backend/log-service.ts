@@ -160,7 +160,8 @@ function readLog(start: LogStart, deps: LogFiles) {
     segmentBytes,
     staging: deps.staging,
     ballastBytes: Math.min(limits.ballastBytes, segmentBytes),
-    reserveBytes: start.reserveBytes ?? 0,
+    // Any record may need a whole segment, and votes wait behind it.
+    reserveBytes: Math.min(start.reserveBytes ?? 0, limits.nodeReserveParts * segmentBytes),
     // Leaders refuse deletes early, and a node without a log takes part in no election.
     keptShare: start.journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes: start.historyBytes,

@@ -2,7 +2,7 @@
 // real-time: its nodes elect leaders by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { MiB } from '../../../src/base/index.js';
+import { codeOf, KiB, MiB } from '../../../src/base/index.js';
 import { type FileSystem, holdProcess, SystemError } from '../../../src/io/index.js';
 import { FaultyFileSystem, MemoryFileSystem, MemoryStores } from '../../doubles/index.js';
 import { bytes, type ClusterDisk, clusterOptions, openOnDisk } from '../../engine/cluster-world.js';
@@ -88,6 +88,65 @@ test('nodes that find no space at all are not reported as lost', async () => {
   const opening = openOnDisk(disk, options, refusing(disk, /node-[12]/));
   assert.is(await codeOfFailure(opening), 'THEMIS_DISK_FULL');
   await readAndDelete(disk, 'a');
+});
+
+/** A running store with short segments, whose disk another program has just filled. */
+async function filledStore() {
+  const fileSystem = new MemoryFileSystem({ capacityBytes: 128 * MiB });
+  const disk = { fileSystem, stores: new MemoryStores() };
+  const small = clusterOptions({ shards: 1, segmentBytes: 512 * KiB });
+  const store = await openOnDisk(disk, small, fileSystem, true);
+  await store.put(bytes('a'), bytes('a'));
+  // A log that was short of space before has no spare and no ballast.
+  for (const log of [1, 2, 3].map((node) => `/cluster/node-${node}/log`)) {
+    const held = fileSystem.list(log).filter((name) => /^spare|^ballast/.test(name));
+    for (const name of held) fileSystem.unlink(`${log}/${name}`);
+  }
+  const other = fileSystem.open('/other', { access: 'read-write', create: true });
+  const fill = () => other.truncate(other.size() + fileSystem.space('/').freeBytes);
+  fill();
+  const resume = async (): Promise<void> => {
+    other.truncate(0);
+    while ((await store.put(bytes('b'), bytes('b')).catch(codeOf)) !== undefined) {
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+  };
+  return { store, fill, resume };
+}
+
+test('a long write that meets full disks holds up no read or delete', async () => {
+  const { store, resume } = await filledStore();
+  try {
+    const value = new Uint8Array(30 * KiB);
+    await store.write([...'0123456789'].map((key) => ({ type: 'put', key: bytes(key), value })));
+    await store.delete(bytes('a'));
+    assert.equal([await store.has(bytes('a')), await store.has(bytes('0'))], [false, true]);
+    await resume();
+  } finally {
+    await store.close();
+  }
+});
+
+test('no session is opened with the space that is kept for elections', async () => {
+  const { store, fill, resume } = await filledStore();
+  const attach = () => {
+    const replicas = store.cluster.nodes.map((node) => node?.hosts[1]?.replica);
+    return replicas.find((replica) => replica?.isServing)?.attachSession(null);
+  };
+  try {
+    let refusal: unknown;
+    for (let count = 0; refusal === undefined && count < 1_000; count++) {
+      fill();
+      refusal = await store.delete(bytes('b')).catch(codeOf);
+    }
+    assert.is(refusal, 'THEMIS_DISK_FULL');
+    assert.is(await codeOfFailure(async () => attach()), 'THEMIS_DISK_FULL');
+    assert.ok(await store.has(bytes('a')));
+    await resume();
+    assert.ok(await attach());
+  } finally {
+    await store.close();
+  }
 });
 
 test.run();
