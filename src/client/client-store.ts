@@ -219,7 +219,7 @@ export class ClientStore extends RoutedStore {
   }
 
   async takeSnapshot(): Promise<void> {
-    await Promise.all(this.#nodes.all().map((node) => node.takeSnapshot()));
+    await Promise.all(this.#nodes.allDirect().map((node) => node.takeSnapshot()));
   }
 
   override async close(): Promise<void> {

@@ -34,6 +34,8 @@ export interface RemoteNodesDeps {
 
 interface KnownNode {
   readonly node: RemoteNode;
+  /** A second session, for the calls that no relay passes on. */
+  readonly direct: RemoteNode;
   readonly address: string;
   readonly dialer: NodeDialer;
 }
@@ -71,51 +73,76 @@ export class RemoteNodes {
   }
 
   all(): RemoteNode[] {
-    return this.#deps.view.newest.nodes.map(({ node, address }) => this.#nodeAt(node, address));
+    return this.#listed().map(({ node }) => node);
+  }
+
+  /** Never relayed: calls fail with THEMIS_UNAVAILABLE while no address leads to the node. */
+  allDirect(): RemoteNode[] {
+    return this.#listed().map(({ direct }) => direct);
   }
 
   /** Updates the gauges of connections. */
   countConnections(): void {
-    const gateways = [...this.#entrances.values()].map(({ gateway }) => gateway);
-    const all = [...[...this.#nodes.values()].map(({ node }) => node), ...gateways];
-    this.#deps.metrics.count(all.map(({ state }) => state));
+    this.#deps.metrics.count(this.#sessions().map(({ state }) => state));
   }
 
   close(): void {
-    for (const { node } of this.#nodes.values()) node.close();
-    for (const { gateway } of this.#entrances.values()) gateway.close();
+    for (const session of this.#sessions()) session.close();
+  }
+
+  #sessions(): RemoteNode[] {
+    return [
+      ...[...this.#nodes.values()].flatMap(({ node, direct }) => [node, direct]),
+      ...[...this.#entrances.values()].map(({ gateway }) => gateway),
+    ];
+  }
+
+  #listed(): KnownNode[] {
+    return this.#deps.view.newest.nodes.map(({ node, address }) => this.#nodeAt(node, address));
   }
 
   #shardAt(number: number, address: string, group: number): RemoteShard {
     const key = `${number} ${address} ${group}`;
     let shard = this.#shards.get(key);
     if (shard === undefined) {
-      shard = new RemoteShard(this.#nodeAt(number, address), group);
+      shard = new RemoteShard(this.#nodeAt(number, address).node, group);
       this.#shards.set(key, shard);
     }
     return shard;
   }
 
-  #nodeAt(number: number, address: string): RemoteNode {
+  #nodeAt(number: number, address: string): KnownNode {
     const known = this.#nodes.get(number);
-    if (known?.address === address) return known.node;
+    if (known?.address === address) return known;
     known?.node.close();
+    known?.direct.close();
     const { clock, timers, hold, view } = this.#deps;
+    const own = this.#routeBy('own', address, number);
     const dialer = new NodeDialer({
       clock,
       timers,
-      own: this.#routeBy('own', address, number),
+      own,
       entrances: () => this.#entrancesTo(number),
       relays: () => this.#relaysTo(number),
     });
-    const connect = () => dialer.connect();
     const lost = (error: ThemisError): void => {
       view.refresh();
       this.#deps.metrics.lost(error);
     };
-    const node = new RemoteNode({ number, timers, hold, connect, lost });
-    this.#nodes.set(number, { node, address, dialer });
-    return node;
+    const shared = { number, timers, hold, lost };
+    const node = new RemoteNode({
+      ...shared,
+      connect: () => dialer.connect(),
+      isDetour: () => dialer.checkDetour(),
+      detached: () => dialer.endProbe(),
+    });
+    const connect = (): FramePort => {
+      const forwarded = this.#entrancesTo(number).filter(({ kind }) => kind === 'forwarded');
+      return new CheckedPort({ timers, routes: [own, ...forwarded] });
+    };
+    const made = { node, direct: new RemoteNode({ ...shared, connect }), address, dialer };
+    this.#nodes.set(number, made);
+    return made;
   }
 
   #entrancesTo(number: number): NamedRoute[] {

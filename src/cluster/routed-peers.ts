@@ -71,7 +71,8 @@ export class RoutedPeers {
       timers,
       hold: heldByServer,
       connect: () => dialer.connect(),
-      isDetour: () => dialer.isRelayed && engine.hears(number),
+      isDetour: () => dialer.checkDetour() || (dialer.isRelayed && engine.hears(number)),
+      detached: () => dialer.endProbe(),
       lost: () => undefined,
     });
     const made = { address, node, dialer, shards: new Map<number, RemoteShard>() };

@@ -22,9 +22,9 @@ export const clientIdleMs = 1_000;
 export const clientRefreshMs = 250;
 /** A client that cannot reach a node for this long relays its calls through other nodes. */
 export const relayAfterMs = 1_000;
-/** How long it relays before it tries the node directly again; doubles with each failure. */
-export const relayLastsMs = 60_000;
-export const relayLastsMsMax = 3_600_000;
+/** It then probes the node's own address, with pauses of this share of the time it has failed. */
+export const probePauseShare = 1 / 8;
+export const probePauseMsMax = 60_000;
 /** Connections that a command tries to a sole address, which may be a load balancer. */
 export const balancedTriesMax = 3;
 /** Untried routes that one attempt to connect takes beside the node's own address. */

@@ -5,6 +5,8 @@
  *
  *   forwarded  an address given to `connect` that the cluster does not list, and that leads there
  *   relayed    through another node, reached by either kind of address
+ *
+ * A detour that works comes first until the own address answers a probe, which no call waits for.
  */
 import { limits } from '../config/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
@@ -34,9 +36,8 @@ export class NodeDialer {
   #hasOwnWorked = false;
   /** When the first of the attempts began that failed since the node's own address worked. */
   #failingSinceMs: number | null = null;
-  /** Until then a detour that works comes first. */
-  #detourUntilMs = 0;
-  #detourMs: number = limits.relayLastsMs;
+  #probe: FramePort | null = null;
+  #nextProbeMs = 0;
   #attempts = 0;
 
   constructor(deps: NodeDialerDeps) {
@@ -65,7 +66,7 @@ export class NodeDialer {
     // A node that restarts refuses connections for a moment; that is no reason for a detour.
     const isFirstFinal = !isCutOff && (this.#hasOwnWorked || forwarded.length === 0);
     const detours = this.#detours([...forwarded, ...relays()]);
-    const isOwnFirst = nowMs >= this.#detourUntilMs || !this.#isUsed(detours[0]);
+    const isOwnFirst = this.#failingSinceMs === null || !this.#isUsed(detours[0]);
     const routes = isOwnFirst
       ? [own, ...detours]
       : [...detours.slice(0, 1), own, ...detours.slice(1)];
@@ -73,10 +74,34 @@ export class NodeDialer {
       this.#used = route;
       if (route === own) this.#ownWorked();
       else this.#failingSinceMs ??= nowMs;
-      if (route !== null && route !== own && isOwnFirst) this.#keepDetour(nowMs);
     };
     this.#attempt = new CheckedPort({ timers, routes, isFirstFinal, settled });
     return this.#attempt;
+  }
+
+  /**
+   * Whether the connection is relayed and the node's own address answers again. To be called at
+   * intervals while there is a connection: a probe has the time from one call to the next.
+   */
+  checkDetour(): boolean {
+    const { clock, timers, own } = this.#deps;
+    this.endProbe();
+    if (this.isDialling) return false;
+    if (this.#failingSinceMs === null) return this.isRelayed;
+    const nowMs = clock.monotonicMs();
+    if (nowMs < this.#nextProbeMs) return false;
+    const pauseMs = (nowMs - this.#failingSinceMs) * limits.probePauseShare;
+    this.#nextProbeMs = nowMs + Math.min(pauseMs, limits.probePauseMsMax);
+    const settled = (route: NamedRoute | null): void => {
+      if (route !== null) this.#ownWorked();
+    };
+    this.#probe = new CheckedPort({ timers, routes: [own], settled });
+    return false;
+  }
+
+  endProbe(): void {
+    this.#probe?.end();
+    this.#probe = null;
   }
 
   /** The one that was used last comes first; the others rotate. */
@@ -95,13 +120,6 @@ export class NodeDialer {
   #ownWorked(): void {
     this.#hasOwnWorked = true;
     this.#failingSinceMs = null;
-    this.#detourUntilMs = 0;
-    this.#detourMs = limits.relayLastsMs;
-  }
-
-  /** An address that drops packets costs `relayAfterMs` each time, so it is tried ever less. */
-  #keepDetour(nowMs: number): void {
-    this.#detourUntilMs = nowMs + this.#detourMs;
-    this.#detourMs = Math.min(2 * this.#detourMs, limits.relayLastsMsMax);
+    this.#nextProbeMs = 0;
   }
 }

@@ -14,6 +14,7 @@ export class RelayedPort implements FramePort {
   /** Bytes that the other end has not taken. */
   #bytes = 0;
   #isFull = false;
+  #isOpen = false;
   #isEnded = false;
   readonly #newerCalls = new RefusedCalls(refusalByFirstRelay);
   #resumed: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null;
@@ -82,6 +83,7 @@ export class RelayedPort implements FramePort {
   /** Frames are requested ahead, and arrive in order. */
   async #receive(opened: Promise<void>): Promise<void> {
     await opened;
+    this.#isOpen = true;
     const asked: Promise<Buffer>[] = [];
     while (!this.#isEnded) {
       while (asked.length < limits.streamWindowChunks) asked.push(this.#ask());
@@ -116,7 +118,7 @@ export class RelayedPort implements FramePort {
 
   /** Another route may work, unless a relay of version 0.1 ends at a call that it denies. */
   #failureOf(error: unknown): ThemisError {
-    if (isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
+    if (this.#isOpen && isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);
   }

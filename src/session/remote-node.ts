@@ -18,8 +18,13 @@ export interface RemoteNodeDeps {
   /** Keeps the process alive until the returned function is called. */
   readonly hold: () => () => void;
   readonly connect: () => FramePort;
-  /** Whether a better route exists. The connection then ends when it is found without calls. */
+  /**
+   * Asked every `clientIdleMs` whether a better route exists. The connection then ends at a moment
+   * when it is not in use, so that calls keep their order.
+   */
   readonly isDetour?: () => boolean;
+  /** Called when the connection ends, for whatever reason. */
+  readonly detached?: () => void;
   /** Called when the connection ends without `close`. */
   readonly lost: (error: ThemisError) => void;
 }
@@ -29,6 +34,7 @@ export class RemoteNode {
   #caller: Caller | null = null;
   #idleChecks: TimerHandle | null = null;
   #wasIdle = false;
+  #isDetour = false;
 
   constructor(deps: RemoteNodeDeps) {
     this.#deps = deps;
@@ -47,6 +53,7 @@ export class RemoteNode {
   /** The current connection; connects if there is none. */
   caller(): Caller {
     this.#wasIdle = false;
+    if (this.#isDetour && this.#isIdle) this.close();
     if (this.#caller !== null && this.#caller.ended === null) return this.#caller;
     const caller = callerOver(this.#deps.connect(), this.#deps);
     this.#caller = caller;
@@ -95,11 +102,18 @@ export class RemoteNode {
     this.#caller = null;
     this.#idleChecks?.cancel();
     this.#idleChecks = null;
+    this.#isDetour = false;
+    this.#deps.detached?.();
+  }
+
+  get #isIdle(): boolean {
+    return this.#caller?.openCalls === 0 && this.#caller.pins === 0;
   }
 
   #checkIdle(): void {
-    const isIdle = this.#caller?.openCalls === 0 && this.#caller.pins === 0;
-    if (isIdle && (this.#wasIdle || this.#deps.isDetour?.())) this.close();
+    const isIdle = this.#isIdle;
+    this.#isDetour = this.#deps.isDetour?.() ?? false;
+    if (isIdle && (this.#wasIdle || this.#isDetour)) this.close();
     this.#wasIdle = isIdle;
   }
 }

@@ -34,6 +34,9 @@ test('another node passes the calls on to a leader that a client cannot reach', 
   const keys = (await client.iterate({}).nextv(10)).map(([key]) => `${key}`);
   assert.equal(keys, ['b', 'film']);
   assert.is(store.cluster.leaderOf(1)?.node.self.node, cutOff, 'it has led all the time');
+  assert.is(await client.takeSnapshot().catch(codeOf), 'THEMIS_UNAVAILABLE');
+  cutOff = 0;
+  await client.takeSnapshot();
   await client.close();
   await store.close();
 });
