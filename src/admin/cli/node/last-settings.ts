@@ -31,6 +31,19 @@ export function lastSettings(
   return { path, values: Object.fromEntries(kept) };
 }
 
+/** Replaces these settings, if the folder has some and they name another address. */
+export function keepMove(
+  fileSystem: FileSystem,
+  directory: string,
+  moved: Readonly<Record<string, unknown>>,
+): void {
+  const path = join(directory, fileName);
+  if (fileSystem.stat(path)?.kind !== 'file') return;
+  const { values } = readSettingsFile(fileSystem, path);
+  if (['listen', 'advertise'].every((key) => values[key] === moved[key])) return;
+  keepSettings(fileSystem, directory, { ...values, ...moved });
+}
+
 export function keepSettings(
   fileSystem: FileSystem,
   directory: string,

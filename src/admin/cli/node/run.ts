@@ -25,7 +25,7 @@ import { type Pair, renderPairs } from '../text/table.js';
 import { printable } from '../text/text-width.js';
 import { type Report, reportEvent, reporter } from './events.js';
 import { failoverOptions } from './failover-flags.js';
-import { keepSettings } from './last-settings.js';
+import { keepMove, keepSettings } from './last-settings.js';
 import { httpAddress, nodeOptions } from './options.js';
 import { ServiceManager } from './service-manager.js';
 
@@ -60,6 +60,7 @@ export async function run(context: CommandContext): Promise<void> {
     }
     const started = await environment.startNode(options);
     node = started;
+    rememberMove(context, options, started.address, report);
     const admin = adminApis.get(started);
     if (admin !== undefined) http?.mount(admin(http.host));
     await introduce(options, node, http, observers);
@@ -84,29 +85,53 @@ export async function run(context: CommandContext): Promise<void> {
   await observers.report({ event: 'stopped' }, 'Stopped.');
 }
 
-/** Saves the settings of a node that has served, so that later starts need only `--dir`. */
-function remember(
-  { environment, settings }: CommandContext,
-  { directory, certificates, zone, listen, advertise, announce, engine }: NodeOptions,
+/** The cluster lists a member at its new address even if it never becomes ready there. */
+function rememberMove(
+  { environment }: CommandContext,
+  options: NodeOptions,
   address: string,
   report: Report,
 ): void {
+  const values = accessOf(options, address);
+  saveOrWarn(report, () => keepMove(environment.fileSystem, options.directory, values));
+}
+
+/** Saves the settings of a node that has served, so that later starts need only `--dir`. */
+function remember(
+  { environment, settings }: CommandContext,
+  options: NodeOptions,
+  address: string,
+  report: Report,
+): void {
+  const { directory, zone, announce, engine } = options;
   const [http, slo] = [settings.text('http'), settings.text('slo')];
   const values = {
-    // The address has the port that the system chose.
-    listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
-    ...(advertise === undefined ? {} : { advertise }),
+    ...accessOf(options, address),
     ...(announce === undefined ? {} : { announce }),
     ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
-    endpoints: address,
-    ...(certificates === null ? { insecure: true } : { certs: certificates }),
     ...(zone === undefined ? {} : { zone }),
     ...(http === null ? {} : { http }),
     ...failoverOptions(settings),
     ...(slo === null ? {} : { slo }),
   };
+  saveOrWarn(report, () => keepSettings(environment.fileSystem, directory, values));
+}
+
+/** The settings that say how a node is reached. Undefined ones are not saved. */
+function accessOf({ listen, advertise, certificates }: NodeOptions, address: string) {
+  return {
+    // The address has the port that the system chose.
+    listen: listen === undefined || hostPortOf(listen)?.port === 0 ? address : listen,
+    advertise,
+    endpoints: address,
+    certs: certificates ?? undefined,
+    insecure: certificates === null ? true : undefined,
+  };
+}
+
+function saveOrWarn(report: Report, save: () => void): void {
   try {
-    keepSettings(environment.fileSystem, directory, values);
+    save();
   } catch (error) {
     // A node with a full disk still serves reads and deletes.
     const message = `The settings were not saved (${messageOf(error)}); give them at the next start, too.`;

@@ -192,6 +192,25 @@ test('advertise is remembered until listen changes, and announce until emptied',
   }
 });
 
+test('a new address is remembered though the node never became ready there', async () => {
+  const machine = machineWithFolder();
+  const neverReady = async (words: string[]): Promise<void> => {
+    const [node, stop] = [new PlayedNode(), new AbortController()];
+    const outcome = machine.run(words, { signal: stop.signal, startNode: node.start });
+    while (node.looks === 0) await turn();
+    stop.abort();
+    await outcome;
+  };
+  await neverReady(first);
+  assert.is(machine.files.stat('/work/d/settings.json'), null, 'it has joined no cluster');
+  await runOnce(machine, [...first, '--zone', 'rack-1']);
+  for (const moved of ['127.0.0.1:7102', '']) {
+    await neverReady([...first, '--advertise', moved, '--zone', 'typo']);
+    const { advertise, zone } = (await runOnce(machine, ['node', '--dir', 'd'])).options ?? {};
+    assert.equal([advertise ?? '', zone], [moved, 'rack-1']);
+  }
+});
+
 test('an empty zone, as Kubernetes passes a missing label, is no zone', async () => {
   const words = ['node', '--dir', 'd', '--insecure', '--listen', '127.0.0.1:1'];
   const { options, err } = await runOnce(machineWithFolder(), words, { env: { THEMIS_ZONE: '' } });
