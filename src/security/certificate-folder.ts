@@ -282,10 +282,10 @@ export class CertificateFolder {
   #check(material: Material): void {
     const { identity, chain, issuers } = material;
     const { cluster } = this.material.identity;
-    const lost = [chain[0], ...issuers].find((link) => this.#revoked.has(link));
+    const lost = this.#revoked.firstIn([...chain, ...issuers], material.authorities);
     if (lost === chain[0]) throw invalidFile(material, 'is revoked; issue another');
     if (lost !== undefined) {
-      const ca = `${subjectText(lost)}, whose serial number ${lost.serialNumber} is revoked`;
+      const ca = `${subjectText(lost)}, whose key or serial number ${lost.serialNumber} is revoked`;
       const advice = chain.includes(lost)
         ? 'issue another with another CA'
         : 'remove that CA from this file and from ca.crt';

@@ -23,4 +23,4 @@ export { type HolderKind, tlsContextOf } from './material.js';
 export { isAdministrative, mayCall, rolesFor } from './methods.js';
 export type { PeerLost } from './peer-watch.js';
 export { certificatesIn } from './pem-file.js';
-export { revocationIn, revokedTooLong } from './revoked-list.js';
+export { keyEntryOf, revocationIn, revokedTooLong } from './revoked-list.js';

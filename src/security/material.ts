@@ -48,6 +48,8 @@ export interface Material {
   readonly chain: Chain;
   /** The CAs whose revocation makes peers refuse the certificate. */
   readonly issuers: readonly X509Certificate[];
+  /** The certificates of `ca.crt`. */
+  readonly authorities: readonly X509Certificate[];
   /** Advice on `ca.crt`, if TLS can mistake one of its CAs for an issuer in the chain. */
   readonly ambiguity: string | null;
   /** The dates, in milliseconds since 1970, between which no certificate begins or ends. */
@@ -130,6 +132,7 @@ function trustParts(listed: Chain, chain: Chain, authorities: Authorities, nowMs
   const dates = all.flatMap((one) => [startOf(one), endOf(one)]);
   return {
     ca: authorities.pemAt(nowMs),
+    authorities: authorities.certificates,
     ambiguity: authorities.ambiguityIn(chain, nowMs),
     sinceMs: Math.max(...dates.filter((ms) => ms <= nowMs)),
     untilMs: Math.min(...dates.filter((ms) => ms > nowMs)),

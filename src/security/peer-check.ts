@@ -16,7 +16,7 @@ export interface VerifiedPeer {
 export interface PeerRules {
   readonly trust: Trust;
   readonly revoked: RevokedList;
-  readonly own: Pick<Material, 'identity' | 'chain'>;
+  readonly own: Pick<Material, 'identity' | 'chain' | 'listed'>;
   readonly nowMs: number;
 }
 
@@ -38,7 +38,8 @@ export function checkPeer(presented: Chain, rules: PeerRules): VerifiedPeer {
     throw refusal(why, 'issue another with a CA that is trusted');
   }
   // TLS may have accepted another chain than this one, so every presented CA counts.
-  const lost = [...chains.flat(), ...presented].find((link) => revoked.has(link));
+  const known = [...trust.authorities.certificates, ...own.listed];
+  const lost = revoked.firstIn([...chains.flat(), ...presented], known);
   if (lost !== undefined) throw refusal(about(lost, 'is revoked'));
   for (const link of chain) {
     if (endOf(link) <= nowMs) {

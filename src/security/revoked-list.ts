@@ -1,11 +1,12 @@
 /**
  * The file `revoked`: serial numbers of certificates, one a line, in hexadecimal as openssl prints
  * them. Two CAs may use the same serial number, so a line may be a SHA-256 fingerprint instead.
+ * A line may also stand for the key of a CA (`keyEntryOf`).
  * Text behind `#` is a comment.
  *
  * A company's list has hundreds of thousands of lines, so it is parsed in slices, one a tick.
  */
-import type { X509Certificate } from 'node:crypto';
+import { createHash, type X509Certificate } from 'node:crypto';
 import { decodeFileSlices, MiB, type ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Timers } from '../io/index.js';
@@ -23,6 +24,7 @@ export const revokedTooLong =
   'remove the lines of certificates that have expired, or that other CAs issued';
 
 const entryPattern = /^(?:[0-9a-f]{1,40}|[0-9a-f]{64})$/;
+const serialDigitsMax = 40;
 const fingerprintDigits = 64;
 const crlStart = '-----BEGIN X509 CRL-----';
 
@@ -45,8 +47,24 @@ export class RevokedList {
     return this.#gone ?? this.#malformed;
   }
 
-  has({ serialNumber, fingerprint256 }: X509Certificate): boolean {
-    const entries = [serialNumber, fingerprint256].map(normalForm);
+  /**
+   * The first of `links` that is revoked. A CA is revoked with its key, so it also counts if the
+   * list names another certificate of that key, among `links` or `known`.
+   */
+  firstIn(
+    links: readonly X509Certificate[],
+    known: readonly X509Certificate[],
+  ): X509Certificate | undefined {
+    if (this.#newest.isEmpty && this.#previous.isEmpty) return undefined;
+    const listed = [...new Set([...links, ...known])].filter((one) => this.#has(one));
+    const keys = new Set(listed.filter(({ ca }) => ca).map(keyEntryOf));
+    return links.find((link) => listed.includes(link) || (link.ca && keys.has(keyEntryOf(link))));
+  }
+
+  #has(certificate: X509Certificate): boolean {
+    const { serialNumber, fingerprint256, ca } = certificate;
+    const key = ca ? [keyEntryOf(certificate)] : [];
+    const entries = [serialNumber, fingerprint256, ...key].map(normalForm);
     return entries.some((entry) => this.#newest.has(entry) || this.#previous.has(entry));
   }
 
@@ -97,6 +115,15 @@ export class RevokedList {
     const entries = await builder.build(failure === null ? null : this.#newest, nextTick);
     return { entries, failure };
   }
+}
+
+/**
+ * The SHA-256 hash of the public key, cut to the length of a serial number: version 0.1 refuses a
+ * file with longer entries.
+ */
+export function keyEntryOf({ publicKey }: X509Certificate): string {
+  const key = publicKey.export({ type: 'spki', format: 'der' });
+  return createHash('sha256').update(key).digest('hex').slice(0, serialDigitsMax);
 }
 
 /** `openssl x509` prints these before a serial number and a fingerprint. */

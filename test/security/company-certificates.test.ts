@@ -156,6 +156,38 @@ check('cert revoke spares a CA that has the serial number of the certificate', a
   assert.equal(Object.fromEntries(usable), { 'client.crt': false, 'tls.crt': true });
 });
 
+check('a CA is revoked with its key, whichever of its certificates a peer sends', async () => {
+  const twin = ca('team', { issuer: region, key: createPrivateKey(team.key) });
+  const machine = machineWith({ 'ca.crt': pem(root, team), 'team.crt': team.certificate });
+  const written = async (word: string): Promise<string> => {
+    writeText(machine.files, '/work/certs/revoked', '');
+    assert.match((await machine.run(['cert', 'revoke', word])).out, /the key of that CA/);
+    return readWholeFile(machine.files, '/work/certs/revoked').toString();
+  };
+  const cases: [trusted: Issued[], revoked: string][] = [
+    [[root, team], '1000'],
+    [[root], await written('certs/team.crt')],
+    [[root], await written('10:00')],
+  ];
+  const [web, own] = [leaf(team, asClient), leaf(root, asNode)];
+  const sent = (one: Issued) => new X509Certificate(one.certificate);
+  const shorter = ca('team', { issuer: root, key: createPrivateKey(team.key) });
+  for (const [trusted, revoked] of cases) {
+    assert.not.match(revoked, /[0-9a-f]{41}/i, 'version 0.1 reads it');
+    const folder = new TestFolder('node', own);
+    folder.clock.jumpWall(dayMs);
+    folder.write({ 'ca.crt': pem(...trusted), revoked });
+    const opened = await folder.open();
+    for (const issuers of [[twin, region], [shorter]]) {
+      const identify = () => opened.identify([sent(web), ...issuers.map(sent)]);
+      assert.throws(identify, /the CA "CN=team", which is revoked/);
+    }
+    opened.identify([sent(leaf(region, asClient)), sent(region)]);
+    const files = { ...secret(trusted, leaf(team, asNode), shorter), revoked };
+    assert.match((await machineWith(files).run(['cert', 'show'])).out, /"CN=team", .* is revoked/);
+  }
+});
+
 check('a CA that is renewed with its key keeps its peers', async () => {
   const key = createPrivateKey(root.key);
   const ending = ca('root', { key, flags: ['-days', '1'] });

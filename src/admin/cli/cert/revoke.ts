@@ -7,6 +7,7 @@ import {
   certificatesIn,
   identityOf,
   identityText,
+  keyEntryOf,
   revocationIn,
   revokedTooLong,
 } from '../../../security/index.js';
@@ -25,9 +26,11 @@ export async function run(context: CommandContext): Promise<Answer> {
   const [word = ''] = context.words;
   const { fileSystem } = context.environment;
   const path = join(certsFolder(context), 'revoked');
-  const { serial, entry, holder } = revokedBy(context, word);
+  const { serial, entry, holder, authorities } = revokedBy(context, word);
   const before = readText(fileSystem, path) ?? revokedHeader;
-  const after = withLines(before, [`${entry}${holder}\n`]);
+  const keys = [...new Set(authorities.map(keyEntryOf))];
+  const keyLines = keys.map((key) => `${key} # the key of the CA ${serial}\n`);
+  const after = withLines(before, [`${entry}${holder}\n`, ...keyLines]);
   if (Buffer.byteLength(after) > limits.revokedFileBytesMax) {
     const message = `Nothing was revoked: with the new line, ${path} ${revokedTooLong}.`;
     throw new ThemisError('THEMIS_CERTIFICATE_INVALID', message);
@@ -35,7 +38,8 @@ export async function run(context: CommandContext): Promise<Answer> {
   writeText(fileSystem, path, after);
   const why = `its fingerprint, since another certificate of the folder has the serial number`;
   const what = entry === serial ? serial : `${why} ${serial},`;
-  return { value: { path, serial }, text: `Added ${what} to ${path}.` };
+  const also = keys.length === 0 ? '' : ' and the key of that CA';
+  return { value: { path, serial }, text: `Added ${what}${also} to ${path}.` };
 }
 
 interface Revoked {
@@ -44,6 +48,8 @@ interface Revoked {
   readonly entry: string;
   /** A comment that names the certificate's holder. */
   readonly holder: string;
+  /** The CAs that it names; other certificates may have their keys. */
+  readonly authorities: readonly X509Certificate[];
 }
 
 function revokedBy(context: CommandContext, word: string): Revoked {
@@ -51,7 +57,12 @@ function revokedBy(context: CommandContext, word: string): Revoked {
   if (text === null) {
     const serial = word.toUpperCase();
     if (/^[0-9A-F:]+$/.test(serial) && revocationIn(serial) !== null) {
-      return { serial, entry: serial, holder: '' };
+      const authorities = othersOf(context, '').filter(({ ca, serialNumber, fingerprint256 }) => {
+        return (
+          ca && [serialNumber, fingerprint256].map(revocationIn).includes(revocationIn(serial))
+        );
+      });
+      return { serial, entry: serial, holder: '', authorities };
     }
     throw new ThemisError('THEMIS_USAGE', `${word} is no file, and no serial number`);
   }
@@ -65,6 +76,7 @@ function revokedBy(context: CommandContext, word: string): Revoked {
     serial,
     entry: isShared || revocationIn(serial) === null ? fingerprint256 : serial,
     holder: identity === null ? '' : ` # ${identityText(identity)}`,
+    authorities: certificate.ca ? [certificate] : [],
   };
 }
 
