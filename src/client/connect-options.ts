@@ -77,12 +77,17 @@ export function validateConnectOptions(
   }
   checkReads(options);
   checkCalls(options);
-  const isList = typeof endpoints === 'string' && !/^(file|dns|srv|etcds?):/.test(endpoints);
+  const isList = typeof endpoints === 'string' && !isSourceOfNodes(endpoints);
   const places = isList ? endpoints.split(',') : [endpoints].flat();
   if (places.length > 0 && places.every((place) => typeof place === 'string' && place !== '')) {
     return places.map((place) => place.trim());
   }
   throw invalid('The first argument names nodes: ["host:port", ...], none of them empty.');
+}
+
+/** Otherwise the text is a list of addresses. */
+export function isSourceOfNodes(endpoints: string): boolean {
+  return /^(file|dns|srv|etcds?):/.test(endpoints);
 }
 
 function checkCalls({ balancer, timeoutMs, registry, tracing }: ConnectOptions): void {

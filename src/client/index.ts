@@ -14,5 +14,5 @@
 
 export { ClusterObserver } from './cluster-observer.js';
 export { connect, connectWithin } from './connect.js';
-export type { ConnectOptions } from './connect-options.js';
+export { type ConnectOptions, isSourceOfNodes } from './connect-options.js';
 export { observeCluster } from './observe-cluster.js';

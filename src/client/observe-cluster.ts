@@ -11,23 +11,27 @@ import { ClusterObserver } from './cluster-observer.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
 
 export interface ObservedCluster extends Observable {
+  /** The addresses that the endpoints stood for at the start. */
+  readonly given: readonly string[];
   /** Judges by the last known directory if no node answers. */
   health(): Promise<Health>;
   events(query: EventQuery): Promise<ThemisEvent[]>;
   close(): Promise<void>;
 }
 
-/** `endpoints`: addresses of nodes. Throws THEMIS_UNAVAILABLE when none answers. */
+/** `endpoints`: as for `connect`. Throws THEMIS_UNAVAILABLE when none answers. */
 export async function observeCluster(
   endpoints: string | readonly string[],
   options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
 ): Promise<ObservedCluster> {
-  const given = validateConnectOptions(endpoints, options);
+  const places = validateConnectOptions(endpoints, options);
   // Loaded only now: embedded stores need none of it.
-  const { clusterBehind, clusterOf, RpcClient } = await import('../rpc/index.js');
+  const { clusterAt, RpcClient } = await import('../rpc/index.js');
   const { CertificateFolder } = await import('../security/index.js');
+  const { addressesAt } = await import('../discovery/index.js');
   const { certificates: path } = options;
   const [files, clock, timers] = [nodeBackgroundFiles(), nodeClock(), nodeTimers()];
+  const given = await addressesAt(places, files, timers);
   const certificates =
     path === undefined
       ? null
@@ -40,10 +44,7 @@ export async function observeCluster(
   const describe = (known: KnownCluster | null): Promise<KnownCluster> => {
     const addresses = new Set([...given, ...(known?.nodes.map(({ address }) => address) ?? [])]);
     const asked = [...addresses].map(async (address) => {
-      const isSole = addresses.size === 1 && known === null;
-      const found = await (isSole
-        ? clusterBehind(client, address)
-        : clusterOf(client.shared(address)));
+      const found = await clusterAt(client, address, addresses.size === 1 && known === null);
       checkCluster(address, found.clusterId, (known ?? found).clusterId);
       return known !== null && known.revision > found.revision ? known : found;
     });
@@ -58,6 +59,7 @@ export async function observeCluster(
     throw error;
   });
   return {
+    given,
     async health() {
       cluster = await describe(cluster);
       return judge(await observer.report(cluster));

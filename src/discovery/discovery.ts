@@ -2,7 +2,7 @@
  * Keeps a list of endpoints up to date. The last known ones stay when a lookup fails or finds
  * nothing: nodes that answered a moment ago are a better guess than none.
  */
-import { ThemisError } from '../base/index.js';
+import { ThemisError, untilAborted } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { RandomStream, TimerHandle, Timers } from '../io/index.js';
 import type { Endpoint, Resolver } from './endpoint.js';
@@ -78,12 +78,7 @@ export class Discovery {
     const { found, resolver, timers } = this.#options;
     const controller = new AbortController();
     this.#controller = controller;
-    const timer = timers.after(limits.discoveryTimeoutMs, () => controller.abort());
-    const lookup = untilAborted(controller.signal, resolver);
-    const endpoints = await lookup.finally(() => timer.cancel());
-    const byAddress = new Map(endpoints.map((endpoint) => [endpoint.address, endpoint]));
-    const distinct = [...byAddress.values()].slice(0, limits.endpointsMax);
-    if (distinct.length === 0) throw unavailable('The discovery lists no node.');
+    const distinct = await lookUp(resolver, timers, controller);
     const known = JSON.stringify(distinct);
     if (known === this.#known || this.#isStopped) return;
     this.#known = known;
@@ -91,14 +86,26 @@ export class Discovery {
   }
 }
 
-/** A DNS lookup cannot be cancelled; after an abort its result is dropped. */
-function untilAborted(signal: AbortSignal, resolver: Resolver): Promise<readonly Endpoint[]> {
-  const { source = 'The discovery' } = resolver;
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(unavailable(`${source} does not answer.`));
-    signal.addEventListener('abort', abort, { once: true });
-    resolver.resolve(signal).then(resolve, reject);
-  });
+/** One lookup, of limited time; rejects with the reason why there are no endpoints. */
+export async function lookUp(
+  resolver: Resolver,
+  timers: Timers,
+  controller = new AbortController(),
+): Promise<Endpoint[]> {
+  const { signal } = controller;
+  const timer = timers.after(limits.discoveryTimeoutMs, () => controller.abort());
+  try {
+    // A DNS lookup cannot be cancelled; after an abort its result is dropped.
+    const endpoints = await untilAborted(signal, resolver.resolve(signal));
+    const byAddress = new Map(endpoints.map((endpoint) => [endpoint.address, endpoint]));
+    if (byAddress.size === 0) throw unavailable('The discovery lists no node.');
+    return [...byAddress.values()].slice(0, limits.endpointsMax);
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw unavailable(`${resolver.source ?? 'The discovery'} does not answer.`);
+  } finally {
+    timer.cancel();
+  }
 }
 
 function unavailable(message: string): ThemisError {

@@ -16,4 +16,4 @@ export type { Endpoint } from './endpoint.js';
 export { type EtcdAddress, etcdAddressOf, readEtcdSecrets } from './etcd-address.js';
 export { EtcdAnnouncement } from './etcd-announcement.js';
 export type { EtcdDeps } from './etcd-gateway.js';
-export { type ResolverDeps, resolverOf } from './resolver-of.js';
+export { addressesAt, type ResolverDeps, resolverOf } from './resolver-of.js';

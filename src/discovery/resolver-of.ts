@@ -8,7 +8,14 @@
  *   etcd:10.0.0.1:2379,10.0.0.2:2379/themis    keys below a prefix (etcd-address.ts)
  */
 import { hostPortOf, ThemisError } from '../base/index.js';
-import type { NameLookup } from '../io/index.js';
+import {
+  type BackgroundFiles,
+  type NameLookup,
+  nodeJsonCalls,
+  systemNames,
+  type Timers,
+} from '../io/index.js';
+import { lookUp } from './discovery.js';
 import { hostResolver, serviceResolver } from './dns-resolver.js';
 import { isReachable, type Resolver } from './endpoint.js';
 import { etcdAddressOf } from './etcd-address.js';
@@ -28,6 +35,16 @@ export function resolverOf(places: readonly string[], deps: ResolverDeps): Resol
   if (wrong !== undefined || places.length === 0) throw invalid(wrong ?? '');
   const endpoints = places.map((address) => ({ address, zone: null }));
   return { resolve: async () => endpoints };
+}
+
+/** The addresses that the places stand for now, for a command that asks once. */
+export async function addressesAt(
+  places: readonly string[],
+  files: BackgroundFiles,
+  timers: Timers,
+): Promise<string[]> {
+  const deps = { files, timers, names: systemNames(), calls: nodeJsonCalls() };
+  return (await lookUp(resolverOf(places, deps), timers)).map(({ address }) => address);
 }
 
 function resolverOfSource(source: string, deps: ResolverDeps): Resolver {

@@ -16,7 +16,7 @@
  */
 
 export {
-  clusterBehind,
+  clusterAt,
   clusterOf,
   type KnownCluster,
   statusOf,

@@ -31,15 +31,18 @@ export async function clusterOf(channel: RpcChannel, signal?: AbortSignal): Prom
   throw new ThemisError('THEMIS_UNAVAILABLE', `${channel.address} does not know its cluster yet.`);
 }
 
-/** A sole address may be a load balancer, which leads each new connection to another node. */
-export async function clusterBehind(client: RpcClient, address: string): Promise<KnownCluster> {
-  for (let left = limits.balancedTriesMax - 1; ; left--) {
-    const channel = client.channel(address);
+/** `isSole`: it may be a load balancer, which leads each new connection to another node. */
+export async function clusterAt(
+  client: RpcClient,
+  address: string,
+  isSole: boolean,
+): Promise<KnownCluster> {
+  const channel = client.shared(address);
+  for (let left = isSole ? limits.balancedTriesMax - 1 : 0; ; left--) {
     try {
       return await clusterOf(channel);
     } catch (error) {
       if (left === 0 || !isThemisError(error) || !errorCodes[error.code].retryable) throw error;
-    } finally {
       channel.close();
     }
   }

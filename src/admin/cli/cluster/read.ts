@@ -10,14 +10,14 @@ import {
   ThemisError,
   untilAborted,
 } from '../../../base/index.js';
-import { ClusterObserver } from '../../../client/index.js';
+import { ClusterObserver, isSourceOfNodes } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
+import { addressesAt } from '../../../discovery/index.js';
 import { backgroundFilesOver, pause } from '../../../io/index.js';
 import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
-  clusterBehind,
-  clusterOf,
+  clusterAt,
   type KnownCluster,
   MetadataClient,
   type RpcChannel,
@@ -39,13 +39,13 @@ async function withCluster<T>(
   context: CommandContext,
   use: (reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
-  const endpoints = endpointsOf(context);
+  const endpoints = await endpointsOf(context);
   const certificates = await openCertificates(context);
   const client = new RpcClient({ certificates, timers: context.environment.timers });
   const channelTo = (address: string): RpcChannel => client.shared(address);
   try {
     const cluster = await firstAnswer(endpoints, (address) => {
-      return endpoints.length > 1 ? clusterOf(channelTo(address)) : clusterBehind(client, address);
+      return clusterAt(client, address, endpoints.length === 1);
     });
     return await use({ cluster, channelTo });
   } finally {
@@ -198,8 +198,11 @@ async function firstAnswer<T>(
   );
 }
 
-function endpointsOf({ settings }: CommandContext): string[] {
-  const endpoints = settings.list('endpoints');
+async function endpointsOf({ settings, environment }: CommandContext): Promise<string[]> {
+  const text = settings.text('endpoints') ?? '';
+  const endpoints = isSourceOfNodes(text)
+    ? await addressesAt([text], backgroundFilesOver(environment.fileSystem), environment.timers)
+    : settings.list('endpoints');
   if (endpoints.length === 0) {
     const message = '--endpoints is needed; or name the folder of a node on this machine by --dir';
     throw new ThemisError('THEMIS_USAGE', message);

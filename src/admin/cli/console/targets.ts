@@ -60,7 +60,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
     });
   const observer = await untilAborted(context.signal, observe(startAttempts));
   // All nodes, since those that were named may fail later.
-  let addresses = endpoints.split(',');
+  let addresses = observer.given;
   const store = new ReopenedStore(() => context.environment.connectStore(addresses, options), null);
   const security = certificates === null ? ['--insecure'] : ['--certs', certificates];
   try {
@@ -74,7 +74,7 @@ async function withNodes(context: CommandContext, endpoints: string, use: Target
       async health() {
         const health = await observer.health();
         const answering = health.nodes.filter(({ condition }) => condition !== 'silent');
-        addresses = [...new Set([...endpoints.split(','), ...answering.map((one) => one.address)])];
+        addresses = [...new Set([...observer.given, ...answering.map((one) => one.address)])];
         return health;
       },
       events: (limit) => observer.events({ limit }),

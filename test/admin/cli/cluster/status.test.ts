@@ -1,15 +1,19 @@
 /** themis cluster status against gRPC servers on loopback that know a cluster. */
 
 import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
 import { type AddressInfo, connect, createServer } from 'node:net';
+import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { ThemisError } from '../../../../src/base/index.js';
+import { observeCluster } from '../../../../src/client/index.js';
 import { holdProcess, nodeClock, nodeTimers } from '../../../../src/io/index.js';
 import { type ClusterChange, type NodeRecord, SlotMap } from '../../../../src/metadata/index.js';
 import { metadataService, RpcServer, shardingService } from '../../../../src/rpc/index.js';
 import { noGuard, ServedNode } from '../../../../src/session/index.js';
+import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { mapHandlers } from '../../../rpc/rpc-fixture.js';
 import { Machine } from '../in-process.js';
 
@@ -217,6 +221,25 @@ test('a node is drained by itself, whichever of them is named', async () => {
     [unknown.exit, unknown.err],
     [2, 'themis: THEMIS_CONFIG_INVALID: The cluster has no node 7.\n'],
   );
+  for (const server of servers) await server.stop();
+});
+
+test('the nodes may be named by a source of addresses', async () => {
+  const { nodes, servers } = await startServers(2);
+  const machine = new Machine();
+  machine.write('/work/nodes', nodes.map(({ address }) => `${address}\n`).join(''));
+  for (const command of ['cluster status', 'shard list']) {
+    const run = (endpoints: string) =>
+      machine.run([...command.split(' '), '--insecure', '--endpoints', endpoints]);
+    const [listed, found] = [await run(nodes[0]?.address ?? ''), await run('file:/work/nodes')];
+    assert.equal([found.exit, found.err, found.out], [listed.exit, '', listed.out]);
+    assert.match((await run('file:/work/none')).err, /\/work\/none/);
+  }
+  const path = join(temporaryFolder(), 'nodes');
+  writeFileSync(path, `${nodes[1]?.address}\n`);
+  const observed = await observeCluster(`file:${path}`, { insecure: true });
+  assert.is((await observed.health()).nodes.length, 2);
+  await observed.close();
   for (const server of servers) await server.stop();
 });
 
