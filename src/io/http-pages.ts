@@ -7,6 +7,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { Socket } from 'node:net';
 import { codeOf, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import type { ByteSocket } from './byte-socket.js';
+import { SilentSockets } from './silent-sockets.js';
 
 export interface HttpReply {
   readonly status: number;
@@ -68,7 +70,7 @@ export async function serveHttpPages(
     connections.secure = mounted.secure?.((socket) => connections.serve(socket)) ?? null;
   };
   server.on('request', (request, response) => {
-    connections.asked(request.socket);
+    connections.silent.heard(request.socket);
     const isOfApi = /^\/admin(?:[/?]|$)/.test(request.url ?? '');
     void answer(
       () => (isOfApi && api ? api.answer(request) : reply(pages, request, isOfApi && awaitsApi)),
@@ -81,7 +83,7 @@ export async function serveHttpPages(
   const address = must(server.address(), 'a listening server has an address');
   let closing: Promise<void> | null = null;
   const close = (): Promise<void> => {
-    closing ??= closed(server, connections.silent.values());
+    closing ??= closed(server, connections.silent);
     return closing;
   };
   return { host, port: typeof address === 'string' ? port : address.port, mount, close };
@@ -89,11 +91,11 @@ export async function serveHttpPages(
 
 /** Hands each connection to HTTP, at once or after its TLS handshake. */
 class Connections {
-  /** Those without a request, by the address of the peer, which a TLS socket shares. */
-  readonly silent = new Map<string, Socket>();
+  /** Those without a request. */
+  readonly silent = new SilentSockets();
   secure: ((socket: Socket) => void) | null = null;
   readonly serve: (socket: Socket) => void;
-  readonly #open = new Set<Socket>();
+  readonly #open = new Set<ByteSocket>();
 
   constructor(server: Server) {
     const listeners = server.listeners('connection');
@@ -104,31 +106,18 @@ class Connections {
     server.on('connection', (socket) => this.#accept(socket));
   }
 
-  asked(socket: Socket): void {
-    this.silent.delete(peerOf(socket));
-  }
-
   #accept(socket: Socket): void {
-    const [peer, secure] = [peerOf(socket), this.secure];
-    this.silent.set(peer, socket);
+    const { secure } = this;
+    this.silent.add(socket);
     this.#open.add(socket);
-    socket.once('close', () => this.#forget(peer, socket));
-    if (this.#open.size > limits.metricConnectionsMax) this.#dropOldestSilent();
+    socket.once('close', () => this.#open.delete(socket));
+    // Idle connections must not keep a probe out. If all others have asked, the newest goes.
+    if (this.#open.size > limits.metricConnectionsMax) {
+      this.#open.delete(must(this.silent.destroyOldest(), 'the newest one is silent'));
+    }
     if (socket.destroyed) return;
     if (secure === null) this.serve(socket);
     else this.#choose(socket, secure);
-  }
-
-  /** Idle connections must not keep a probe out. If all others have asked, the newest goes. */
-  #dropOldestSilent(): void {
-    const [peer, socket] = must(this.silent.entries().next().value, 'the newest one is silent');
-    this.#forget(peer, socket);
-    socket.destroy();
-  }
-
-  #forget(peer: string, socket: Socket): void {
-    this.#open.delete(socket);
-    if (this.silent.get(peer) === socket) this.silent.delete(peer);
   }
 
   #choose(socket: Socket, secure: (socket: Socket) => void): void {
@@ -142,10 +131,6 @@ class Connections {
       else this.serve(socket);
     });
   }
-}
-
-function peerOf({ remoteAddress, remotePort }: Socket): string {
-  return `${remoteAddress} ${remotePort}`;
 }
 
 function listen(server: Server, host: string, port: number): Promise<void> {
@@ -166,10 +151,10 @@ function unavailable(host: string, port: number, error: Error): ThemisError {
 }
 
 /** Ends connections without a request at once; the others get their answer. */
-function closed(server: Server, silent: Iterable<Socket>): Promise<void> {
+function closed(server: Server, silent: SilentSockets): Promise<void> {
   return new Promise((resolve, reject) => {
     server.close((error) => (error === undefined ? resolve() : reject(error)));
-    for (const socket of silent) socket.destroy();
+    silent.destroyAll();
   });
 }
 

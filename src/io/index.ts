@@ -63,6 +63,7 @@ export { seededRandom } from './random-seeded.js';
 export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
 export { RunDeadline } from './run-deadline.js';
 export { findProgram, type ProgramEnd, programAt, type RunProgram } from './run-program.js';
+export { peerOf, SilentSockets } from './silent-sockets.js';
 export { SystemError, type SystemErrorCode } from './system-error.js';
 export {
   isTransient,

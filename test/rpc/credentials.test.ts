@@ -1,8 +1,10 @@
 /** Mutual TLS over sockets of the loopback interface: who gets in, and how certificates change. */
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
+import { connect as connectHttp2 } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
+import { promisify } from 'node:util';
 import { Client, credentials } from '@grpc/grpc-js';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -198,6 +200,33 @@ test('a socket without a handshake is closed in time, and holds up no stop', asy
     { timers: memoryTimers(clock) },
   );
   await closed[1];
+});
+
+test('a socket that is silent after its handshake is closed as soon', async () => {
+  const clock = new ManualClock();
+  const tls = { ...keyPair(issueFor(web)), ca: authority.certificate };
+  const checked = { ...tls, checkServerIdentity: () => undefined };
+  await withServer(
+    serverFolder,
+    async (_, { server: { port } }) => {
+      const closed: Promise<unknown>[] = [];
+      for (const protocol of ['h2', 'themis/1']) {
+        const socket = connect({ ...checked, port, host: '127.0.0.1', ALPNProtocols: [protocol] });
+        socket.on('error', () => undefined).resume();
+        closed.push(new Promise((resolve) => socket.once('close', resolve)));
+        await once(socket, 'secureConnect');
+      }
+      const greeted = connectHttp2(`https://127.0.0.1:${port}`, checked);
+      const ping = promisify(greeted.ping.bind(greeted));
+      await once(greeted, 'localSettings');
+      await ping();
+      clock.advance(limits.rpcHandshakeMs);
+      await Promise.all(closed);
+      await ping();
+      greeted.destroy();
+    },
+    { timers: memoryTimers(clock) },
+  );
 });
 
 test('a certificate and TLS 1.3 are required, also after certificates were replaced', async () => {

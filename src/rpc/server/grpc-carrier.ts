@@ -78,8 +78,16 @@ export class GrpcCarrier {
     });
   }
 
-  /** `firstBytes`: those that were read from the socket already. */
-  serve(socket: ByteSocket, firstBytes: Buffer, deps: ServerConnectionDeps): ServerConnection {
+  /**
+   * `firstBytes`: those that were read from the socket already. `greeted` is called when the
+   * client has sent its preface and its settings.
+   */
+  serve(
+    socket: ByteSocket,
+    firstBytes: Buffer,
+    deps: ServerConnectionDeps,
+    greeted: () => void,
+  ): ServerConnection {
     assert(socket instanceof Duplex, 'gRPC runs on real sockets');
     if (firstBytes.length > 0) {
       socket.pause();
@@ -89,6 +97,7 @@ export class GrpcCarrier {
     this.#http2.once('session', (session) => sessions.push(session));
     this.#injector.injectConnection(socket);
     const session = must(sessions[0], 'a session begins at once');
+    session.once('remoteSettings', greeted);
     if (!session.destroyed) session.setLocalWindowSize(limits.rpcConnectionWindowBytes);
     const streams = new Roster<GrpcStream>();
     this.#connections.set(session, { ...deps, streams });

@@ -9,7 +9,9 @@ import { limits } from '../../config/index.js';
 import {
   type ByteServer,
   type ByteSocket,
+  peerOf,
   type ServeBytes,
+  SilentSockets,
   serveSockets,
   type TimerHandle,
 } from '../../io/index.js';
@@ -49,8 +51,8 @@ export class RpcServer {
   readonly #runner: CallRunner;
   readonly #grpc: GrpcCarrier | null;
   readonly #accepted = new Set<AcceptedSocket>();
-  /** Sockets in their TLS handshake, by the address of the peer. */
-  readonly #handshakes = new Map<string, { readonly socket: ByteSocket; end(): void }>();
+  /** Sockets in their TLS handshake. */
+  readonly #handshakes = new SilentSockets();
   readonly #looks: TimerHandle;
   readonly #partialMessages = new PartialMessages();
   readonly #unfollow: () => void = () => undefined;
@@ -85,7 +87,7 @@ export class RpcServer {
         ALPNProtocols: [bareProtocol, 'h2'],
       };
       const server = createTlsServer(tls, (socket) => {
-        this.#handshakes.get(peerOf(socket))?.end();
+        this.#handshakes.heard(socket);
         this.#accept(socket);
       });
       server.on('connection', (socket: ByteSocket) => this.#awaitHandshake(socket));
@@ -116,7 +118,7 @@ export class RpcServer {
   async stop(): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     this.#isStopped = true;
-    for (const { socket } of this.#handshakes.values()) socket.destroy();
+    this.#handshakes.destroyAll();
     for (const accepted of this.#accepted) endConnection(accepted, stopping());
     await closed;
     this.#release();
@@ -148,14 +150,8 @@ export class RpcServer {
 
   /** Node.js leaves a socket open whose handshake never ends, and `close` waits for it. */
   #awaitHandshake(socket: ByteSocket): void {
-    const peer = peerOf(socket);
     const silence = this.#options.timers.after(limits.rpcHandshakeMs, () => socket.destroy());
-    const end = (): void => {
-      silence.cancel();
-      if (this.#handshakes.get(peer)?.socket === socket) this.#handshakes.delete(peer);
-    };
-    this.#handshakes.set(peer, { socket, end });
-    socket.once('close', end);
+    this.#handshakes.add(socket, () => silence.cancel());
   }
 
   #accept(socket: ByteSocket): void {
@@ -171,13 +167,13 @@ export class RpcServer {
     });
     const deps = this.#depsOf(accepted);
     const carry = (spoken: Spoken, bytes: Buffer): void => {
-      silence.cancel();
       if (spoken === 'bare') {
+        silence.cancel();
         const connection = new BareServerConnection(socket, deps);
         accepted.connection = connection;
         connection.push(bytes);
       } else if (spoken === 'http2' && this.#grpc !== null) {
-        accepted.connection = this.#grpc.serve(socket, bytes, deps);
+        accepted.connection = this.#grpc.serve(socket, bytes, deps, () => silence.cancel());
       } else socket.destroy();
     };
     const protocol = socket instanceof TLSSocket ? socket.alpnProtocol : null;
@@ -208,10 +204,6 @@ export class RpcServer {
 function endConnection({ socket, connection }: AcceptedSocket, reason: ThemisError): void {
   if (connection === null) socket.destroy();
   else connection.end(reason);
-}
-
-function peerOf({ remoteAddress, remotePort }: ByteSocket): string {
-  return `${remoteAddress}:${remotePort}`;
 }
 
 function stopping(): ThemisError {
