@@ -2,12 +2,13 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, must } from '../../src/base/index.js';
-import type { ClusterTracker } from '../../src/client/cluster-tracker.js';
+import type { ClusterDescription, ClusterTracker } from '../../src/client/cluster-tracker.js';
 import { RemoteNodes } from '../../src/client/remote-nodes.js';
 import { SessionMetrics } from '../../src/client/session-metrics.js';
-import { RoutedPeers, type RoutedPeersDeps } from '../../src/cluster/routed-peers.js';
+import { RoutedPeers } from '../../src/cluster/routed-peers.js';
 import { limits } from '../../src/config/index.js';
 import { type FramePort, memoryFramePorts } from '../../src/io/index.js';
+import type { Introduction, NodeMembership, NodeRecord } from '../../src/metadata/index.js';
 import { noGuard, type RemoteShard, ServedNode } from '../../src/session/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
@@ -17,6 +18,10 @@ type ServedNodeDeps = ConstructorParameters<typeof ServedNode>[0];
 const numbers = [1, 2, 3];
 const records = numbers.map((node) => ({ node, address: `${node}`, zone: 'a' }));
 const hold = () => () => undefined;
+
+function unused(): never {
+  throw new Error('nobody asks for this');
+}
 
 /** Three nodes whose addresses can fall silent. The links between them stay. */
 class Outage extends VirtualTime {
@@ -28,16 +33,15 @@ class Outage extends VirtualTime {
   /** The far ends of connections that wait for a silent address. */
   readonly #waiting: [number, FramePort][] = [];
   readonly #nodes = numbers.map((node) => {
-    const engine = { takeSnapshot: async () => void this.snapshots.push(node) };
-    const deps = {
-      timers: this.timers,
-      hold,
+    const engine = { takeSnapshot: async (): Promise<void> => void this.snapshots.push(node) };
+    const service = { confirm: () => this.after(10).then(() => 1) };
+    return new ServedNode({
+      ...{ timers: this.timers, hold, coordinator: unused, report: unused },
       identity: () => ({ clusterId: 'a', node }),
-      serviceOf: () => ({ confirm: () => this.after(10).then(() => 1) }),
-      engine: () => engine,
-      openPeer: (peer: number) => this.#relayTo(peer),
-    };
-    return new ServedNode(deps as unknown as ServedNodeDeps);
+      serviceOf: () => service as ReturnType<ServedNodeDeps['serviceOf']>,
+      engine: () => engine as ReturnType<ServedNodeDeps['engine']>,
+      openPeer: (peer) => this.#relayTo(peer),
+    });
   });
 
   readonly openSession = (address: string): FramePort => {
@@ -59,10 +63,10 @@ class Outage extends VirtualTime {
   }
 
   client(): RemoteNodes {
-    const newest = { clusterId: 'a', nodes: records, shards: [] };
+    const newest: ClusterDescription = { revision: 1, clusterId: 'a', nodes: records, shards: [] };
     return new RemoteNodes({
       ...{ clock: this.clock, timers: this.timers, hold, openSession: this.openSession },
-      view: { newest, refresh() {} } as unknown as ClusterTracker,
+      view: { newest, refresh() {} } as ClusterTracker,
       given: () => [],
       identify: () => Promise.reject(new Error('every node sends its identity')),
       metrics: new SessionMetrics(new MetricsArena()),
@@ -71,13 +75,15 @@ class Outage extends VirtualTime {
 
   /** Of a fourth node, which hears none of the three while they hear each other. */
   peers(): RoutedPeers {
+    const nodes: readonly Partial<NodeRecord>[] = records;
+    const answer: Partial<Introduction> = { heard: numbers };
     return new RoutedPeers({
       ...{ clock: this.clock, timers: this.timers },
       engine: { hears: () => false },
-      membership: () => ({ clusterId: 'a', self: { node: 4 }, nodes: records }),
-      gossip: { answers: new Map(records.map(({ address }) => [address, { heard: numbers }])) },
+      membership: () => ({ clusterId: 'a', self: { node: 4 }, nodes }) as NodeMembership,
+      gossip: { answers: new Map(records.map(({ address }) => [address, answer as Introduction])) },
       links: { openSession: this.openSession },
-    } as unknown as RoutedPeersDeps);
+    });
   }
 
   /** One call after the other, so that no timer finds the connection unused. */
