@@ -19,8 +19,8 @@ export const archiveBaseLogBytes = 1 * GiB;
 export const archiveScrubMs = 7 * 24 * 3_600_000;
 /** A share of fewer bytes is filled up with the next values. */
 export const archiveScrubBytes = 1 * GiB;
-/** Versions of a shard in which a new chain looks for the last write of a user. */
-export const archiveLookBackVersions = 4 ** 8;
+/** How long a segment waits until the store has recorded its history. */
+export const archiveRecordMs = 2_000;
 /** A writer that has added no segment for this long has stopped. */
 export const archiveSilenceMs = 15_000;
 /** Size at which an object is written. A longer command is not split. */

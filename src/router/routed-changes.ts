@@ -16,10 +16,11 @@ import {
   type WatchedLogs,
   type WatchStart,
 } from '../shard/index.js';
-import { type KeyRange, versionFloorKey } from '../state/index.js';
+import type { KeyRange } from '../state/index.js';
 import type { FollowedSlots } from './followed-slots.js';
 import { slotOfRange } from './key-places.js';
 import type { RoutedCuts } from './routed-cuts.js';
+import type { SessionWriter } from './session-writer.js';
 import type { ShardLeader } from './shard-leader.js';
 import { WatchStarts } from './watch-starts.js';
 
@@ -32,6 +33,7 @@ export interface RoutedChangesDeps {
   readonly followed: Pick<FollowedSlots, 'current' | 'follow'>;
   readonly cuts: Pick<RoutedCuts, 'of'>;
   readonly leaderOf: (shard: number) => ShardLeader;
+  readonly writerOf: (shard: number) => Pick<SessionWriter, 'write'>;
   /** Nodes are remote, so their versions must be requested. */
   readonly isRemote: boolean;
 }
@@ -95,9 +97,15 @@ export class RoutedChanges implements WatchedLogs {
     return this.#following(() => this.#newestAt(this.#numberOf(shard)));
   }
 
-  async floorRecord(shard: number): Promise<Uint8Array | undefined> {
-    const read = (service: ShardService) => service.getMany([versionFloorKey], { kind: 'newest' });
-    return (await this.#call(shard, read))[0];
+  async record(shard: number, key: Uint8Array): Promise<Uint8Array | undefined> {
+    return (await this.#call(shard, (service) => service.getMany([key], { kind: 'newest' })))[0];
+  }
+
+  async writeRecord(shard: number, key: Uint8Array, value: Uint8Array): Promise<void> {
+    const number = this.#numberOf(shard);
+    await this.#deps.writerOf(number).write([{ type: 'put', key, value }]);
+    // A shard that was split meanwhile has handed the write to the owner of the key.
+    if (this.#numberOf(shard) !== number) await this.writeRecord(shard, key, value);
   }
 
   start({ range, snapshot, isWanted, shown }: WatchStart): StartVersions {

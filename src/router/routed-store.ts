@@ -161,6 +161,7 @@ export class RoutedStore implements Routed {
       followed: this.#followed,
       cuts: this.#cuts,
       leaderOf: (shard) => this.routeTo(shard).leader,
+      writerOf: (shard) => this.routeTo(shard).writer,
       isRemote: form !== 'embedded',
     });
     this.watches = new Watches(this.#changes);

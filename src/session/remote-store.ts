@@ -30,12 +30,7 @@ import {
   type WriteOperation,
 } from '../shard/index.js';
 import type { Measurements, SloQuestion } from '../slo/index.js';
-import {
-  type BlobReference,
-  type KeyRange,
-  type StoreCursor,
-  versionFloorKey,
-} from '../state/index.js';
+import type { BlobReference, KeyRange, StoreCursor } from '../state/index.js';
 import type { Transactions, UnfinishedTransactions } from '../transaction/index.js';
 import { methods, writeOperations, writePoint, writeRange, writeRepair } from './calls.js';
 import { remoteArbiter } from './lease-calls.js';
@@ -287,7 +282,7 @@ export class RemoteStore implements PublicStore {
       return held?.version ?? (await feed()).version;
     };
     const { storeId } = this.watches;
-    const reads = { feed, versionAt, floorRecord: () => this.get(versionFloorKey) };
+    const reads = { feed, versionAt, records: this };
     const logs = logsOfOne({ storeId, timers: nodeTimers(), hold: holdProcess, ...reads });
     return new Watches(logs, () => this.#isOpen).open(range, since);
   }

@@ -22,8 +22,9 @@ export interface WatchedLogs {
   feedOf(shard: number): Promise<ChangeFeed>;
   /** A version with all writes that were acknowledged before the call. */
   newestOf(shard: number): Promise<number>;
-  /** The shard's record under `versionFloorKey`. */
-  floorRecord(shard: number): Promise<Uint8Array | undefined>;
+  /** Reads a record that stays with its shard, such as that under `versionFloorKey`. */
+  record(shard: number, key: Uint8Array): Promise<Uint8Array | undefined>;
+  writeRecord(shard: number, key: Uint8Array, value: Uint8Array): Promise<void>;
   /** The versions of a snapshot, or else versions before all writes that are called later. */
   start(start: WatchStart): StartVersions;
 }
@@ -39,13 +40,17 @@ export interface WatchStart {
 
 export type StartVersions = Versions | Promise<Versions>;
 
-export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'hold' | 'floorRecord'> {
+export interface OneLog extends Pick<WatchedLogs, 'storeId' | 'timers' | 'hold'> {
+  readonly records: {
+    get(key: Uint8Array): Promise<Uint8Array | undefined>;
+    put(key: Uint8Array, value: Uint8Array): Promise<void>;
+  };
   feed(): Promise<ChangeFeed>;
   /** The newest version, or that of a snapshot. */
   versionAt(snapshot?: number): number | Promise<number>;
 }
 
-export function logsOfOne({ feed, versionAt, ...others }: OneLog): WatchedLogs {
+export function logsOfOne({ feed, versionAt, records, ...others }: OneLog): WatchedLogs {
   const versionsOf = (version: number): Versions => new Map([[soleShard, version]]);
   return {
     ...others,
@@ -54,6 +59,8 @@ export function logsOfOne({ feed, versionAt, ...others }: OneLog): WatchedLogs {
     parentOf: () => null,
     originOf: async () => null,
     feedOf: feed,
+    record: (_, key) => records.get(key),
+    writeRecord: (_, key, value) => records.put(key, value),
     newestOf: async () => versionAt(),
     start: ({ snapshot }) => {
       const version = versionAt(snapshot);

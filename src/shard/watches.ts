@@ -1,6 +1,6 @@
 /** The watches of one store, in bytes. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../metadata/index.js';
-import { floorOf, type KeyRange } from '../state/index.js';
+import { floorOf, type KeyRange, versionFloorKey } from '../state/index.js';
 import { ChangeHub } from './change-hub.js';
 import { ChangeStream, type StreamStart } from './change-stream.js';
 import {
@@ -78,7 +78,7 @@ export class Watches implements StoreWatches {
     let floor = this.#floors.get(shard);
     if (floor === undefined) {
       floor = this.logs
-        .floorRecord(shard)
+        .record(shard, versionFloorKey)
         .then(floorOf)
         .finally(() => this.#floors.delete(shard));
       this.#floors.set(shard, floor);

@@ -56,8 +56,10 @@ export { type ReopenSpace, reopenSpace } from './reopen-space.js';
 export {
   belongsToData,
   checkUserKey,
+  historyKeysStart,
   isProbeKey,
   isReserved,
+  isUpkeepKey,
   leaseKeysStart,
   localKeysStart,
   ownKey,

@@ -44,6 +44,12 @@ export const versionFloorKey: Uint8Array = Buffer.concat([
   Buffer.from('version-floor'),
 ]);
 
+/** Prefix of the records in which each shard keeps its history for an archive. */
+export const historyKeysStart: Uint8Array = Buffer.concat([
+  reservedKeysStart,
+  Buffer.from('write-history/'),
+]);
+
 /** Prefix of the records that belong to a running store, and not to a copy of its data. */
 export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buffer.from('local/')]);
 
@@ -51,8 +57,16 @@ export const localKeysStart: Uint8Array = Buffer.concat([reservedKeysStart, Buff
 export const probeKeysStart: Uint8Array = Buffer.concat([localKeysStart, Buffer.from('probe/')]);
 
 export function isProbeKey(key: Uint8Array | undefined): boolean {
-  if (key === undefined || key[0] !== 0xff) return false;
-  return compareBytes(key.subarray(0, probeKeysStart.length), probeKeysStart) === 0;
+  return key !== undefined && beginsWith(key, probeKeysStart);
+}
+
+/** Whether the store writes the key by itself, so that the write counts as no call of a client. */
+export function isUpkeepKey(key: Uint8Array | undefined): boolean {
+  return key !== undefined && (isProbeKey(key) || beginsWith(key, historyKeysStart));
+}
+
+function beginsWith(key: Uint8Array, reserved: Uint8Array): boolean {
+  return key[0] === 0xff && compareBytes(key.subarray(0, reserved.length), reserved) === 0;
 }
 
 /** Whether a backup carries the entry: a user's, or a record such as that of a saga or a lease. */
@@ -62,7 +76,7 @@ export function belongsToData(key: Uint8Array): boolean {
   return !isLocal && !staysWithShard(key);
 }
 
-/** Whether a record stays with its shard when slots move: its slots, transactions and floor do. */
+/** Whether a record stays with its shard when slots move: its slots, transactions, floor and history do. */
 export function staysWithShard(key: Uint8Array): boolean {
   if (!isReserved(key)) return false;
   return compareBytes(key, transactionKeysStart) >= 0 || compareBytes(key, territoryKey) === 0;

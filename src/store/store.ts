@@ -83,9 +83,12 @@ export class Store {
         timers: deps.backend.timers,
         hold: () => deps.backend.hold(),
         feed: async () => this.feed,
-        floorRecord: async () => {
-          const record = await deps.reader.get(versionFloorKey, this.committedIndex);
-          return record instanceof Uint8Array ? record : undefined;
+        records: {
+          get: async (key) => {
+            const record = await deps.reader.get(key, this.committedIndex);
+            return record instanceof Uint8Array ? record : undefined;
+          },
+          put: async (key, value) => deps.writer.write([{ type: 'put', key, value }]),
         },
         versionAt: (snapshot) => snapshot ?? this.committedIndex,
       }),

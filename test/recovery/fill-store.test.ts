@@ -17,7 +17,13 @@ import {
   StreamSource,
   type WriteOperation,
 } from '../../src/shard/index.js';
-import { floorAbove, floorOf, isReserved, logIndexesMax } from '../../src/state/index.js';
+import {
+  floorAbove,
+  floorOf,
+  isReserved,
+  logIndexesMax,
+  versionFloorKey,
+} from '../../src/state/index.js';
 import type { Attempt, TransactionOperation, Transactions } from '../../src/transaction/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { onSockets } from '../server/socket-nodes.js';
@@ -218,7 +224,7 @@ async function checkFences(store: PublicStore): Promise<void> {
   assert.ok((await store.stat(key))?.large);
   const logs = must(store.watches.logs, 'it has logs');
   for (const shard of logs.shardsOf({})) {
-    assert.is(floorOf(await logs.floorRecord(shard)), floorOf(high));
+    assert.is(floorOf(await logs.record(shard, versionFloorKey)), floorOf(high));
   }
   await second.finish();
 }

@@ -33,6 +33,7 @@ import { kinds } from '../../slo/index.js';
 import {
   isProbeKey,
   isReserved,
+  isUpkeepKey,
   type KeyRange,
   readBy,
   type StoreCursor,
@@ -85,10 +86,10 @@ export class ReplicaService implements ShardService {
   write(write: SessionWrite): Promise<void> {
     try {
       const replica = this.#owning();
-      if (isProbeKey(write.operations[0]?.key)) return replica.write(write);
+      if (isUpkeepKey(write.operations[0]?.key)) return replica.write(write);
       return this.#calls.end(kinds.write, this.#calls.begin(kinds.write), replica.write(write));
     } catch (error) {
-      if (!isProbeKey(write.operations[0]?.key)) this.#calls.failed(error);
+      if (!isUpkeepKey(write.operations[0]?.key)) this.#calls.failed(error);
       return Promise.reject(error);
     }
   }

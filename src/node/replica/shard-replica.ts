@@ -18,7 +18,13 @@ import {
   type SessionWrite,
   type WriteOperation,
 } from '../../shard/index.js';
-import { blobOf, isProbeKey, PendingIndex, ReadCache, VersionedReader } from '../../state/index.js';
+import {
+  blobOf,
+  isUpkeepKey,
+  PendingIndex,
+  ReadCache,
+  VersionedReader,
+} from '../../state/index.js';
 import {
   type Backend,
   BlobCatalog,
@@ -268,7 +274,7 @@ export class ShardReplica {
   /** See ShardService. */
   write(write: SessionWrite): Promise<void> {
     const { metrics } = this.#deps;
-    if (!isProbeKey(write.operations[0]?.key)) metrics.operations[kindOf(write.operations)].inc();
+    if (!isUpkeepKey(write.operations[0]?.key)) metrics.operations[kindOf(write.operations)].inc();
     try {
       return this.#sessions.write(write, () => this.#propose(write));
     } catch (error) {

@@ -2,11 +2,12 @@
 import { randomUUID } from 'node:crypto';
 import { isThemisError, must, SerialQueue } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { Kernel } from '../../kernel/index.js';
 import { floorOf, versionFloorKey } from '../../state/index.js';
 import { commandOperationBytes } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
-import { type Standing, standingOf } from './histories.js';
+import { type Standing, StoreHistories } from './histories.js';
 import { fencedByCopy, requireOwner, sharedWithCopy } from './ownership.js';
 import { type ArchiveSegment, readHead, segmentName } from './segments.js';
 import { Shipper } from './shipper.js';
@@ -14,6 +15,7 @@ import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-c
 
 export interface ArchiveWriterDeps extends BaseKeeperDeps {
   readonly store: ArchivedStore;
+  readonly kernel: Kernel;
   readonly term: number;
   /** Whether this process still leads in that term. */
   readonly leads: () => boolean;
@@ -46,8 +48,7 @@ export class ArchiveWriter {
   #hasWritten = false;
   /** A chain that the store's logs cannot continue. */
   #brokenChain: number | null = null;
-  /** The archive had writes that the store lacks, and was not written since. */
-  #wasBehind = false;
+  #histories: StoreHistories | null = null;
   /** The other writers after whose segments this one has written. */
   #followed: string[] = [];
   /** The newest segment of a copy that this writer gives way to, and when it was first seen. */
@@ -110,29 +111,36 @@ export class ArchiveWriter {
   }
 
   async #attach(): Promise<ArchiveLink> {
-    const { store, term, open, clock, shipped } = this.#deps;
+    const { store, kernel, term, open, clock, shipped } = this.#deps;
     const logs = logsOf(store);
     const owner = must(logs.storeId, 'a store in this process has an id');
     const archive = await open();
     await this.keeper.load(archive);
+    this.#histories ??= new StoreHistories(logs, kernel, archive.id);
+    const histories = this.#histories;
+    await histories.load();
     const head = await readHead(archive);
     requireOwner(archive.location, head, owner);
     if ((this.keeper.bases.at(-1)?.segment ?? 0) > (head?.number ?? 0)) {
       throw archiveCorrupt(archive.location, 'the newest segments of its log are missing');
     }
     const last = head?.header;
-    const standing = head === null ? 'lacks' : await this.#standing(archive.location, head);
+    const standing = head === null ? 'lacks' : await this.#standing(archive, head, histories);
     const continues = standing === 'continues' && last?.chain !== this.#brokenChain;
-    const shared = standing === 'lacks' ? [] : (last?.shards ?? []);
+    const sharesWrites = standing !== 'lacks';
     this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
     const author = { owner, writer: this.#id, term };
-    const deps = { archive, logs, lacking, shared, author, shipped };
+    const deps = { archive, logs, lacking, histories, sharesWrites, author, shipped };
     return { archive, shipper: new Shipper(deps, head, continues), seenMs: clock.monotonicMs() };
   }
 
   /** Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
-  async #standing(location: string, head: ArchiveSegment): Promise<Standing> {
+  async #standing(
+    { location }: ArchiveObjects,
+    head: ArchiveSegment,
+    histories: StoreHistories,
+  ): Promise<Standing> {
     const { store, term, leads, gap } = this.#deps;
     const last = head.header;
     if (last.shards.length === 0) return 'lacks';
@@ -142,15 +150,12 @@ export class ArchiveWriter {
     const floor = floorOf(await store.get(versionFloorKey));
     const archived = floorOf(last.floor === null ? undefined : Buffer.from(last.floor, 'base64'));
     if (floor < archived) throw fencedByCopy(location, 'belongs to a recovered copy of this store');
-    const standing = await standingOf(logsOf(store), last.shards, this.#wasBehind);
+    const standing = await histories.standingAt(head);
     // A higher term alone proves nothing: a copy counts its own elections.
     if (last.term > term && !leads()) throw archiveAway(location, 'the next leader writes to it');
     if (standing === 'continues') return standing;
     if (floor === archived && !isOwn) {
-      if (standing === 'lacks') {
-        this.#wasBehind = true;
-        throw fencedByCopy(location, 'has writes that this store lacks');
-      }
+      if (standing === 'lacks') throw fencedByCopy(location, 'has writes that this store lacks');
       if (standing === 'equal' && this.#givesWay(head)) throw sharedWithCopy(location);
     }
     if (last.chain !== this.#brokenChain) {
@@ -220,7 +225,6 @@ export class ArchiveWriter {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
     }
     this.#hasWritten = true;
-    this.#wasBehind = false;
     return written;
   }
 

@@ -21,6 +21,7 @@ import {
   wholePath,
   within,
 } from '../../io/index.js';
+import { type Kernel, loadKernel } from '../../kernel/index.js';
 import type { ArchiveStatus, RunningArchive } from '../../shard/index.js';
 import { arenaText } from '../../store/index.js';
 import type { MetricsArena } from '../../telemetry/index.js';
@@ -40,7 +41,7 @@ import type { ArchivedStore } from './store-cuts.js';
 
 export type ArchiveOptions = Pick<
   ThemisOptions,
-  'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds'
+  'archive' | 'archiveKeyFile' | 'archiveRetentionSeconds' | 'kernel'
 >;
 
 export interface ArchiverDeps {
@@ -71,7 +72,7 @@ const [standbyTicks, retryTicksMax] = [5, 3];
 const unwindMs = 500;
 
 export class Archiver implements RunningArchive {
-  readonly #deps: ArchiverDeps;
+  readonly #deps: ArchiverDeps & { readonly kernel: Kernel };
   readonly #access: ArchiveAccess;
   readonly #retentionMs: number;
   readonly #stop: AbortController;
@@ -108,7 +109,8 @@ export class Archiver implements RunningArchive {
     const random = deps.random.stream('archive');
     const access = accessTo(place, secret, { timers: deps.timers, random, signal: stop.signal });
     const seconds = options.archiveRetentionSeconds ?? limits.archiveRetentionSeconds;
-    const archiver = new Archiver(deps, access, seconds * 1_000, stop);
+    const { kernel } = loadKernel({ force: options.kernel });
+    const archiver = new Archiver({ ...deps, kernel }, access, seconds * 1_000, stop);
     const found = ArchiveObjects.find(access).catch((error: unknown) => {
       if (isLasting(error) && !isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
     });
@@ -117,7 +119,7 @@ export class Archiver implements RunningArchive {
   }
 
   private constructor(
-    deps: ArchiverDeps,
+    deps: ArchiverDeps & { readonly kernel: Kernel },
     access: ArchiveAccess,
     retentionMs: number,
     stop: AbortController,
@@ -300,7 +302,7 @@ export class Archiver implements RunningArchive {
     const { store, events } = subject;
     let isTested = false;
     return new ArchiveWriter({
-      ...{ clock: this.#deps.clock, events, store: store(), term },
+      ...{ clock: this.#deps.clock, kernel: this.#deps.kernel, events, store: store(), term },
       leads: () => subject.term() === term,
       signal: this.#stop.signal,
       retentionMs: this.#retentionMs,

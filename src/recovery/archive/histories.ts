@@ -1,119 +1,205 @@
 /**
- * Compares the logs of a store with what its archive has. A copy of a store that only runs logs
- * entries of its own: elections, probes and expiries. They end a chain, but are nobody's writes.
+ * Compares the histories of a store's shards with those in its archive. Before each segment, the
+ * writer records in the shards the points that the segment names, so a store can show its history
+ * when its log is trimmed. A copy without that record replays its log from an earlier point.
+ *
+ *   key    `historyKeysStart`, the archive's id, "/", the group
+ *   value  JSON: HistoryRecord
  */
-import { createHash } from 'node:crypto';
-import { isThemisError } from '../../base/index.js';
+import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import { within } from '../../io/index.js';
+import type { Kernel } from '../../kernel/index.js';
 import { groupOf } from '../../metadata/index.js';
 import type { WatchedLogs } from '../../shard/index.js';
-import type { LogMark, ShardProgress } from './segments.js';
-import { type LoggedCommand, ShardLogReader } from './store-cuts.js';
+import { historyKeysStart } from '../../state/index.js';
+import {
+  type HistoryPoint,
+  haveSameCommands,
+  haveSameWrites,
+  LogHistory,
+  originPoint,
+  randomPoint,
+} from './history.js';
+import type { ArchiveSegment, ShardProgress } from './segments.js';
+import { ShardLogReader } from './store-cuts.js';
 
 /**
  * `continues`: the logs go on where the archive ends. `equal` and `newer`: they do not, but have
- * all its writes, and in the second case further ones. `lacks`: they have not, or cannot show it.
+ * all its writes, and in the second case maybe more. `lacks`: they have not, or cannot show it.
  */
 export type Standing = 'continues' | 'equal' | 'newer' | 'lacks';
 
-export function markOf({ version, memory }: LoggedCommand): NonNullable<ShardProgress['last']> {
-  return { version, sha256: createHash('sha256').update(memory).digest('hex').slice(0, 32) };
+interface HistoryRecord {
+  /** The archive's newest segment when the record was written. */
+  readonly segment: number;
+  /** The point of that segment, and that of the next one, which may never be written. */
+  readonly points: readonly HistoryPoint[];
 }
 
-export function writtenOf({ written, last, shipped }: ShardProgress): LogMark {
-  return written ?? last ?? { version: shipped, sha256: null };
+/** All points here are of the store's own log. */
+class OwnHistory {
+  /** Those from which a comparison may start. */
+  points: HistoryPoint[] = [];
+  /** One with the writes that the archive has. */
+  shared: HistoryPoint | null = null;
+  /** The newest that is stored in the shard. */
+  recorded: HistoryPoint | null = null;
+  isRecording = false;
 }
 
-/** `needsProof`: a log that no longer has the archive's last command does not continue it. */
-export async function standingOf(
-  logs: WatchedLogs,
-  shards: readonly ShardProgress[],
-  needsProof: boolean,
-): Promise<Standing> {
-  // These calls fail, and update the slot map, if it lacks a split.
-  const asked = logs.shardsOf({}).map(async (shard) => {
-    return [groupOf(shard), await logs.newestOf(shard)] as const;
-  });
-  const newest = new Map(await Promise.all(asked));
-  let standing: Standing = 'continues';
-  for (const shard of shards) {
-    const version = newest.get(shard.group) ?? -1;
-    if (version >= shard.shipped && ((await endsAlike(logs, shard)) ?? !needsProof)) continue;
-    const written = writtenOf(shard);
-    if (version < written.version) return 'lacks';
-    if (needsProof && written.sha256 === null && written.version > 0) return 'lacks';
-    if ((await unlessGone(has(logs, shard.group, written))) !== true) return 'lacks';
-    standing = 'equal';
+export class StoreHistories {
+  readonly #logs: WatchedLogs;
+  readonly #kernel: Kernel;
+  readonly #archiveId: string;
+  readonly #shards = new Map<number, OwnHistory>();
+  /** The newest segment that a record names. */
+  #segment = 0;
+
+  constructor(logs: WatchedLogs, kernel: Kernel, archiveId: string) {
+    this.#logs = logs;
+    this.#kernel = kernel;
+    this.#archiveId = archiveId;
   }
-  if (standing === 'continues') return standing;
-  for (const shard of shards) {
-    const known = writtenOf(shard);
-    const { written } = await lastCommandsOf(
-      logs,
-      shard.group,
-      newest.get(shard.group) ?? 0,
-      known,
-    );
-    if (written.sha256 !== null && written.version > known.version) return 'newer';
+
+  /** Call it before the archive's head is read: a deposed leader may still add to both. */
+  async load(): Promise<void> {
+    const read = this.#logs.shardsOf({}).map(async (shard) => {
+      const group = groupOf(shard);
+      const own = this.#of(group);
+      if (own.points.length > 0) return;
+      const value = await this.#logs.record(shard, this.#keyOf(group));
+      if (value === undefined) return;
+      const record: HistoryRecord = JSON.parse(Buffer.from(value).toString());
+      own.points = [...record.points];
+      own.recorded = record.points.at(-1) ?? null;
+      this.#segment = Math.max(this.#segment, record.segment);
+    });
+    await Promise.all(read);
   }
-  return standing;
-}
 
-/** Null if the log begins later, as that of a quiet shard may. */
-async function endsAlike(logs: WatchedLogs, shard: ShardProgress): Promise<boolean | null> {
-  const { group, marked } = shard;
-  const last = shard.last ?? writtenOf(shard);
-  const hasLast = await unlessGone(has(logs, group, last));
-  if (hasLast === false) return false;
-  // A command where another copy logged an election would never be shipped.
-  const skipped = await unlessGone(new ShardLogReader(logs, group, last.version).next(marked ?? 0));
-  return skipped === null ? hasLast : false;
-}
-
-async function has(logs: WatchedLogs, group: number, mark: LogMark): Promise<boolean> {
-  if (mark.sha256 === null) return true;
-  const span = await new ShardLogReader(logs, group, mark.version - 1).next(mark.version);
-  return span !== null && markOf(span.last).sha256 === mark.sha256;
-}
-
-/** Null if the log no longer has what was read. */
-function unlessGone<T>(read: Promise<T>): Promise<T | null> {
-  return read.catch((error: unknown) => {
-    if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return null;
-    throw error;
-  });
-}
-
-/**
- * The newest command and the newest write up to a version; the log is known to have `known`. If
- * that write is out of reach, the newest command or else the version stands for it.
- */
-export async function lastCommandsOf(
-  logs: WatchedLogs,
-  group: number,
-  version: number,
-  known: LogMark | undefined,
-): Promise<{ last: ShardProgress['last']; written: LogMark }> {
-  const first = known ?? { version: 0, sha256: null };
-  let last: ShardProgress['last'] = null;
-  for (let upTo = version, back = 1; upTo > first.version; back *= 4) {
-    const after = Math.max(first.version, version - back);
-    const isInReach = known !== undefined || back <= limits.archiveLookBackVersions;
-    const found = isInReach ? await unlessGone(marksIn(logs, group, after, upTo)) : null;
-    if (found === null) return { last, written: last ?? { version, sha256: null } };
-    last ??= found.last;
-    if (found.written !== null) return { last, written: found.written };
-    upTo = after;
+  async standingAt({ number, header }: ArchiveSegment): Promise<Standing> {
+    // These calls fail, and update the slot map, if it lacks a split.
+    const asked = this.#logs.shardsOf({}).map(async (shard) => {
+      return [groupOf(shard), await this.#logs.newestOf(shard)] as const;
+    });
+    const newest = new Map(await Promise.all(asked));
+    const found: { group: number; own: HistoryPoint; version: number; goesOn: boolean }[] = [];
+    for (const { group, history } of header.shards) {
+      const version = newest.get(group) ?? -1;
+      const own = version < history.written ? null : await this.#withWritesOf(group, history);
+      // This store has written segments that the archive has lost since.
+      if (own === null) return this.#segment > number ? 'newer' : 'lacks';
+      const goesOn = version >= history.upTo && (await this.#endsAlike(group, own, history));
+      this.#of(group).shared = goesOn ? history : own;
+      found.push({ group, own, version, goesOn });
+    }
+    if (found.every(({ goesOn }) => goesOn)) return 'continues';
+    for (const { group, own, version } of found) {
+      if ((await this.#replayed(group, own, version))?.written !== own.written) return 'newer';
+    }
+    return 'equal';
   }
-  return { last, written: first };
-}
 
-async function marksIn(logs: WatchedLogs, group: number, after: number, upTo: number) {
-  const marks: Record<'last' | 'written', ShardProgress['last']> = { last: null, written: null };
-  const reader = new ShardLogReader(logs, group, after);
-  for (let span = await reader.next(upTo); span !== null; span = await reader.next(upTo)) {
-    marks.last = markOf(span.last);
-    if (span.lastWrite !== null) marks.written = markOf(span.lastWrite);
+  /** For a new chain. `sharesWrites`: the archive's other copies may go on in it, too. */
+  async startAt(group: number, version: number, sharesWrites: boolean): Promise<HistoryPoint> {
+    const { shared } = this.#of(group);
+    const isUsable = sharesWrites && shared !== null && shared.upTo <= version;
+    return (isUsable ? await this.#replayed(group, shared, version) : null) ?? randomPoint(version);
   }
-  return marks;
+
+  follow(point: HistoryPoint): LogHistory {
+    return new LogHistory(this.#kernel, point);
+  }
+
+  /**
+   * Stores the points of the segment after `head`. A store that takes no writes is still shipped,
+   * since its log leads to these points, too. That does not hold for the start of a chain.
+   */
+  async record(head: number, shards: readonly ShardProgress[], isStart: boolean): Promise<void> {
+    const written = shards.map(async ({ group, history }) => {
+      const own = this.#of(group);
+      const { recorded, shared } = own;
+      own.points = shared === null ? [history] : [shared, history];
+      // A record takes a version itself.
+      const isNear = recorded !== null && history.upTo <= recorded.upTo + 1;
+      if (isNear && haveSameCommands(recorded, history)) return;
+      try {
+        await this.#write(group, own, { segment: head, points: own.points });
+        own.recorded = history;
+      } catch (error) {
+        if (isStart || !isThemisError(error)) throw error;
+      }
+    });
+    await Promise.all(written);
+  }
+
+  /** The segment with these shards is durable. */
+  shipped(shards: readonly ShardProgress[]): void {
+    for (const { group, history } of shards) this.#of(group).shared = history;
+    this.#segment = 0;
+  }
+
+  async #write(group: number, own: OwnHistory, record: HistoryRecord): Promise<void> {
+    const stalled = (): never => {
+      throw new ThemisError('THEMIS_UNAVAILABLE', `Shard ${group} takes no writes.`);
+    };
+    if (own.isRecording) stalled();
+    const value = Buffer.from(JSON.stringify(record));
+    const write = this.#logs.writeRecord(group, this.#keyOf(group), value);
+    own.isRecording = true;
+    const ended = write.finally(() => {
+      own.isRecording = false;
+    });
+    await within(this.#logs.timers, limits.archiveRecordMs, ended, stalled);
+  }
+
+  /** A point of the store's log that has exactly the writes of `archived`. */
+  async #withWritesOf(group: number, archived: HistoryPoint): Promise<HistoryPoint | null> {
+    const { points } = this.#of(group);
+    const origin = points.length === 0 ? await this.#logs.originOf(group) : null;
+    if (origin !== null) points.push(originPoint(origin));
+    // The nearest first; one after the archive's end cannot show that the logs end alike.
+    const rank = ({ upTo }: HistoryPoint): number => (upTo > archived.upTo ? -1 : upTo);
+    points.sort((a, b) => rank(b) - rank(a));
+    for (const [at, start] of points.entries()) {
+      const point = await this.#replayed(group, start, archived.written);
+      if (point === null) continue;
+      // A fenced store compares again and again, but reads its log once.
+      points[at] = point;
+      if (haveSameWrites(point, archived)) return point;
+    }
+    return null;
+  }
+
+  /** A command where another copy logged an election would never be shipped. */
+  async #endsAlike(group: number, own: HistoryPoint, archived: HistoryPoint): Promise<boolean> {
+    const end = await this.#replayed(group, own, archived.upTo);
+    if (end !== null) return haveSameCommands(end, archived);
+    // The log of a quiet shard may begin after its last record.
+    return archived.upTo === own.upTo + 1 && haveSameCommands(own, archived);
+  }
+
+  /** The point at a version, or `start` if that is later. Null if the log is trimmed. */
+  async #replayed(group: number, start: HistoryPoint, upTo: number): Promise<HistoryPoint | null> {
+    const history = this.follow(start);
+    const reader = new ShardLogReader(this.#logs, group, start.upTo, history);
+    try {
+      while ((await reader.next(upTo)) !== null);
+      return history.point;
+    } catch (error) {
+      if (isThemisError(error, 'THEMIS_REVISION_COMPACTED')) return null;
+      throw error;
+    }
+  }
+
+  #of(group: number): OwnHistory {
+    const own = this.#shards.get(group) ?? new OwnHistory();
+    this.#shards.set(group, own);
+    return own;
+  }
+
+  #keyOf(group: number): Uint8Array {
+    return Buffer.concat([historyKeysStart, Buffer.from(`${this.#archiveId}/${group}`)]);
+  }
 }

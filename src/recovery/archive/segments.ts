@@ -13,6 +13,7 @@
  * A *chain* is a run of segments without lost changes between them.
  */
 import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+import type { HistoryPoint } from './history.js';
 import type { ReusedBytes } from './reused-bytes.js';
 
 export interface ArchiveHeader {
@@ -46,18 +47,8 @@ export interface ShardProgress {
   readonly group: number;
   /** The version at the newest moment; null for a shard that was split off after it. */
   readonly marked: number | null;
-  /** Commands up to this version are in the archive. */
-  readonly shipped: number;
-  /** The newest of them, by which a store whose log was cut back is recognized. */
-  readonly last: { readonly version: number; readonly sha256: string } | null;
-  /** The newest that a user wrote: a copy without it is stale. Absent in older segments. */
-  readonly written?: LogMark;
-}
-
-/** A command of a shard's log, or without a hash only a version. */
-export interface LogMark {
-  readonly version: number;
-  readonly sha256: string | null;
+  /** Of the commands that are in the archive; they may reach beyond that moment. */
+  readonly history: HistoryPoint;
 }
 
 export interface StateCheck {

@@ -15,7 +15,8 @@ import {
 } from '../../state/index.js';
 import { type CommandOperation, nameOf, readCommand } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway } from './archive-objects.js';
-import { lastCommandsOf, markOf, writtenOf } from './histories.js';
+import type { StoreHistories } from './histories.js';
+import { type HistoryPoint, originPoint } from './history.js';
 import type { LackingValues } from './lacking-values.js';
 import { largeAtOnce, referenceOf } from './large-values.js';
 import { ReusedBytes } from './reused-bytes.js';
@@ -24,23 +25,18 @@ import {
   type ArchiveHeader,
   type ArchiveSegment,
   appendSegment,
-  type LogMark,
   type ShardProgress,
   type StateCheck,
 } from './segments.js';
-import {
-  type CutVersions,
-  type HeldCut,
-  type LoggedCommand,
-  ShardLogReader,
-} from './store-cuts.js';
+import { type CutVersions, type HeldCut, ShardLogReader } from './store-cuts.js';
 
 export interface ShipperDeps {
   readonly archive: ArchiveObjects;
   readonly logs: WatchedLogs;
   readonly lacking: LackingValues;
-  /** The archive's shards, if the logs have their writes. */
-  readonly shared: readonly ShardProgress[];
+  readonly histories: StoreHistories;
+  /** Whether the logs have the writes of the archive. */
+  readonly sharesWrites: boolean;
   readonly author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>;
   /** Called for each object that is durable. */
   readonly shipped: (bytes: number) => void;
@@ -49,13 +45,6 @@ export interface ShipperDeps {
 interface ShippedShard {
   readonly reader: ShardLogReader;
   marked: number | null;
-  /** The progress when this shipper began, until it has passed that. */
-  readonly found: ShardProgress | null;
-  last: ShardProgress['last'];
-  written: LogMark;
-  /** The newest command and write, until their hashes are stored in `last` and `written`. */
-  newest: LoggedCommand | null;
-  newestWrite: LoggedCommand | null;
 }
 
 export class Shipper {
@@ -87,12 +76,8 @@ export class Shipper {
     this.timeMs = head?.header.timeMs ?? 0;
     this.check = continued?.check ?? null;
     this.#floor = head?.header.floor ?? null;
-    for (const found of continued?.shards ?? []) {
-      const { group, marked, last } = found;
-      if (marked === null) continue;
-      const reader = new ShardLogReader(deps.logs, group, marked);
-      const marks = { last, written: writtenOf(found), newest: null, newestWrite: null };
-      this.#shards.set(group, { reader, marked, found, ...marks });
+    for (const { group, marked, history } of continued?.shards ?? []) {
+      if (marked !== null) this.#addShard(group, marked, history).marked = marked;
     }
   }
 
@@ -106,14 +91,12 @@ export class Shipper {
 
   /** The first moment of a new chain. It has no commands: only a base gives its state. */
   async begin(cut: CutVersions): Promise<void> {
-    const { logs, shared } = this.#deps;
-    const found = Array.from(cut.versions, async ([group, marked]) => {
-      const known = shared.find((shard) => shard.group === group);
-      const marks = await lastCommandsOf(logs, group, marked, known && writtenOf(known));
-      return { group, marked, ...marks };
+    const { histories, sharesWrites } = this.#deps;
+    const starts = Array.from(cut.versions, async ([group, version]) => {
+      return [group, await histories.startAt(group, version, sharesWrites)] as const;
     });
-    for (const { group, marked, last, written } of await Promise.all(found)) {
-      Object.assign(this.#addShard(group, marked), { marked, last, written });
+    for (const [group, start] of await Promise.all(starts)) {
+      this.#addShard(group, start.upTo, start).marked = start.upTo;
     }
     this.#mark(cut);
   }
@@ -125,16 +108,9 @@ export class Shipper {
   async add(cut: CutVersions, held: HeldCut | null): Promise<boolean> {
     if (this.#isPast(cut)) return false;
     for (const [group, version] of cut.versions) {
-      const shard = this.#shards.get(group) ?? this.#addShard(group, await this.#originOf(group));
+      const shard = this.#shards.get(group) ?? (await this.#addSplit(group));
       for (let span = await shard.reader.next(version); span !== null; ) {
         await this.#append(span.memory, span.mayHaveLarge);
-        const memory = this.#commands.bytes.subarray(-span.last.memory.length);
-        shard.newest = { version: span.last.version, memory };
-        if (span.lastWrite?.version === span.last.version) shard.newestWrite = shard.newest;
-        else if (span.lastWrite !== null) {
-          shard.written = markOf(span.lastWrite);
-          shard.newestWrite = null;
-        }
         span = await shard.reader.next(version);
       }
     }
@@ -149,7 +125,7 @@ export class Shipper {
 
   /** Writes a segment. Throws THEMIS_ARCHIVE_UNAVAILABLE if somebody else has written it. */
   async flush(): Promise<ArchiveSegment> {
-    const { archive, author, shipped } = this.#deps;
+    const { archive, author, histories, shipped } = this.#deps;
     const { head, chain, timeMs, check } = this;
     const floor = this.#floor;
     const before = head?.header.chain === chain ? head.header.chainBytes : 0;
@@ -160,6 +136,7 @@ export class Shipper {
       shards: this.#progress(),
       chainBytes: before + this.#commands.length,
     };
+    await histories.record(head?.number ?? 0, header.shards, head?.header.chain !== chain);
     const written = await appendSegment(
       archive,
       head,
@@ -169,6 +146,7 @@ export class Shipper {
     );
     if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
     this.head = written;
+    histories.shipped(header.shards);
     shipped(this.#commands.length);
     this.#commands.clear();
     this.#sealed.clear();
@@ -177,21 +155,20 @@ export class Shipper {
   }
 
   #progress(): ShardProgress[] {
-    const own = Array.from(this.#shards, ([group, shard]): ShardProgress => {
-      const { reader, marked, found, newest, newestWrite } = shard;
-      if (newest !== null) shard.last = markOf(newest);
-      if (newestWrite !== null) shard.written = markOf(newestWrite);
-      shard.newest = null;
-      shard.newestWrite = null;
-      if (found !== null && found.shipped > reader.version) return { ...found, marked };
-      return { group, marked, shipped: reader.version, last: shard.last, written: shard.written };
+    const own = Array.from(this.#shards, ([group, { reader, marked }]) => {
+      return { group, marked, history: reader.history.point };
     });
-    const known = this.head?.header.chain === this.chain ? this.head.header.shards : [];
-    return [...own, ...known.filter(({ group }) => !this.#shards.has(group))];
+    return [...own, ...this.#archived.filter(({ group }) => !this.#shards.has(group))];
+  }
+
+  get #archived(): readonly ShardProgress[] {
+    return this.head?.header.chain === this.chain ? this.head.header.shards : [];
   }
 
   #isPast({ versions }: CutVersions): boolean {
-    return this.#progress().some(({ group, shipped }) => (versions.get(group) ?? -1) < shipped);
+    return this.#progress().some(
+      ({ group, history }) => (versions.get(group) ?? -1) < history.upTo,
+    );
   }
 
   #mark({ timeMs, floor }: CutVersions): void {
@@ -201,21 +178,22 @@ export class Shipper {
     this.#moments.push({ timeMs: this.timeMs, end: this.#commands.length });
   }
 
-  #addShard(group: number, after: number): ShippedShard {
-    const reader = new ShardLogReader(this.#deps.logs, group, after);
-    const known = this.head?.header.chain === this.chain ? this.head.header.shards : [];
-    const found = known.find((shard) => shard.group === group) ?? null;
-    const marks = { last: null, written: { version: after, sha256: null } };
-    const shard = { reader, marked: null, found, ...marks, newest: null, newestWrite: null };
+  #addShard(group: number, after: number, start: HistoryPoint): ShippedShard {
+    const { logs, histories } = this.#deps;
+    const reader = new ShardLogReader(logs, group, after, histories.follow(start));
+    const shard = { reader, marked: null };
     this.#shards.set(group, shard);
     return shard;
   }
 
   /** The log of a new shard begins with copies of entries, which its parent's log had first. */
-  async #originOf(group: number): Promise<number> {
+  async #addSplit(group: number): Promise<ShippedShard> {
     const origin = await this.#deps.logs.originOf(group);
-    if (origin !== null) return origin;
-    throw new ThemisError('THEMIS_REVISION_COMPACTED', `Shard ${group} has no origin.`);
+    if (origin === null) {
+      throw new ThemisError('THEMIS_REVISION_COMPACTED', `Shard ${group} has no origin.`);
+    }
+    const found = this.#archived.find((shard) => shard.group === group);
+    return this.#addShard(group, origin, found?.history ?? originPoint(origin));
   }
 
   async #append(commands: Uint8Array, mayHaveLarge: boolean): Promise<void> {

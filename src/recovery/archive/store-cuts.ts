@@ -14,18 +14,13 @@ import {
 import {
   BlobReference,
   belongsToData,
-  commandHeaderBytes,
-  commandOperations,
-  isExpiryCommand,
-  nextOperation,
-  operationHeaderBytes,
-  operationKeyBytes,
   type StoreEntry,
   versionFloorKey,
 } from '../../state/index.js';
 import type { CommandOperation } from '../../transaction/index.js';
 import { EntryReader } from '../entry-reader.js';
 import { dataRange } from '../restore-source.js';
+import type { LogHistory } from './history.js';
 import type { Run } from './runs.js';
 
 export type ArchivedStore = Pick<
@@ -131,32 +126,11 @@ function operationOf([key, value, expiresMs]: Readonly<StoreEntry>): CommandOper
     : { type: 'put', key, value, expiresMs };
 }
 
-export interface LoggedCommand {
-  readonly version: number;
-  readonly memory: Uint8Array;
-}
-
-/** False for the commands that a store logs by itself: expiries and probes. */
-function isWrite(command: Uint8Array): boolean {
-  if (isExpiryCommand(command, 0)) return false;
-  let at = commandHeaderBytes;
-  for (let left = commandOperations(command, 0); left > 0; left--) {
-    const keyAt = at + operationHeaderBytes;
-    if (belongsToData(command.subarray(keyAt, keyAt + operationKeyBytes(command, at)))) return true;
-    at = nextOperation(command, at);
-  }
-  return false;
-}
-
 /** Consecutive commands of one shard. Their memory is valid until the reader's next call. */
 export interface CommandSpan {
   readonly memory: Uint8Array;
   /** False if none of them puts a large value. */
   readonly mayHaveLarge: boolean;
-  /** The last of them. */
-  readonly last: LoggedCommand;
-  /** The last that a user wrote. */
-  readonly lastWrite: LoggedCommand | null;
 }
 
 /** Reads without progress after which a shard counts as unavailable, and their interval. */
@@ -168,12 +142,15 @@ export class ShardLogReader {
   version: number;
   readonly #logs: WatchedLogs;
   readonly #group: number;
+  readonly history: LogHistory;
   #feed: ChangeFeed | null = null;
   #page: ChangePage;
   /** The first command of the page that was not returned. */
   #next = 0;
 
-  constructor(logs: WatchedLogs, group: number, after: number) {
+  /** `history` reaches `after` or further, and gets the commands that follow it. */
+  constructor(logs: WatchedLogs, group: number, after: number, history: LogHistory) {
+    this.history = history;
     this.#logs = logs;
     this.#group = group;
     this.version = after;
@@ -185,7 +162,7 @@ export class ShardLogReader {
     for (let stalls = 0; this.version < upTo; ) {
       const span = this.#take(upTo);
       if (span !== null) return span;
-      this.version = Math.min(upTo, this.#page.upTo);
+      this.#reach(Math.min(upTo, this.#page.upTo));
       if (this.version === upTo) break;
       const { upTo: after, position } = this.#page;
       this.#feed ??= await this.#logs.feedOf(this.#group);
@@ -209,16 +186,14 @@ export class ShardLogReader {
     const { memory, commands, hasLarge = true } = this.#page;
     const count = commands.countUpTo(upTo);
     if (count <= this.#next) return null;
-    const from = (at: number) => memory.subarray(commands.startAt(at), commands.startAt(count));
-    const last = { version: commands.versionAt(count - 1), memory: from(count - 1) };
-    let lastWrite: LoggedCommand | null = null;
-    for (let at = count - 1; at >= this.#next && lastWrite === null; at--) {
-      const command = memory.subarray(commands.startAt(at), commands.startAt(at + 1));
-      if (isWrite(command)) lastWrite = { version: commands.versionAt(at), memory: command };
-    }
-    const span = { memory: from(this.#next), mayHaveLarge: hasLarge, last, lastWrite };
+    const span = memory.subarray(commands.startAt(this.#next), commands.startAt(count));
     this.#next = count;
-    this.version = last.version;
-    return span;
+    this.#reach(commands.versionAt(count - 1));
+    return { memory: span, mayHaveLarge: hasLarge };
+  }
+
+  #reach(version: number): void {
+    this.version = version;
+    this.history.add(this.#page, version);
   }
 }

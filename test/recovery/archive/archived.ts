@@ -15,6 +15,11 @@ import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 export const small = { segmentBytes: 1 * MiB, computeThreads: 1, redundancy: { copies: 2 } };
 export const bytes = (text: string): Buffer => Buffer.from(text);
 
+export function optionsFor(options: ThemisOptions): ThemisOptions {
+  const own = options.replicas === undefined ? small : { computeThreads: 1, segmentBytes: 4 * MiB };
+  return { ...own, ...options };
+}
+
 export async function inFolder(work: (at: (name: string) => string) => Promise<void>) {
   const root = temporaryFolder();
   const held = setInterval(() => undefined, 1_000);
@@ -60,9 +65,7 @@ export class Stepped {
       timers: { ...nodeTimers(), every },
       random: systemRandom(),
     });
-    const own =
-      options.replicas === undefined ? small : { computeThreads: 1, segmentBytes: 4 * MiB };
-    const store = await openAnyStore(validateOptions(folder, { ...own, ...options }));
+    const store = await openAnyStore(validateOptions(folder, optionsFor(options)));
     const stepped = new Stepped(store, must(archiver, 'it has an archive'), time);
     stepped.archiver.start({ events: stepped.events, store: () => store, term: () => term });
     await stepped.archiver.flush();

@@ -2,11 +2,12 @@
 import { cpSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
 import { open, restore, restoreFrom } from '../../../src/engine/index.js';
 import { openArchive, releaseArchive, restorePointAt } from '../../../src/recovery/index.js';
 import { skipLostVersions } from '../../../src/shard/index.js';
 import { probeKeysStart } from '../../../src/state/index.js';
-import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
+import { bytes, codeFrom, inFolder, optionsFor, Stepped, small, stateAt } from './archived.js';
 
 const stateOf = ({ archiver }: Stepped) => archiver.status().state;
 
@@ -47,6 +48,92 @@ for (const options of [{}, { replicas: 3, shards: 1 }]) {
       await former.close();
       assert.equal(await stateAt(archive, before), { n: '2' });
       assert.equal(await stateAt(archive, null), { a: '5' });
+    }));
+}
+
+async function writeAll({ store }: Stepped, entries: Record<string, string>): Promise<void> {
+  for (const [key, value] of Object.entries(entries)) await store.put(bytes(key), bytes(value));
+}
+
+for (const options of [{}, { replicas: 3, shards: 1 }]) {
+  test(`copies that end with the same write are told apart, ${JSON.stringify(options)}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      await (await Stepped.open(at('db'), { archive }, options)).close();
+      cpSync(at('db'), at('copy'), { recursive: true });
+      for (const name of ['copy', 'db']) {
+        const db = await open(at(name), optionsFor(options));
+        await db.put('order', name.slice(0, 2));
+        await db.put('job', 'done');
+        await db.close();
+      }
+      await (await Stepped.open(at('copy'), { archive }, options)).close();
+      const original = await Stepped.open(at('db'), { archive }, options);
+      await writeAll(original, { later: '1' });
+      await original.step(10_000);
+      assert.is(stateOf(original), 'fenced');
+      await original.close();
+      assert.equal(await stateAt(archive, null), { job: 'done', order: 'co' });
+    }));
+}
+
+test('a copy that ships the writes of a crashed store does not fence it', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const crashed = await withCopy(at);
+    await crashed.archiver.abort();
+    await writeAll(crashed, { a: '1', b: '2' });
+    await crashed.store.close();
+    cpSync(at('db'), at('same'), { recursive: true });
+    await (await Stepped.open(at('same'), { archive })).close();
+    const original = await Stepped.open(at('db'), { archive });
+    await writeAll(original, { c: '3' });
+    assert.is(await settled(original), 'shipping');
+    await original.close();
+    assert.equal(await stateAt(archive, null), { a: '1', b: '2', c: '3' });
+  }));
+
+test('with trimmed logs, the store goes on from a new base and its stale copy does not', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    const first = await withCopy(at);
+    await writeAll(first, { n: '1' });
+    await first.close();
+    for (const [name, state] of Object.entries({ copy: 'fenced', db: 'shipping' })) {
+      const db = await open(at(name), { ...small, snapshotLogBytes: 1 * MiB });
+      const isKept = () => codeFrom(db.watch({ since: 1 })[Symbol.asyncIterator]().next());
+      do {
+        for (let i = 0; i < 64; i++) await db.put('n', name.padEnd(32 * KiB));
+        await db.takeSnapshot();
+      } while ((await isKept()) === 'ok');
+      await db.put('n', name);
+      await db.close();
+      const stepped = await Stepped.open(at(name), { archive });
+      assert.is(await settled(stepped), state);
+      assert.is(stepped.eventNames.includes('archive gap'), name === 'db');
+      await stepped.close();
+    }
+    assert.equal(await stateAt(archive, null), { n: 'db' });
+  }));
+
+for (const options of [{}, { replicas: 3, shards: 2 }]) {
+  test(`a store that could not record its history goes on, ${JSON.stringify(options)}`, () =>
+    inFolder(async (at) => {
+      const archive = at('archive');
+      const first = await Stepped.open(at('db'), { archive }, options);
+      const refused = () => Promise.reject(new ThemisError('THEMIS_DISK_FULL', 'No space.'));
+      Object.assign(first.store.watches.logs ?? {}, { writeRecord: refused });
+      await writeAll(first, { a: '1', large: 'x'.repeat(99 * KiB) });
+      await upkeep(first, 'a', 'expiry');
+      await upkeep(first, 'a', 'probe');
+      await first.store.write([...'bcdef'].map((key) => ({ type: 'del', key: bytes(key) })));
+      await writeAll(first, { b: '22' });
+      await first.close();
+      assert.equal(await stateAt(archive, null), { a: '1', b: '22', large: '101376 x 120' });
+      const second = await Stepped.open(at('db'), { archive }, options);
+      assert.is(stateOf(second), 'shipping');
+      assert.not(second.eventNames.includes('archive gap'));
+      await second.close();
     }));
 }
 
