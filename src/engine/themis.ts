@@ -143,10 +143,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
         if (set) this[orderedWrites]().holdUntil([own], set);
         return this[orderedWrites]().putStream(own, chunks, expiry);
       };
-      // In the queue of abstract-level, so that it keeps its place among the other writes.
-      await (this.status === 'opening'
-        ? Promise.all([this.#deferred(), this.deferAsync(put)])
-        : put());
+      await abortable<unknown>(options.signal, (sending) => {
+        chunks.onEnd = sending;
+        // In the queue of abstract-level, so that it keeps its place among the other writes.
+        if (this.status !== 'opening') return put();
+        return Promise.all([this.#deferred(), this.deferAsync(put)]);
+      });
     } catch (error) {
       chunks.cancel();
       throw error;
@@ -374,7 +376,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
     optionNames.other.warnOf(options);
     refuseUrl(folder);
-    await this.#deferred();
+    await abortable(options.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
     return backUp(
       {

@@ -3,7 +3,7 @@
  * is written, closed, reopened and verified before it gets its name. The next call continues an
  * interrupted copy.
  */
-import { isThemisError, ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError, untilAborted } from '../base/index.js';
 import { type ThemisOptions, validateOptions } from '../config/index.js';
 import {
   type Clock,
@@ -30,6 +30,7 @@ import { EntryDigest } from './entry-digest.js';
 import { digestOf, isCopyOf, Mirror } from './mirror.js';
 import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 import {
+  abortableSource,
   type BeforeFinish,
   type CopiedStore,
   checkSource,
@@ -85,7 +86,9 @@ export async function backUp(
       return { ...progress, folder: target.folder, durationMs: clock.monotonicMs() - beganMs };
     } catch (error) {
       if (copies === copiesMax || !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
-      await heldPause({ timers, hold: holdProcess }, retryMs);
+      const paused = heldPause({ timers, hold: holdProcess }, retryMs);
+      // The next copy throws the error of a signal.
+      await (options.signal ? untilAborted(options.signal, paused).catch(() => undefined) : paused);
     }
   }
 }
@@ -100,8 +103,8 @@ async function backUpOnce(
   const pace = new Pace(ports, options);
   const held = new HeldSource(store);
   try {
-    refuseHalfRestored(await unfinishedRestore(store, held.version));
-    const source = sourceOfStore(store, location, held.version);
+    refuseHalfRestored(await pace.wait(unfinishedRestore(store, held.version)));
+    const source = abortableSource(sourceOfStore(store, location, held.version), pace);
     return await copyTo(ports, { source, target, pace, onLost, isBackup: true }, () =>
       held.release(),
     );
@@ -286,5 +289,6 @@ function unfinished(error: unknown, folder: string): unknown {
   const next = `The next call goes on from here; to give up, remove ${workFolderOf(folder)}.`;
   const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
-  return new ThemisError(error.code, `${message} ${next}`, error);
+  const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;
+  return new ThemisError(error.code, `${message} ${next}`, cause);
 }

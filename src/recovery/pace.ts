@@ -1,5 +1,5 @@
 /** The options that backups and restores share: rate, signal and progress. */
-import { ThemisError } from '../base/index.js';
+import { ThemisError, untilAborted } from '../base/index.js';
 import { ByteRate } from '../blob/index.js';
 import type { Clock, Timers } from '../io/index.js';
 
@@ -60,6 +60,13 @@ export class Pace {
       },
       onProgress: (progress: MirrorProgress) => onProgress?.({ ...progress, phase }),
     };
+  }
+
+  /** Waits for a store that may not answer, but no longer than until the signal. */
+  async wait<T>(work: Promise<T>): Promise<T> {
+    const { signal } = this.#options;
+    if (!signal) return work;
+    return untilAborted(signal, work).finally(() => checkAborted(signal));
   }
 
   end(): void {

@@ -68,6 +68,29 @@ export function sourceOfStore(
   };
 }
 
+/** No read of the result outlasts the signal, and neither does the release of a cursor. */
+export function abortableSource(source: RestoreSource, pace: Pace): RestoreSource {
+  const iterate = (range: KeyRange): StoreCursor => {
+    const cursor = source.iterate(range);
+    const close = () => pace.wait(cursor.close());
+    return { ...readBy(cursor, (count) => pace.wait(cursor.nextv(count))), close };
+  };
+  async function* readLarge(reference: BlobReference): AsyncGenerator<Buffer> {
+    const chunks = source.readLarge(reference)[Symbol.asyncIterator]();
+    try {
+      for (;;) {
+        const { done, value } = await pace.wait(chunks.next());
+        if (done === true) return;
+        yield value;
+      }
+    } finally {
+      await pace.wait(Promise.resolve(chunks.return?.()));
+    }
+  }
+  const floorRecord = () => pace.wait(source.floorRecord());
+  return { location: source.location, iterate, readLarge, floorRecord };
+}
+
 export function dataOf(cursor: StoreCursor): StoreCursor {
   return filtered(cursor, ([key]) => belongsToData(key));
 }

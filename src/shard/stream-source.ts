@@ -11,7 +11,7 @@ type Chunks = AsyncIterable<unknown> | Iterable<unknown>;
 type ChunkIterator = AsyncIterator<unknown> | Iterator<unknown>;
 
 export interface SourceOptions {
-  /** Aborts the write: THEMIS_ABORTED. No effect once all of it was read. */
+  /** Aborts the write: THEMIS_ABORTED, or THEMIS_OUTCOME_UNKNOWN once all of it was read. */
   readonly signal?: AbortSignal | undefined;
   /**
    * Longest value that is taken, in bytes: THEMIS_VALUE_TOO_LARGE. Default: the store's own limit.
@@ -25,6 +25,8 @@ const readBefore = new WeakSet<ChunkIterator>();
 export class StreamSource {
   /** The value is written only while this restore has the store: see RestoreFences. */
   readonly restoreOwner: string | undefined;
+  /** Called at the end of the stream, before the value is written. Throws to prevent that. */
+  onEnd: (() => void) | null = null;
   readonly #source: Chunks;
   readonly #iterator: ChunkIterator;
   readonly #signal: AbortSignal | undefined;
@@ -69,6 +71,7 @@ export class StreamSource {
       if (this.#isEmpty && this.#wasRead) {
         throw invalid('The stream was read to its end before; give one that nobody has read.');
       }
+      this.onEnd?.();
       return null;
     }
     this.#isEmpty = false;

@@ -60,6 +60,18 @@ export const signals: Topic = {
     assert.is(codeOf((await failed.finally(release))[0]), 'THEMIS_ABORTED');
   },
 
+  'a signal ends a putStream whose source has ended': async ({ db, keys: [a] }) => {
+    const stop = new AbortController();
+    async function* source() {
+      yield 'v';
+      setImmediate(() => stop.abort());
+    }
+    const code = await db.putStream(a, source(), { signal: stop.signal }).catch(codeOf);
+    // The store may be faster than the signal.
+    assert.is(code, stop.signal.aborted ? 'THEMIS_OUTCOME_UNKNOWN' : undefined);
+    await until('the write has gone on', () => db.has(a));
+  },
+
   'a signal ends the calls under way, with its reason as the cause': async ({ db, keys: [a] }) => {
     await db.put(a, 'v');
     const stop = new AbortController();

@@ -5,10 +5,13 @@ import { Readable } from 'node:stream';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, MiB } from '../../src/base/index.js';
-import type { ThemisOptions } from '../../src/config/index.js';
+import { type ThemisOptions, validateOptions } from '../../src/config/index.js';
 import { open, restore, Themis } from '../../src/engine/index.js';
-import { nodeClock } from '../../src/io/index.js';
-import type { BackupOptions } from '../../src/recovery/index.js';
+import { openAnyStore } from '../../src/engine/open-any-store.js';
+import { nodeClock, nodeFileSystem, nodeTimers } from '../../src/io/index.js';
+import { type BackupOptions, backUp } from '../../src/recovery/index.js';
+import type { CopiedStore } from '../../src/recovery/restore-source.js';
+import { readBy } from '../../src/state/index.js';
 import { createNodeBackend } from '../../src/store/backend/backend-node.js';
 import { openStoreOn } from '../../src/store/open-store.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
@@ -59,6 +62,52 @@ test('the next backup writes only what is new, and copies no large value twice',
   await db.put<string, Buffer>('film', Buffer.from(large).fill('other'), buffers);
   assert.is((await db.backup(target)).written, 1);
   await db.close();
+});
+
+test('a signal ends a backup at whichever read gets no answer, and frees its folder', async () => {
+  const options = validateOptions(folder(), { createIfMissing: true });
+  const store = await openAnyStore(options);
+  const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
+  const ports = { openStore: openAnyStore, fileSystem, clock, timers };
+  const target = { folder: folder(), options: {} };
+  for (let answered = 0; ; answered++) {
+    // A new value, or the copy of the last round would spare its read.
+    await store.put(Buffer.from('film'), large);
+    const stop = new AbortController();
+    let calls = 0;
+    const late = <T>(work: Promise<T>): Promise<T> => {
+      if (calls++ < answered) return work;
+      setImmediate(() => stop.abort('why'));
+      return work.then(() => new Promise(() => undefined));
+    };
+    const silent: CopiedStore = {
+      leases: store.leases,
+      acquireSnapshot: () => store.acquireSnapshot(),
+      releaseSnapshot: (version) => store.releaseSnapshot(version),
+      get: (key, snapshot) => late(store.get(key, snapshot)),
+      iterate: (range, snapshot) => {
+        const cursor = store.iterate(range, snapshot);
+        const close = () => late(cursor.close());
+        return { ...readBy(cursor, (count) => late(cursor.nextv(count))), close };
+      },
+      blobs: Object.assign(Object.create(store.blobs), {
+        async *readStream() {
+          yield await late(Promise.resolve(large));
+        },
+      }),
+    };
+    const source = { store: silent, location: folder() };
+    const error = await backUp(ports, source, target, { signal: stop.signal }).then(
+      () => null,
+      (thrown: Error) => thrown,
+    );
+    if (error === null) {
+      assert.ok(answered >= 6, 'two records, two pages, a large value and the end of the cursor');
+      break;
+    }
+    assert.equal([codeOf(error), error.cause], ['THEMIS_ABORTED', 'why']);
+  }
+  await store.close();
 });
 
 test('a cluster is backed up, too', async () => {
