@@ -158,6 +158,7 @@ check('cert revoke spares a CA that has the serial number of the certificate', a
 
 check('a CA is revoked with its key, whichever of its certificates a peer sends', async () => {
   const twin = ca('team', { issuer: region, key: createPrivateKey(team.key) });
+  const renewed = ca('team', { key: createPrivateKey(team.key), flags: ['-days', '60'] });
   const machine = machineWith({ 'ca.crt': pem(root, team), 'team.crt': team.certificate });
   const written = async (word: string): Promise<string> => {
     writeText(machine.files, '/work/certs/revoked', '');
@@ -166,6 +167,7 @@ check('a CA is revoked with its key, whichever of its certificates a peer sends'
   };
   const cases: [trusted: Issued[], revoked: string][] = [
     [[root, team], '1000'],
+    [[root, team, renewed], '1000'],
     [[root], await written('certs/team.crt')],
     [[root], await written('10:00')],
   ];
