@@ -120,6 +120,11 @@ class Placement {
       if (next === null) break;
       members.push(next);
     }
+    // Leaving nodes keep their replicas until others can take them: so moved keys lose none.
+    for (const { node, state } of this.#nodes.values()) {
+      const stays = state === 'DRAINING' && this.#loadOf(node) > 0;
+      if (stays && members.length < replicasOfShard) members.push(node);
+    }
     return ascending(members);
   }
 

@@ -10,12 +10,19 @@ import {
   nextPlacement,
   type Topology,
 } from '../../src/metadata/index.js';
+import { inState } from '../../src/metadata/topology.js';
 
 test('splits make so many shards and no more', () => {
   const peers = ['a:1', 'b:1', 'c:1'];
   const most = limits.splitShardsMax;
   assert.is(newShard(foundingTopology(peers, most - 1)).shard, most);
   assert.throws(() => newShard(foundingTopology(peers, most)), /make 64 shards at most/);
+});
+
+test('a new shard has three replicas while a leaving node waits for its successor', () => {
+  const first = foundingTopology(['a:1', 'b:1', 'c:1'], 1);
+  const nodes = first.nodes.map((one) => (one.node === 2 ? inState(one, 'DRAINING') : one));
+  assert.equal(newShard({ ...first, nodes }).members, [1, 2, 3]);
 });
 
 const nobodyMoves: ReadonlySet<number> = new Set();
