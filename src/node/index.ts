@@ -11,7 +11,7 @@ export {
   survivingGroup,
 } from './group-verdict.js';
 export { readLogEnds } from './log-ends.js';
-export { isAway, lastBootOf, type MissingNode, setAside } from './lost-nodes.js';
+export { checkRemains, isAway, lastBootOf, type MissingNode, setAside } from './lost-nodes.js';
 export {
   NodeEngine,
   type NodeEngineDeps,

@@ -1,10 +1,16 @@
 /** Unusable node folders: finds the reason, and moves their files aside. */
 
-import { isThemisError, messageOf, ThemisError } from '../base/index.js';
+import { bufferOf, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { eventFileName } from '../events/index.js';
 import { isIgnoredName, readDamaged, systemFailure } from '../io/index.js';
-import { identityName, lostName, nodeFileName } from '../store/index.js';
+import {
+  clusterIdOf,
+  identityName,
+  isNameOfNewFolder,
+  lostName,
+  nodeFileName,
+} from '../store/index.js';
 import { readSuperblock, superblockPath } from '../wal/index.js';
 import type { ClusterPorts } from './sealed-file.js';
 
@@ -59,6 +65,29 @@ export function isAway(error: unknown): boolean {
     isThemisError(typed, 'THEMIS_DISK_FULL') ||
     isThemisError(typed, 'THEMIS_FOLDER_INVALID')
   );
+}
+
+/**
+ * Throws THEMIS_FOLDER_FOREIGN unless a folder without the file `node` holds the remains of a node
+ * of this cluster, or nothing: only those may be set aside.
+ */
+export function checkRemains(ports: ClusterPorts, directory: string, clusterId: string): void {
+  const { fileSystem, kernel } = ports;
+  if (fileSystem.stat(directory)?.kind !== 'directory') return;
+  const refusal = (what: string): ThemisError => {
+    const advice =
+      "Is the wrong drive mounted or linked? Put the node's own or an empty folder there.";
+    return new ThemisError('THEMIS_FOLDER_FOREIGN', `${directory} holds ${what}. ${advice}`);
+  };
+  const owner = clusterIdOf(fileSystem, directory, kernel);
+  if (owner !== null) {
+    if (bufferOf(owner).toString('hex') !== clusterId) throw refusal('another store');
+    return;
+  }
+  const names = fileSystem.list(directory);
+  if (names.includes('shards') || names.includes(lostName)) return;
+  const unknown = names.find((name) => !isNameOfNewFolder(name));
+  if (unknown !== undefined) throw refusal(`${unknown}, but no node`);
 }
 
 /**

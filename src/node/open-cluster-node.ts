@@ -164,7 +164,8 @@ function settingOf(
   identity: Identity,
   group: number,
 ): ComputeTarget {
-  return { directory: shardFolder(directory, group), kernel: options.kernel, identity };
+  const { kernel } = options;
+  return { directory: shardFolder(directory, group), kernel, identity: { ...identity, group } };
 }
 
 /** Reads a group's journal from the log of a running node, from the newest snapshot on. */

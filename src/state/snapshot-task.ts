@@ -6,7 +6,7 @@
 import { ThemisError } from '../base/index.js';
 import type { FileSystem } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
-import { SnapshotWriter, snapshotPath } from '../wal/index.js';
+import { type Identity, SnapshotWriter, snapshotPath } from '../wal/index.js';
 import type { KeyValueSnapshot, KeyValueStore } from './key-value-store.js';
 import { metaKey, toUserKey, userKeysEnd } from './state-key.js';
 import {
@@ -27,9 +27,7 @@ export interface SnapshotTaskDeps {
   readonly kernel: Kernel;
   /** The data folder; snapshots lie in its `snapshots`. */
   readonly directory: string;
-  readonly clusterId: Uint8Array;
-  readonly nodeId: Uint8Array;
-  readonly membershipEpoch: number;
+  readonly identity: Identity;
   readonly wallMs: number;
   /** Called when the records that are written are fixed, whatever is applied from then on. */
   readonly begun?: () => void;
@@ -58,11 +56,9 @@ export async function writeStateSnapshot(deps: SnapshotTaskDeps): Promise<Writte
     const meta = await readMeta(state, kernel);
     const path = snapshotPath(directory, meta.appliedIndex);
     writer = new SnapshotWriter(fileSystem, path, kernel, {
-      clusterId: deps.clusterId,
-      nodeId: deps.nodeId,
+      ...deps.identity,
       index: meta.appliedIndex,
       ballot: meta.appliedBallot,
-      membershipEpoch: deps.membershipEpoch,
       createdMs: deps.wallMs,
       mayExpire: meta.format === expiringStateFormat,
     });

@@ -11,7 +11,7 @@
  * | meta record damaged                        | set aside, built                  |
  * | older format                               | set aside, built                  |
  * | newer format                               | refused (THEMIS_FORMAT_NEWER)     |
- * | another cluster's                          | set aside, built                  |
+ * | another cluster's, or another group's      | set aside, built                  |
  * | state older than the log reaches back      | set aside, built                  |
  * | state newer than the log                   | set aside, built                  |
  * | open in another process                    | refused (LEVEL_LOCKED)            |
@@ -26,7 +26,7 @@ import type { Kernel } from '../kernel/index.js';
 import type { SnapshotEntry } from '../wal/index.js';
 import { clearHistory } from './applier-history.js';
 import type { KeyValueStore, KeyValueStores } from './key-value-store.js';
-import { blobKey, expiryKey, metaKey, toStoredKey } from './state-key.js';
+import { blobKey, expiryKey, groupKey, metaKey, toStoredKey } from './state-key.js';
 import {
   currentHeaderBytes,
   decodeMeta,
@@ -56,6 +56,8 @@ export interface StateFolderDeps {
   readonly path: string;
   readonly kernel: Kernel;
   readonly clusterId: Uint8Array;
+  /** Of a replica. */
+  readonly group?: number | undefined;
   /** Another handle has created the folder; nothing was written to it. */
   readonly isNew?: boolean;
   /** Damage that an audit of the folder's files found, or null. */
@@ -121,7 +123,8 @@ async function examine(deps: StateFolderDeps): Promise<FolderVerdict> {
   }
   try {
     const meta = await readStateMeta(store, deps.kernel);
-    const why = typeof meta === 'string' ? meta : objectionTo(meta, deps);
+    const why =
+      typeof meta === 'string' ? meta : (objectionTo(meta, deps) ?? (await claim(store, deps)));
     if (why === null && typeof meta !== 'string') {
       await clearHistory(store, deps.kernel);
       return { kind: 'usable', store, meta };
@@ -169,6 +172,18 @@ function objectionTo(meta: StateMeta, deps: StateFolderDeps): string | null {
   return null;
 }
 
+/** Marks the state as that of its group, unless it is marked. Returns the objection to it. */
+async function claim(store: KeyValueStore, { group }: StateFolderDeps): Promise<string | null> {
+  if (group === undefined) return null;
+  const own = Buffer.from(String(group));
+  const found = await store.get(groupKey);
+  if (found !== undefined) return own.equals(found) ? null : "it is another group's";
+  const batch = store.batch();
+  batch.put(groupKey, own);
+  await store.write(batch, { sync: false });
+  return null;
+}
+
 function setAside({ stores, path }: StateFolderDeps): void {
   stores.remove(asidePath(path));
   stores.rename(path, asidePath(path));
@@ -178,6 +193,7 @@ async function build(deps: StateFolderDeps, rebuilt: string | null): Promise<Ope
   const { source, clusterId } = deps;
   const store = await deps.stores.open(deps.path);
   try {
+    await claim(store, deps);
     const format = await fill(store, deps);
     const { index: appliedIndex, ballot: appliedBallot } = source;
     const meta = { format, clusterId, appliedIndex, appliedBallot };

@@ -8,6 +8,7 @@
  *
  *   reserved               stored key
  *   meta record            FF 'm'
+ *   group of a replica     FF 'g'
  *   versions of a key      FF 'i' + escaped user key
  *   history record         FF 'h' + escaped user key + version (u64, big-endian)
  *   registry of a blob     FF 'b' + number of the blob (u64, big-endian)
@@ -27,6 +28,8 @@ const reservedByte = 0xff;
 const versionBytes = 8;
 
 export const metaKey: Uint8Array = Uint8Array.of(reservedByte, 0x6d);
+/** Its value is the number in decimal digits. */
+export const groupKey: Uint8Array = Uint8Array.of(reservedByte, 0x67);
 const historyTag = 0x68;
 const versionsTag = 0x69;
 const blobTag = 0x62;

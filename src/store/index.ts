@@ -10,7 +10,9 @@ export type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
+  clusterIdOf,
   identityName,
+  isNameOfNewFolder,
   lostName,
   nodeFileName,
   openFolder,

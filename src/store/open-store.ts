@@ -423,8 +423,7 @@ function createCheckpoint(opening: StoreOpening, recovered: Recovered): Checkpoi
     write: async () => {
       if (options.readOnly) throw readOnlyError();
       const wallMs = backend.clock.wallMs();
-      const { membershipEpoch } = report;
-      const snapshot = { ...setting, statePath: renewal.path, membershipEpoch, wallMs };
+      const snapshot = { ...setting, statePath: renewal.path, wallMs };
       return backend.compute('write-snapshot', snapshot).catch((error: unknown) => {
         if (snapshot.statePath === renewal.path) marker.readFailed(error);
         throw error;

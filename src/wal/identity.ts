@@ -8,10 +8,12 @@ export interface Identity {
   readonly clusterId: Uint8Array;
   /** 16 random bytes of this node alone. */
   readonly nodeId: Uint8Array;
+  /** Of a replica's state and snapshots; those that version 0.1 wrote do not name it. */
+  readonly group?: number | undefined;
 }
 
 export function isSame(one: Identity, other: Identity): boolean {
-  const equals = (part: keyof Identity) => bufferOf(one[part]).equals(other[part]);
+  const equals = (part: 'clusterId' | 'nodeId') => bufferOf(one[part]).equals(other[part]);
   return equals('clusterId') && equals('nodeId');
 }
 
@@ -27,4 +29,11 @@ export function checkIdentity(path: string, found: Identity, expected: Identity)
         "Put the folder's own files back, or move the foreign file away.",
     );
   }
+  const isNamed = found.group !== undefined && expected.group !== undefined;
+  if (!isNamed || found.group === expected.group) return;
+  throw new ThemisError(
+    'THEMIS_FOLDER_FOREIGN',
+    `${path} belongs to group ${found.group}, not to group ${expected.group}. Put the files of ` +
+      "each group back into its folder, or empty the node's folder: it then joins anew.",
+  );
 }

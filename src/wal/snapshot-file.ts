@@ -15,7 +15,7 @@
  *       32    16  nodeId           the node that wrote it
  *       48     8  index            the state holds everything up to this record, nothing after
  *       56     8  ballot           of that record
- *       64     8  membershipEpoch
+ *       64     8  group            its number + 2; 1 in a plain store, and from version 0.1
  *       72     8  createdMs        wall clock, informational
  *       80  4012  zero
  *     4092     4  CRC32C of bytes [0, 4092)
@@ -79,11 +79,12 @@ const checksumCrc32c = 1;
 const crcOffset = snapshotBlockBytes - 4;
 const headerFieldsEnd = 80;
 const footerFieldsEnd = 56;
+const noGroup = 1;
+const firstGroup = 2;
 
 export interface SnapshotHeader extends Identity {
   readonly index: number;
   readonly ballot: number;
-  readonly membershipEpoch: number;
   readonly createdMs: number;
   /** True when the kinds of format 3 may occur. */
   readonly mayExpire?: boolean;
@@ -129,7 +130,7 @@ export function encodeHeader(kernel: Kernel, header: SnapshotHeader): Uint8Array
   block.set(header.nodeId, 32);
   writeU64(view, 48, header.index);
   writeU64(view, 56, header.ballot);
-  writeU64(view, 64, header.membershipEpoch);
+  writeU64(view, 64, header.group === undefined ? noGroup : firstGroup + header.group);
   writeU64(view, 72, header.createdMs);
   sealBlock(kernel, block, { magic: headerMagic, version });
   return block;
@@ -141,9 +142,13 @@ export function decodeHeader(kernel: Kernel, block: Uint8Array): DecodedBlock<Sn
     nodeId: block.slice(32, 32 + identityBytes),
     index: readU64(view, 48),
     ballot: readU64(view, 56),
-    membershipEpoch: readU64(view, 64),
+    ...groupIn(readU64(view, 64)),
     createdMs: readU64(view, 72),
   }));
+}
+
+function groupIn(field: number): Pick<Identity, 'group'> {
+  return field < firstGroup ? {} : { group: field - firstGroup };
 }
 
 export function encodeFooter(kernel: Kernel, footer: SnapshotFooter): Uint8Array {

@@ -62,7 +62,7 @@ interface Chunk {
  * Opens a snapshot: its header (repaired from its copy when needed), footer and size.
  *
  * Throws THEMIS_SNAPSHOT_CORRUPT, THEMIS_FORMAT_NEWER, THEMIS_FOLDER_FOREIGN when `expected` is
- * given and another cluster's (the node may differ: snapshots travel), and the system's errors.
+ * given and another cluster's or group's (snapshots travel between nodes), and the system's errors.
  */
 export function openSnapshot(
   fs: FileSystem,
@@ -92,7 +92,7 @@ export function verifySnapshot(
 function load(fs: FileSystem, path: string, kernel: Kernel, expected: Identity | undefined) {
   const { header, crc, repaired } = readHeader(fs, path, kernel);
   if (expected !== undefined) {
-    checkIdentity(path, header, { clusterId: expected.clusterId, nodeId: header.nodeId });
+    checkIdentity(path, header, { ...expected, nodeId: header.nodeId });
   }
   const named = snapshotIndex(path.slice(path.lastIndexOf('/') + 1));
   if (named !== null && named !== header.index) {

@@ -32,7 +32,7 @@ async function stateWith(stores: MemoryStores, count: number): Promise<StateUnde
 }
 
 function write(fileSystem: FileSystem, state: StateUnderTest) {
-  const ids = { clusterId, nodeId, membershipEpoch: 3, wallMs: 1000 };
+  const ids = { identity: { clusterId, nodeId, group: 3 }, wallMs: 1000 };
   return writeStateSnapshot({ store: state.store, fileSystem, kernel, directory, ...ids });
 }
 
@@ -55,8 +55,8 @@ test('a snapshot holds every key of the state, with value and version, in order'
     found.push([Buffer.from(key).toString('hex'), Buffer.from(value).toString('hex')]);
   }
   assert.equal(found, state.expectedEntries({}, 62));
-  const { index, ballot, entries, membershipEpoch } = reader.manifest;
-  assert.equal([index, ballot, entries, membershipEpoch], [62, 1, found.length, 3]);
+  const { index, ballot, entries, group } = reader.manifest;
+  assert.equal([index, ballot, entries, group], [62, 1, found.length, 3]);
   assert.equal([written.index, written.entries], [62, found.length]);
   state.live.release(60);
   await state.close();

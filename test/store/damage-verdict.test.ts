@@ -15,7 +15,6 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
   return {
     ballot: 1,
     incarnation: 1,
-    membershipEpoch: 1,
     ceilingBefore: 0,
     boot: 1,
     journals: [],

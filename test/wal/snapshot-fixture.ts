@@ -23,7 +23,7 @@ export const identity = {
 };
 
 export function headerOf(index: number): SnapshotHeader {
-  return { ...identity, index, ballot: 2 ** 50 + index, membershipEpoch: 4, createdMs: 1.7e12 };
+  return { ...identity, index, ballot: 2 ** 50 + index, group: 2, createdMs: 1.7e12 };
 }
 
 /** A file system with the data folder, all of it durable. */

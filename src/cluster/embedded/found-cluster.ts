@@ -7,6 +7,7 @@ import { limits } from '../../config/index.js';
 import type { NodeMembership } from '../../metadata/index.js';
 import {
   type ClusterPorts,
+  checkRemains,
   isAway,
   lastBootOf,
   type MissingNode,
@@ -138,7 +139,9 @@ function findNode(
     throw new ThemisError('THEMIS_IO', message);
   }
   const founding = manifest.state === 'creating' ? foundingMembership(manifest, node) : null;
-  const read = readMembership(ports, directory) ?? founding;
+  const stored = readMembership(ports, directory);
+  if (stored === null) checkRemains(ports, directory, manifest.clusterId);
+  const read = stored ?? founding;
   if (read === null)
     return isThere ? 'its file node is missing or damaged' : 'its folder is missing';
   checkOwner(ports, location, read, { ...manifest, node });

@@ -199,7 +199,7 @@ export class ReplicaSnapshots implements SnapshotTaker {
       this.#begun = begun;
     }
     const wallMs = backend.clock.wallMs();
-    const argument = { ...setting, membershipEpoch: 1, wallMs, begun };
+    const argument = { ...setting, wallMs, begun };
     this.#waitsFromBytes = null;
     memory.snapshotTurns.began(this);
     try {

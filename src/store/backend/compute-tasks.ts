@@ -65,7 +65,6 @@ export interface SnapshotSurvey {
 }
 
 export interface SnapshotArgument extends ComputeTarget {
-  readonly membershipEpoch: number;
   readonly wallMs: number;
   /** Folder of the state, if it has moved. */
   readonly statePath?: string;
@@ -275,8 +274,7 @@ async function writeSnapshot(
       fileSystem,
       kernel,
       directory: argument.directory,
-      ...argument.identity,
-      membershipEpoch: argument.membershipEpoch,
+      identity: argument.identity,
       wallMs: argument.wallMs,
       begun: () => {
         if (argument.begun !== undefined) Atomics.store(argument.begun, 0, 1);

@@ -46,6 +46,7 @@ import {
 import { limits, type ValidatedOptions } from '../../config/index.js';
 import { eventFileName } from '../../events/index.js';
 import {
+  type FileHandle,
   type FileSystem,
   isIgnoredName,
   makeFolder,
@@ -145,8 +146,24 @@ export function openFolder(
   return folder;
 }
 
-/** Refuses a folder without identity that holds anything but the remains of its creation. */
-function refuseData(fileSystem: FileSystem, location: string, names: readonly string[]): void {
+/** The cluster that a folder's identity names; null without a sound one. Writes nothing. */
+export function clusterIdOf(
+  fileSystem: FileSystem,
+  location: string,
+  kernel: Kernel,
+): Uint8Array | null {
+  const path = `${location}/${identityName}`;
+  if (fileSystem.stat(path)?.kind !== 'file') return null;
+  const file = fileSystem.open(path, { access: 'read' });
+  try {
+    return copiesIn(file, path, kernel).find((identity) => identity !== null)?.clusterId ?? null;
+  } finally {
+    file.close();
+  }
+}
+
+/** A folder may hold this before it has an identity. */
+export function isNameOfNewFolder(name: string): boolean {
   const known: readonly string[] = [
     ...subfolders,
     partialName,
@@ -157,9 +174,12 @@ function refuseData(fileSystem: FileSystem, location: string, names: readonly st
     eventFileName,
     `${eventFileName}.partial`,
   ];
-  const isKnown = (name: string): boolean =>
-    known.includes(name) || isIgnoredName(name) || name.startsWith(settingsName);
-  const unknown = names.find((name) => !isKnown(name));
+  return known.includes(name) || isIgnoredName(name) || name.startsWith(settingsName);
+}
+
+/** Refuses a folder without identity that holds anything but the remains of its creation. */
+function refuseData(fileSystem: FileSystem, location: string, names: readonly string[]): void {
+  const unknown = names.find((name) => !isNameOfNewFolder(name));
   if (unknown !== undefined) {
     const what = `holds ${unknown}, but no Themis database`;
     throw invalid(location, `${what}. Choose an empty folder, or one that Themis created.`);
@@ -219,15 +239,20 @@ function create(
   return { ...identity, isNew: true, repaired: 0 };
 }
 
+/** Null for a damaged copy. */
+function copiesIn(file: FileHandle, path: string, kernel: Kernel) {
+  return Array.from({ length: copies }, (_, copy) => {
+    const block = new Uint8Array(limits.blockBytes);
+    const whole = readDamaged(file, block, block.length, copy * block.length);
+    return whole ? decode(path, kernel, block) : null;
+  });
+}
+
 /** Opened for writing even when nothing is repaired: a folder that cannot be written is refused. */
 function readIdentity(fileSystem: FileSystem, path: string, kernel: Kernel): Folder {
   const file = fileSystem.open(path, { access: 'read-write' });
   try {
-    const found = Array.from({ length: copies }, (_, copy) => {
-      const block = new Uint8Array(limits.blockBytes);
-      const whole = readDamaged(file, block, block.length, copy * block.length);
-      return whole ? decode(path, kernel, block) : null;
-    });
+    const found = copiesIn(file, path, kernel);
     const good = found.find((identity) => identity !== null);
     if (good === undefined || good === null) {
       throw invalid(path, 'is damaged in both copies. Restore this file from a backup.');

@@ -60,7 +60,6 @@ export interface LogReport {
   /** The ballot of this run, higher than that of any earlier run. */
   readonly ballot: number;
   readonly incarnation: number;
-  readonly membershipEpoch: number;
   /** No replica of this node promised a ballot at or above this before this start. */
   readonly ceilingBefore: number;
   /** Ballots below this may be promised in this run; Log.raiseBallotCeiling for more. */
@@ -287,7 +286,6 @@ function promisesOf(before: Superblock, now: Superblock) {
     ballot: now.ballot,
     boot: now.sequence,
     incarnation: now.incarnation,
-    membershipEpoch: now.membershipEpoch,
     ceilingBefore: before.ballotCeiling,
     ballotCeiling: now.ballotCeiling,
   };

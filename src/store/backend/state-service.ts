@@ -120,6 +120,7 @@ async function openFrom(
     path: start.statePath,
     kernel: deps.kernel,
     clusterId: start.identity.clusterId,
+    group: start.identity.group,
     isNew: start.folder === 'new',
     damage: start.damage,
     logStart: start.logStart,

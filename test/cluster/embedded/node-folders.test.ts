@@ -8,9 +8,10 @@ import {
   writeCluster,
 } from '../../../src/cluster/embedded/cluster-folder.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import { holdProcess } from '../../../src/io/index.js';
+import { holdProcess, nodeClock, seededRandom } from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
-import { readBlock, readNodeFile, writeBlock } from '../../../src/node/index.js';
+import { readBlock, readNodeFile, shardFolder, writeBlock } from '../../../src/node/index.js';
+import { openFolder } from '../../../src/store/index.js';
 import { FaultyFileSystem } from '../../doubles/index.js';
 import {
   bytes,
@@ -186,6 +187,61 @@ test('the advice on folders that are mixed up loses nothing', async () => {
   disk.fileSystem.unlink('/cluster/cluster');
   const store = await openOnDisk(disk, clusterOptions());
   assert.equal(await whenWhole(store), [1, 1, 1]);
+  await store.close();
+});
+
+const strangers: readonly (readonly [string, (disk: ClusterDisk) => void])[] = [
+  [
+    'another store',
+    ({ fileSystem }) => {
+      const choice = { kernel, reason: 'a test', tiers: [] };
+      const ports = { fileSystem, clock: nodeClock(), random: seededRandom(1), kernel: choice };
+      openFolder(ports, { location: own, createIfMissing: true, errorIfExists: true });
+    },
+  ],
+  [
+    'photos',
+    ({ fileSystem }) => {
+      for (const path of [own, `${own}/photos`]) fileSystem.makeDirectory(path);
+    },
+  ],
+];
+
+for (const [what, place] of strangers) {
+  test(`a node's folder that holds ${what} is refused, and stays as it is`, async () => {
+    const disk = copyOf(await closed);
+    disk.fileSystem.removeTree(own);
+    place(disk);
+    const names = disk.fileSystem.list(own);
+    const refusal = await openOnDisk(disk, clusterOptions()).catch((error) => error);
+    assert.is(refusal.code, 'THEMIS_FOLDER_FOREIGN');
+    assert.match(refusal.message, `holds ${what}`);
+    assert.equal(disk.fileSystem.list(own), names);
+  });
+}
+
+test("another shard's state is rebuilt, and its snapshots are refused", async () => {
+  const disk = newDisk();
+  const options = clusterOptions({ shards: 2 });
+  const keys = [...'abcdefgh'].map(bytes);
+  const first = await openOnDisk(disk, options);
+  for (const key of keys) await first.put(key, key);
+  await first.takeSnapshot();
+  await first.close();
+  const swap = (files: Pick<ClusterDisk['stores'], 'rename'>, part: string) => {
+    for (const node of [1, 2, 3]) {
+      const at = (group: number) => `${shardFolder(nodeFolder('/cluster', node), group)}/${part}`;
+      files.rename(at(1), `${at(1)}.0`);
+      files.rename(at(2), at(1));
+      files.rename(`${at(1)}.0`, at(2));
+    }
+  };
+  swap(disk.fileSystem, 'snapshots');
+  assert.is(await codeOfFailure(() => openOnDisk(disk, options)), 'THEMIS_FOLDER_FOREIGN');
+  swap(disk.fileSystem, 'snapshots');
+  swap(disk.stores, 'state');
+  const store = await openOnDisk(disk, options);
+  for (const key of keys) assert.is(String(await store.get(key)), String(Buffer.from(key)));
   await store.close();
 });
 

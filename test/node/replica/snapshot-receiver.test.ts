@@ -36,7 +36,7 @@ function folder(): MemoryFileSystem {
 }
 
 function writeSnapshot(fs: MemoryFileSystem, index: number): void {
-  const header = { ...identity, index, ballot: 70, membershipEpoch: 1, createdMs: 0 };
+  const header = { ...identity, index, ballot: 70, createdMs: 0 };
   const writer = new SnapshotWriter(fs, snapshotPath('/s', index), kernel, header);
   for (let i = 0; i < 300; i++) {
     const key = Buffer.from(`key${String(i).padStart(4, '0')}`);

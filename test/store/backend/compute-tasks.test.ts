@@ -46,7 +46,7 @@ function world(found: AuditResult = { kind: 'absent' }): World {
 }
 
 const empty = { statePath, damage: null, logStart: 0, snapshots: [] };
-const written = { ...setting, membershipEpoch: 1, wallMs: 5 };
+const written = { ...setting, wallMs: 5 };
 
 test('an audit is of the folder of the state', async () => {
   const it = world({ kind: 'damaged', file: '1.ldb', offset: 5, why: 'crc' });
