@@ -1,10 +1,11 @@
 /** An archive in a bucket whose server throttles, pages, fails, loses answers and hangs. */
 // real-time: requests are repeated after real delays
-import { writeFileSync } from 'node:fs';
+import { cpSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, messageOf } from '../../../src/base/index.js';
 import { openArchive, rehearse, restorePointAt } from '../../../src/recovery/index.js';
+import { runCli } from '../../admin/cli/spawn-cli.js';
 import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.js';
 import { type Fault, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
 
@@ -41,6 +42,25 @@ async function throughFaults(bucket: TestBucket, at: At): Promise<void> {
   assert.ok(bucket.pagedLists > 0);
 }
 
+async function throughRelease(at: At): Promise<void> {
+  const archive = 's3://backups/released';
+  await (await Stepped.open(at('first'), { archive })).close();
+  cpSync(at('first'), at('stale'), { recursive: true });
+  const first = await Stepped.open(at('first'), { archive });
+  await first.store.put(bytes('n'), bytes('first'));
+  const before = await first.step();
+  await first.close();
+  const stale = await Stepped.open(at('stale'), { archive }, {}, before + 1_000);
+  await stale.store.put(bytes('n'), bytes('stale'));
+  assert.is(stale.archiver.status().state, 'fenced');
+  const released = await runCli(['archive', 'release', archive], { cwd: at('') });
+  assert.is(released.exit, 0, released.err);
+  await stale.stepUntil(() => stale.archiver.status().state === 'shipping');
+  await stale.close();
+  assert.equal(await stateAt(archive, before), { n: 'first' });
+  assert.equal(await stateAt(archive, null), { n: 'stale' });
+}
+
 async function refusals(bucket: TestBucket, at: At): Promise<void> {
   const failureOf = (location: string) => openArchive(location).then(() => '', messageOf);
   assert.match(await failureOf('s3://absent/shop'), /NoSuchBucket|has no archive/);
@@ -62,7 +82,7 @@ async function refusals(bucket: TestBucket, at: At): Promise<void> {
   assert.match(await failureOf('s3://backups/shop'), 'SignatureDoesNotMatch');
 }
 
-test('it ships, restores, expires and fences through faults, and names refusals', () =>
+test('it ships, restores, expires, fences and releases through faults, and names refusals', () =>
   inFolder(async (at) => {
     const bucket = await startBucket(at('weed'));
     Object.assign(process.env, {
@@ -74,6 +94,7 @@ test('it ships, restores, expires and fences through faults, and names refusals'
     });
     try {
       await throughFaults(bucket, at);
+      await throughRelease(at);
       await refusals(bucket, at);
     } finally {
       await bucket.close();
