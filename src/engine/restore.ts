@@ -28,6 +28,8 @@ export interface RestoreOptions extends BackupOptions {
 
 /** Result of a restore. */
 export interface RestoreReport extends BackupReport {
+  /** Those of `entries` that have expired, by this machine's clock; the store does not show them. */
+  readonly expired: number;
   /** Of the source's health, such as a damaged state that had to be rebuilt. */
   readonly findings: readonly string[];
 }
@@ -75,7 +77,7 @@ export async function restoreFrom<K, V>(
   whole: RestoreSource,
   target: string | Themis<K, V>,
   options: SourceRestoreOptions,
-): Promise<BackupReport> {
+): Promise<Omit<RestoreReport, 'findings'>> {
   checkTarget(target, options);
   const { store = {}, range = null, onLost, beforeFinish } = options;
   const source = onLost === undefined ? whole : withoutLost(whole, onLost);

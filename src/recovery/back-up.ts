@@ -35,6 +35,7 @@ import {
   type CopiedStore,
   checkSource,
   dataRange,
+  type RestoreProgress,
   type RestoreSource,
   sourceOfStore,
   withoutLost,
@@ -120,9 +121,10 @@ export async function restoreToFolder(
   source: RestoreSource,
   target: BackupTarget,
   pace: Pace,
-): Promise<MirrorProgress> {
-  await checkSource(source, dataRange, pace);
-  return copyTo(ports, { source, target, pace, isBackup: false }, () => undefined);
+): Promise<RestoreProgress> {
+  const { expired } = await checkSource(source, dataRange, pace, ports.clock.wallMs());
+  const progress = await copyTo(ports, { source, target, pace, isBackup: false }, () => undefined);
+  return { ...progress, expired };
 }
 
 interface CopyPlan {

@@ -29,9 +29,15 @@ import {
 } from '../state/index.js';
 import { Mirror, type MirrorCounts } from './mirror.js';
 import { type OutageDeps, repeated } from './outages.js';
-import type { MirrorProgress, Pace, PacePorts } from './pace.js';
+import type { Pace, PacePorts } from './pace.js';
 import { RestoreClaim } from './restore-claim.js';
-import { type BeforeFinish, checkSource, dataRange, type RestoreSource } from './restore-source.js';
+import {
+  type BeforeFinish,
+  checkSource,
+  dataRange,
+  type RestoreProgress,
+  type RestoreSource,
+} from './restore-source.js';
 
 export interface FillDeps extends PacePorts {
   readonly source: RestoreSource;
@@ -44,7 +50,7 @@ export interface FillDeps extends PacePorts {
   readonly beforeFinish?: BeforeFinish | undefined;
 }
 
-export function fillStore(deps: FillDeps): Promise<MirrorProgress> {
+export function fillStore(deps: FillDeps): Promise<RestoreProgress> {
   const release = holdProcess();
   return new Fill(deps).run().finally(release);
 }
@@ -65,11 +71,11 @@ class Fill {
     this.#claim = new RestoreClaim({ store, clock, timers, owner: this.#owner, describe });
   }
 
-  async run(): Promise<MirrorProgress> {
-    const { source, store, range, pace, beforeFinish } = this.#deps;
+  async run(): Promise<RestoreProgress> {
+    const { source, store, range, pace, clock, beforeFinish } = this.#deps;
     const keys = range === null ? dataRange : userRange(range);
     await repeated(this.#outages, () => this.#admit());
-    const entries = await checkSource(source, keys, pace);
+    const { entries, expired } = await checkSource(source, keys, pace, clock.wallMs());
     const wasWhole = await repeated(this.#outages, async () => {
       const found = await this.#admit();
       await this.#claim.take(found, async () => this.#outages.check());
@@ -87,7 +93,7 @@ class Fill {
       await (isUntouched ? this.#claim.finish() : this.#claim.leave()).catch(() => undefined);
       throw isUntouched ? error : unfinished(error);
     }
-    return { ...this.#counts, entries, written: Math.min(entries, this.#counts.written) };
+    return { ...this.#counts, entries, expired, written: Math.min(entries, this.#counts.written) };
   }
 
   /** Resolves with the record of an earlier restore. */

@@ -8,6 +8,7 @@ import {
   BlobReference,
   belongsToData,
   filtered,
+  isReserved,
   type KeyRange,
   readBy,
   type StoreCursor,
@@ -18,7 +19,7 @@ import {
 } from '../state/index.js';
 import { identityOf } from './copied-values.js';
 import { EntryReader } from './entry-reader.js';
-import { type BackupOptions, Pace } from './pace.js';
+import { type BackupOptions, type MirrorProgress, Pace } from './pace.js';
 
 /** Entries of one moment, which can be read several times. */
 export interface RestoreSource {
@@ -148,15 +149,22 @@ export function unlessLost<T>(read: Promise<T>): Promise<T | null> {
   });
 }
 
+export interface RestoreProgress extends MirrorProgress {
+  /** Those of the entries whose time had passed. They are written, and read as absent. */
+  readonly expired: number;
+}
+
 /**
- * Reads every value, which verifies its checksums, and resolves with the number of entries. Lost
- * fragments are tolerated while enough remain.
+ * Reads every value, which verifies its checksums, and counts the entries. Lost fragments are
+ * tolerated while enough remain.
  */
 export async function checkSource(
   source: RestoreSource,
   range: KeyRange,
   pace: Pace,
-): Promise<number> {
+  nowMs: number,
+): Promise<Pick<RestoreProgress, 'entries' | 'expired'>> {
+  let expired = 0;
   const { pace: take, onProgress } = pace.in('check');
   const progress = { entries: 0, bytes: 0, written: 0, deleted: 0 };
   const count = async (bytes: number): Promise<void> => {
@@ -166,6 +174,9 @@ export async function checkSource(
   };
   const reader = new EntryReader(dataOf(source.iterate(range)), async (entries, size) => {
     progress.entries += size.entries;
+    for (const [key, , expiresMs] of entries) {
+      if (expiresMs !== undefined && expiresMs <= nowMs && !isReserved(key)) expired++;
+    }
     await count(size.bytes);
     const large = entries.flatMap(([key, value]) =>
       value instanceof BlobReference ? [{ key, value }] : [],
@@ -177,7 +188,7 @@ export async function checkSource(
     });
   });
   await reader.readAll();
-  return progress.entries;
+  return { entries: progress.entries, expired };
 }
 
 /** Reads every value, and counts the entries that can be read. */

@@ -3,7 +3,9 @@ import { mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB } from '../../../src/base/index.js';
+import { validateOptions } from '../../../src/config/index.js';
 import { open, restoreFrom } from '../../../src/engine/index.js';
+import { openAnyStore } from '../../../src/engine/open-any-store.js';
 import { seededRandom } from '../../../src/io/index.js';
 import {
   openArchive,
@@ -11,6 +13,7 @@ import {
   rehearse,
   restorePointAt,
 } from '../../../src/recovery/index.js';
+import { runCli } from '../../admin/cli/spawn-cli.js';
 import { bytes, codeFrom, inFolder, Stepped, shown, small, stateAt } from './archived.js';
 
 const verify = async (location: string) => rehearse(await openArchive(location), () => undefined);
@@ -187,6 +190,22 @@ test('bases are renewed, and everything that the retention does not need is remo
     assert.is(readdirSync(`${archive}/values`).length, 1);
     assert.is(Number(readdirSync(`${archive}/log/000000000`)[0]), span.bases[0]?.segment);
     assert.ok((await verify(archive)).hashes >= 3);
+  }));
+
+test('a restore says how many of its entries have expired', () =>
+  inFolder(async (at) => {
+    const options = validateOptions(at('db'), { ...small, archive: at('archive') });
+    const store = await openAnyStore(options, { keepsExpired: true });
+    await store.put(bytes('kept'), bytes('1'));
+    const put = (key: string, expiresMs: number) => {
+      return { type: 'put', key: bytes(key), value: bytes('1'), expiresMs } as const;
+    };
+    await store.write([put('later', 4e12), put('past', 1e12)]);
+    await store.close();
+    const { out } = await runCli(['restore', 'archive', '--dir', 'new', '--copy'], {
+      cwd: at(''),
+    });
+    assert.match(String(out), '3 entries, 1 of them expired (3 written)');
   }));
 
 test.run();

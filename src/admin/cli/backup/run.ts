@@ -53,9 +53,13 @@ export async function copied(
   }
 }
 
-function sentence({ terminal }: CommandContext, report: BackupReport): string {
-  const { folder, entries, written, deleted, durationMs } = report;
+function sentence(
+  { terminal }: CommandContext,
+  report: BackupReport & { expired?: number },
+): string {
+  const { folder, entries, written, deleted, expired = 0, durationMs } = report;
   const gone = deleted === 0 ? '' : `, ${countText(deleted)} deleted`;
-  const what = `${plural(entries, 'entry', 'entries')} (${countText(written)} written${gone})`;
+  const lapsed = expired === 0 ? '' : `, ${countText(expired)} of them expired`;
+  const what = `${plural(entries, 'entry', 'entries')}${lapsed} (${countText(written)} written${gone})`;
   return `${terminal.style.good('complete')} ${folder}: ${what} in ${durationText(durationMs)}`;
 }
