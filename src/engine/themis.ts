@@ -278,6 +278,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options: SignalOptions & { readonly id: string },
   ): Promise<Results> {
     const { id, signal } = optionsOf(options);
+    // A closed database has forgotten its definitions.
+    if (this.status === 'closed') await this.#ready();
     const run = () => this.#sagasHere().run(name, input, id as string);
     return abortable(signal, run) as Promise<Results>;
   }

@@ -188,6 +188,8 @@ export class Coordinator<Tx> {
     work: (tx: Tx) => Promise<T> | T,
   ): Promise<T | undefined> {
     const { database } = this.#deps;
+    // An error of `work` says nothing about the commit, whatever its code.
+    let hasWorkFailed = false;
     const attempt = (): Promise<T | undefined> =>
       database.transaction(async (records, tx) => {
         const record = await readOpen(records, called.id);
@@ -196,14 +198,16 @@ export class Coordinator<Tx> {
         if (before?.kind === kind) return before.result as T | undefined;
         // Nothing took effect that has to be undone.
         if (kind === 'undone' && before === undefined) return undefined;
+        hasWorkFailed = true;
         const result = await work(tx);
+        hasWorkFailed = false;
         const effect = { kind, result: jsonOf(`The result of ${step}`, result) };
         const effects = { ...record.effects, [step]: effect };
         const change = kind === 'done' ? 'data' : 'notes';
         records.put(openKey(called.id), encodeRecord({ ...record, effects }, change));
         return result;
       });
-    return repeat(this.#deps.closing, attempt, isOutcomeLost);
+    return repeat(this.#deps.closing, attempt, (error) => !hasWorkFailed && isOutcomeLost(error));
   }
 
   /** Null when another process has taken the saga over. */

@@ -11,7 +11,7 @@ export function storedFailure(
   where: string,
   error: unknown,
 ): { readonly error: string; readonly thrown: ThrownError } {
-  const { name, code, message }: Record<string, unknown> = Object(error);
+  const { name, code, message } = fieldsOf(error);
   const text = typeof message === 'string' ? message : textOf(error);
   const prefix = `${where}: `;
   return {
@@ -30,6 +30,16 @@ export class RestoredError extends Error {
   constructor(error: string, { messageAt = 0, ...thrown }: ThrownError) {
     super(error.slice(messageAt));
     Object.assign(this, thrown);
+  }
+}
+
+/** None if a getter throws. */
+function fieldsOf(error: unknown): Record<string, unknown> {
+  try {
+    const { name, code, message } = Object(error);
+    return { name, code, message };
+  } catch {
+    return {};
   }
 }
 

@@ -355,6 +355,7 @@ export const durability: Topic = {
       () => db.snapshot(),
       () => db.transaction(() => 1),
       () => db.update(a, () => 'w'),
+      () => db.saga(a, null, { id: a }),
       () => db.putStream(a, chunks('w')),
       () => db.getStream(a).toArray(),
       () => db.sagas.list(),

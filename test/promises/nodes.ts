@@ -77,6 +77,7 @@ export class Nodes {
       const toLeader = sockets.filter(
         (one) => `${one.remoteAddress}:${one.remotePort}` === address,
       );
+      if (toLeader.length === 0) throw new Error(`The client has no socket to ${address}.`);
       for (const socket of toLeader) socket.cork();
       return () => {
         for (const socket of toLeader) socket.uncork();

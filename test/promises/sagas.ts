@@ -1,6 +1,6 @@
 /** docs/SAGAS.md. */
 import * as assert from 'uvu/assert';
-import type { SagaStep, Themis, Transaction } from '../../src/index.js';
+import { type SagaStep, type Themis, ThemisError, type Transaction } from '../../src/index.js';
 import { runChild } from './run-child.js';
 import {
   all,
@@ -245,6 +245,16 @@ export const sagas: Topic = {
     await refused(compensated, saga(db, prefix, { run: ignoring })());
     const catching: Step['run'] = ({ transaction }) => transaction(fail).catch(codeOf);
     assert.equal(await saga(db, `${prefix}2`, { run: catching })(), { s0: 'DECLINED' });
+  },
+
+  'a step fails by whatever it throws, also in its transaction': async ({ db, prefix }) => {
+    const unreadable = Object.defineProperty({}, 'message', { get: () => assert.unreachable() });
+    const ofOtherStore = new ThemisError('THEMIS_OUTCOME_UNKNOWN', 'of another store');
+    for (const [at, thrown] of [unreadable, ofOtherStore].entries()) {
+      const run: Step['run'] = ({ transaction }) => transaction(() => Promise.reject(thrown));
+      const { code, cause } = await saga(db, prefix + at, { run })().catch((error) => error);
+      assert.ok(code === compensated && cause === thrown);
+    }
   },
 
   'the result of a compensation is ignored': async ({ db, prefix }) => {
