@@ -160,9 +160,7 @@ export class ArchiveWriter {
     }
     if (last.chain !== this.#brokenChain) {
       const lost = 'the store has lost writes that the archive has';
-      gap(
-        standing === 'lacks' ? lost : 'it ends with entries that are not in the log of this store',
-      );
+      gap(standing === 'lacks' ? lost : 'the log of this store does not continue its last entries');
     }
     this.#brokenChain = last.chain;
     return standing;

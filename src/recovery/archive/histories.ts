@@ -53,7 +53,7 @@ export class StoreHistories {
   readonly #kernel: Kernel;
   readonly #archiveId: string;
   readonly #shards = new Map<number, OwnHistory>();
-  /** The newest segment that a record names. */
+  /** The newest segment that is known to have this store's history. */
   #segment = 0;
 
   constructor(logs: WatchedLogs, kernel: Kernel, archiveId: string) {
@@ -123,7 +123,7 @@ export class StoreHistories {
       own.points = shared === null ? [history] : [shared, history];
       // A record takes a version itself.
       const isNear = recorded !== null && history.upTo <= recorded.upTo + 1;
-      if (isNear && haveSameCommands(recorded, history)) return;
+      if (!isStart && isNear && haveSameCommands(recorded, history)) return;
       try {
         await this.#write(group, own, { segment: head, points: own.points });
         own.recorded = history;
@@ -134,10 +134,9 @@ export class StoreHistories {
     await Promise.all(written);
   }
 
-  /** The segment with these shards is durable. */
-  shipped(shards: readonly ShardProgress[]): void {
-    for (const { group, history } of shards) this.#of(group).shared = history;
-    this.#segment = 0;
+  shipped({ number, header }: ArchiveSegment): void {
+    for (const { group, history } of header.shards) this.#of(group).shared = history;
+    this.#segment = number;
   }
 
   async #write(group: number, own: OwnHistory, record: HistoryRecord): Promise<void> {

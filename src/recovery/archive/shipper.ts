@@ -146,7 +146,7 @@ export class Shipper {
     );
     if (written === null) throw archiveAway(archive.location, 'another writer has added to it');
     this.head = written;
-    histories.shipped(header.shards);
+    histories.shipped(written);
     shipped(this.#commands.length);
     this.#commands.clear();
     this.#sealed.clear();

@@ -1,5 +1,5 @@
 /** Of several copies of a store, only the one with the archive's history writes to it. */
-import { cpSync } from 'node:fs';
+import { cpSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
@@ -136,6 +136,28 @@ for (const options of [{}, { replicas: 3, shards: 2 }]) {
       await second.close();
     }));
 }
+
+test('an archive that is put back from a copy does not fence its store', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    await (await Stepped.open(at('db'), { archive })).close();
+    cpSync(archive, at('saved'), { recursive: true });
+    let stepped = await Stepped.open(at('db'), { archive });
+    for (const restarts of [false, true]) {
+      for (const n of '123') {
+        await writeAll(stepped, { n });
+        await stepped.step();
+      }
+      await stepped.archiver.job;
+      if (restarts) await stepped.close();
+      rmSync(archive, { recursive: true });
+      cpSync(at('saved'), archive, { recursive: true });
+      if (restarts) stepped = await Stepped.open(at('db'), { archive });
+      assert.is(await settled(stepped), 'shipping');
+      assert.equal(await stateAt(archive, null), { n: '3' });
+    }
+    await stepped.close();
+  }));
 
 test('a copy that is up to date, and is only opened, does not keep the archive', () =>
   inFolder(async (at) => {
