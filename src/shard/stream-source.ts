@@ -145,11 +145,24 @@ function iteratorOf(source: unknown): ChunkIterator {
   }
   // Only `cancel` may destroy the stream.
   if (source instanceof Readable) return source.iterator({ destroyOnReturn: false });
+  if (source instanceof ReadableStream) return chunksOf(source.getReader());
   if (isIterable<AsyncIterable<unknown>>(source, Symbol.asyncIterator)) {
     return source[Symbol.asyncIterator]();
   }
   if (isIterable<Iterable<unknown>>(source, Symbol.iterator)) return source[Symbol.iterator]();
   throw invalid(`A stream is needed, not ${source === null ? 'null' : typeof source}.`);
+}
+
+/** The stream's own iterator cancels only after the pending read, which may never end. */
+function chunksOf(reader: ReadableStreamDefaultReader): AsyncIterator<unknown> {
+  const ended = (): IteratorResult<unknown> => {
+    reader.releaseLock();
+    return { done: true, value: undefined };
+  };
+  return {
+    next: () => reader.read().then((result) => (result.done ? ended() : result)),
+    return: () => reader.cancel().then(ended),
+  };
 }
 
 /** A request of node:http, or a file of a form that busboy parses. */

@@ -60,6 +60,19 @@ export const signals: Topic = {
     assert.is(codeOf((await failed.finally(release))[0]), 'THEMIS_ABORTED');
   },
 
+  'a signal cancels a web stream that has stalled': async ({ db, keys: [a] }) => {
+    const [stop, cancelled] = [new AbortController(), gate()];
+    const source = new ReadableStream<Uint8Array>(
+      { pull: () => void setImmediate(() => stop.abort()), cancel: cancelled.open },
+      { highWaterMark: 0 },
+    );
+    assert.is(
+      await outcome(() => db.putStream(a, source, { signal: stop.signal })),
+      'THEMIS_ABORTED',
+    );
+    await cancelled.opened;
+  },
+
   'a signal ends a putStream whose source has ended': async ({ db, keys: [a] }) => {
     const stop = new AbortController();
     async function* source() {
