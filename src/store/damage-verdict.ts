@@ -9,8 +9,9 @@
  *   log ends before the applied index    more than the log    refused, or accepted with the option
  */
 import { ThemisError } from '../base/index.js';
-import { type Damage, segmentSequence } from '../wal/index.js';
+import type { Damage } from '../wal/index.js';
 import { commandStream, type LogReport } from './backend/log-service.js';
+import { isNeeded } from './backend/needed-damage.js';
 
 /** Number of the first batch of a new log. */
 const firstBatchNumber = 1;
@@ -34,8 +35,7 @@ export function judgeLog(
   const notes: string[] = [];
   const restartLog = report.lastIndex < appliedIndex;
   for (const damage of report.damages) {
-    const needed = isInTheWay(damage, report);
-    if (!needed && isUnneeded(damage, appliedIndex)) {
+    if (!isNeeded(damage, appliedIndex, report.replayFrom)) {
       notes.push(`${damageText(damage)}; the state has all that it held.`);
     } else if (recovery === 'accept-loss') {
       notes.push(`${damageText(damage)}.`);
@@ -47,9 +47,11 @@ export function judgeLog(
     const { file, offset, bytes, aside } = report.cut;
     notes.push(`${bytes} bytes from ${file} at ${offset} were given up; see ${aside.join(', ')}.`);
   }
-  const isLossAccepted = isShort(report, appliedIndex);
+  const isLossAccepted = isShort(report, appliedIndex) || isOrphan(report, appliedIndex);
   if (isLossAccepted) {
-    const what = `The log ends at record ${report.lastIndex}, but the state contains record ${appliedIndex}`;
+    const what = restartLog
+      ? `The log ends at record ${report.lastIndex}, but the state contains record ${appliedIndex}`
+      : 'The first files of the log are missing, and no state or snapshot has their records';
     if (recovery === 'refuse') {
       const advice = "Put the missing log files back, or open with recovery: 'accept-loss'.";
       throw new ThemisError('THEMIS_LOG_CORRUPT', `${what}. ${advice} ${copyAdvice}`);
@@ -68,16 +70,9 @@ function isShort({ lastIndex, tail }: LogReport, appliedIndex: number): boolean 
   return lastIndex < appliedIndex && (lastIndex !== 0 || tail.batchNumber === firstBatchNumber);
 }
 
-/** Whether the damaged batch holds the first record that the state lacks. */
-function isInTheWay({ file, offset }: Damage, { replayFrom }: LogReport): boolean {
-  const sequence = segmentSequence(file.slice(file.lastIndexOf('/') + 1));
-  return sequence === replayFrom?.sequence && offset === replayFrom.offset;
-}
-
-function isUnneeded(damage: Damage, appliedIndex: number): boolean {
-  const own = damage.lost.filter((range) => range.stream === commandStream);
-  if (own.length === 0) return !damage.blind;
-  return own.every((range) => range.lastIndex !== null && range.lastIndex <= appliedIndex);
+/** Whether a log without records lost its first files, and there is no state to continue. */
+function isOrphan({ lastIndex, tail }: LogReport, appliedIndex: number): boolean {
+  return lastIndex === 0 && appliedIndex === 0 && (tail.sealed[0] ?? tail).sequence > 1;
 }
 
 function refusal(damage: Damage, appliedIndex: number): ThemisError {

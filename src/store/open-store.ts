@@ -40,7 +40,7 @@ import { createNodeBackend, type NodeBackendOptions } from './backend/backend-no
 import type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 import { CorruptionMarker } from './backend/corruption-marker.js';
 import { openFolder, prepareFolder } from './backend/folder.js';
-import { commandStream } from './backend/log-service.js';
+import { commandStream, type LogStart } from './backend/log-service.js';
 import { defineMetrics } from './backend/metric-catalog.js';
 import { createReadOnlyBackend } from './backend/read-only-backend.js';
 import { readOnlyError } from './backend/read-only-log.js';
@@ -216,11 +216,12 @@ async function startBoth(
   if (!isNew) {
     const start = async () => {
       const first = await opener.prepare(0);
-      return { first, ...(await startLog(opening, setting, first.meta.appliedIndex)) };
+      const indexes = { appliedIndex: first.meta.appliedIndex, snapshotIndex: opener.reach(first) };
+      return { first, ...(await startLog(opening, setting, indexes)) };
     };
     return withWholeReserve(opening.backend.fileSystem, setting.directory, start);
   }
-  const starting = [opener.prepare(0), startLog(opening, setting, 0)] as const;
+  const starting = [opener.prepare(0), startLog(opening, setting, { appliedIndex: 0 })] as const;
   // Both have settled before a failure is reported.
   await Promise.allSettled(starting);
   const [first, started] = await Promise.all(starting);
@@ -230,7 +231,7 @@ async function startBoth(
 async function startLog(
   opening: StoreOpening,
   setting: ComputeTarget,
-  appliedIndex: number,
+  indexes: Pick<LogStart, 'appliedIndex' | 'snapshotIndex'>,
 ): Promise<StartedLogClient> {
   const { backend, options, shared, undo } = opening;
   const started = await backend.startLog(
@@ -240,7 +241,7 @@ async function startLog(
       syncMode: syncModeOf(options),
       segmentBytes: options.segmentBytes,
       acceptLoss: options.recovery === 'accept-loss',
-      appliedIndex,
+      ...indexes,
     },
     shared,
   );

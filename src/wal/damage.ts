@@ -57,6 +57,10 @@ export class DamageLedger {
   #stream = -1;
   #range: OpenRange = { firstIndex: 0, lastIndex: 0, blindSeen: 0 };
 
+  get count(): number {
+    return this.#damages.length;
+  }
+
   /** A record with a good header, intact or named in a damage. */
   see(stream: number, index: number): void {
     if (stream !== this.#stream) this.#switchTo(stream, index);

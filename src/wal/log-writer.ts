@@ -35,6 +35,8 @@ export interface LogWriterDeps extends SegmentStoreDeps {
   readonly staging: Uint8Array;
   /** Receives the log's position when a segment begins, before anything in it is durable. */
   readonly reached?: (position: number) => void;
+  /** Receives the synced end of the last record at `close`, if any was written. */
+  readonly ended?: ((position: number) => void) | undefined;
 }
 
 export interface LogWriterStatus {
@@ -78,6 +80,7 @@ export class LogWriter {
   #number: number;
   #syncedPosition: number;
   #marked = true;
+  #recordsEnd = 0;
   /** Sealed bytes in the staging memory that are not completely written yet. */
   #unwrittenBytes = 0;
   /** The next segment may already be named, so the current one accepts no more batches. */
@@ -166,12 +169,14 @@ export class LogWriter {
       throw this.#failed(error);
     }
     this.#marked = false;
+    this.#recordsEnd = this.position;
     return this.#sealer.records;
   }
 
   /** Repeats a `commit` that failed transiently. */
   retry(): number {
     this.#attempt(() => this.#settle());
+    this.#recordsEnd = this.position;
     return this.#sealer.records;
   }
 
@@ -315,6 +320,7 @@ export class LogWriter {
       if (this.#state.kind === 'open') {
         this.sync();
         this.#ifPossible(() => this.mark());
+        if (this.#recordsEnd > 0) this.#deps.ended?.(this.#recordsEnd);
         this.#ifPossible(() => this.#attempt(() => this.#store.keepBallast(), 'prepare'));
       }
     } finally {

@@ -4,11 +4,11 @@
  *
  * Damage does not stop the scan: it continues after the damaged batch, or at the segment's next
  * batch when the batch header is bad too. Records after damage are delivered; the damages list the
- * gaps.
+ * gaps. Only where loss is accepted does a damage or a gap end the log.
  */
 import { alignUp, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FileHandle } from '../io/index.js';
+import { type FileHandle, parentOf } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import {
   applyMask,
@@ -37,7 +37,10 @@ export interface RecoveryScanDeps {
   readonly kernel: Kernel;
   readonly segmentBytes: number;
   readonly memory: Uint8Array;
-  readonly acceptLoss: boolean;
+  /** The log ends before the damage that follows this many; infinite if it is never cut. */
+  readonly keptDamages: number;
+  /** The log ends before its first record. */
+  readonly dropsAll: boolean;
   readonly onRecord: (record: LogRecord) => void;
 }
 
@@ -78,7 +81,10 @@ interface ScanPlace {
   readonly limit: number;
 }
 
-type ScanVerdict = { readonly next: number } | { readonly stop: ScanEnd };
+/** `next` is null when the segment has no more batches. */
+type ScanVerdict = { readonly next: number | null } | { readonly stop: ScanEnd };
+
+const headerless = 'both copies of the segment header are damaged';
 
 export class RecoveryScan {
   readonly ledger = new DamageLedger();
@@ -100,6 +106,8 @@ export class RecoveryScan {
   #linked = false;
   #lastIndexes = new Map<number, number>();
   #survey: SegmentSurvey | null = null;
+  /** The end of the segment that was scanned last. */
+  #previous: Omit<ScanStop, 'end'> | null = null;
 
   constructor(deps: RecoveryScanDeps) {
     this.#deps = deps;
@@ -115,40 +123,68 @@ export class RecoveryScan {
     handle: FileHandle,
     next: FoundSegment | null,
   ): ScanStop | null {
+    const cut = this.#crossTo(segment);
+    if (cut !== null) return cut;
+    const dropsAll = this.#deps.dropsAll || (segment.header === null && this.#isCutting);
     const limit = this.#begin(segment, handle, next);
     let offset = segmentDataOffset;
-    let stop: ScanEnd | null = null;
+    let stop = dropsAll ? this.#cutBefore({ segment, handle, next, offset, limit }) : null;
     while (stop === null && offset < limit) {
       const loaded = this.#load(segment, offset, limit);
       if (loaded.bad === null && loaded.header !== null) {
+        if (this.#isCutting && this.#isAfterGap(loaded.header)) {
+          stop = this.#cutBefore({ segment, handle, next, offset, limit });
+          break;
+        }
         this.#showBatch(segment, offset, loaded.header, this.#checker.known);
         offset += batchBlockBytes(loaded.header.byteLength);
         continue;
       }
       const verdict = this.#classify({ segment, handle, next, offset, limit }, loaded);
       if ('stop' in verdict) stop = verdict.stop;
+      else if (verdict.next === null) break;
       else offset = verdict.next;
     }
     this.extents.push({ sequence: segment.sequence, lastIndexes: this.#lastIndexes });
+    this.#previous = { segment, offset };
     if (stop === null && next !== null) return null;
     if (stop === null && this.#survey === null && this.#window.isUnreadable(0, limit)) {
       // The segment is full but its last padding is missing, so later segments may be missing too.
+      if (this.#isCutting) stop = { kind: 'cut', dataEnd: limit, salvage: null };
       this.#addDamage('unknown', segment.path, limit, 0, 'the file is shorter than a segment');
-      if (this.#deps.acceptLoss) stop = { kind: 'cut', dataEnd: limit, salvage: null };
     }
     return { segment, offset, end: stop ?? { kind: 'clean' } };
   }
 
-  /** Records a gap in the sequence of segments. */
-  missSegments(folder: string, sequence: number): void {
-    this.#linked = false;
-    this.#addDamage(
-      'corrupt',
-      folder,
-      0,
-      this.#deps.segmentBytes,
-      `segment ${sequence} is missing`,
-    );
+  get #isCutting(): boolean {
+    return this.ledger.count >= this.#deps.keptDamages;
+  }
+
+  #isAfterGap({ number, chain }: Pick<BatchHeader, 'number' | 'chain'>): boolean {
+    return this.#linked && (number !== this.number + 1 || chain !== this.chain);
+  }
+
+  /** Records a gap between the previous segment and this one; returns a cut before it, or null. */
+  #crossTo({ sequence, path, header }: FoundSegment): ScanStop | null {
+    if (this.#previous === null) return null;
+    const { segment, offset } = this.#previous;
+    const isCutting = this.#isCutting;
+    let dataEnd = offset;
+    if (sequence !== segment.sequence + 1) {
+      const what = `segment ${segment.sequence + 1} is missing`;
+      this.#addDamage('corrupt', parentOf(path), 0, this.#deps.segmentBytes, what);
+      this.#linked = false;
+    } else if (header === null) {
+      if (isCutting) this.#addDamage('corrupt', path, 0, segmentDataOffset, headerless);
+    } else if (this.#isAfterGap({ number: header.batchNumber, chain: header.chain })) {
+      const what = 'the segment does not continue the one before';
+      this.#addDamage('corrupt', path, 0, segmentDataOffset, what);
+      // That header also set the limit of the previous segment, which may hold more.
+      dataEnd = segment.fileBytes;
+    } else {
+      return null;
+    }
+    return isCutting ? { segment, offset, end: { kind: 'cut', dataEnd, salvage: null } } : null;
   }
 
   /** Returns the upper bound for the end of the segment's batches. */
@@ -161,16 +197,10 @@ export class RecoveryScan {
     const { header } = segment;
     if (header === null) {
       const kind = next === null ? 'unknown' : 'corrupt';
-      const what = 'both copies of the segment header are damaged';
-      this.#addDamage(kind, segment.path, 0, segmentDataOffset, what);
+      this.#addDamage(kind, segment.path, 0, segmentDataOffset, headerless);
       this.#linked = false;
     } else {
       this.syncedPosition = Math.max(this.syncedPosition, header.syncedPosition);
-      const lastNumber = this.number;
-      if (this.#linked && (header.chain !== this.chain || header.batchNumber !== lastNumber + 1)) {
-        const what = 'the segment does not continue the one before';
-        this.#addDamage('corrupt', segment.path, 0, segmentDataOffset, what);
-      }
       this.chain = header.chain;
       this.number = header.batchNumber - 1;
       this.#linked = true;
@@ -219,7 +249,7 @@ export class RecoveryScan {
     const { dataEnd } = survey;
     // When the next segment lost its header, the end of this segment's data is unknown.
     const open = place.next !== null && place.next.header === null && dataEnd <= offset;
-    if (open && inputs.unreadable === 'no') return { next: limit };
+    if (open && inputs.unreadable === 'no') return { next: null };
     switch (decision) {
       case 'end':
         return { stop: { kind: 'clean' } };
@@ -286,7 +316,7 @@ export class RecoveryScan {
   ): ScanVerdict {
     const { segment, offset, limit } = place;
     const { header, bad } = loaded;
-    if (this.#deps.acceptLoss) return { stop: this.#cut(place, loaded, survey) };
+    if (this.#isCutting) return { stop: this.#cut(place, loaded, survey) };
     const what = loaded.unreadable ? 'cannot be read' : `the ${bad ?? 'batch'} is damaged`;
     if (header === null) {
       const beyond = place.next === null ? alignUp(survey.dataEnd, limits.blockBytes) : limit;
@@ -315,16 +345,26 @@ export class RecoveryScan {
   /** Ends the log before the first damaged record; the intact ones of its batch stay. */
   #cut(place: ScanPlace, loaded: LoadedBatch, survey: SegmentSurvey): ScanEnd {
     const { header, at } = loaded;
-    const dataEnd = survey.dataEnd;
-    const what = 'the log ends here, because its loss was accepted';
     let salvage: Uint8Array | null = null;
-    if (header !== null && this.#checker.intact > 0) {
+    if (header !== null && this.#checker.intact > 0 && !this.#isAfterGap(header)) {
       const { intact } = this.#checker;
       const byteLength = this.#checker.lengthOf(this.#window, at, intact);
       salvage = this.#window.bytes.slice(at, at + batchBlockBytes(byteLength));
       shortenBatch(salvage, header, intact, byteLength, this.#deps.kernel);
       this.#showBatch(place.segment, place.offset, header, intact);
     }
+    return this.#endAt(place, survey.dataEnd, salvage);
+  }
+
+  /** Ends the log before a batch, which may be intact. */
+  #cutBefore(place: ScanPlace): ScanEnd {
+    const { handle, offset, limit, segment } = place;
+    const { dataEnd } = new SegmentSurvey(handle, offset, limit, segment.tag, this.#deps.kernel);
+    return this.#endAt(place, dataEnd, null);
+  }
+
+  #endAt(place: ScanPlace, dataEnd: number, salvage: Uint8Array | null): ScanEnd {
+    const what = 'the log ends here, because its loss was accepted';
     const bytes = Math.max(0, dataEnd - place.offset);
     this.#addDamage('corrupt', place.segment.path, place.offset, bytes, what);
     return { kind: 'cut', dataEnd, salvage };
@@ -355,8 +395,7 @@ export class RecoveryScan {
 
   /** Delivers the intact ones of the first `count` records and advances the chain past them. */
   #showBatch(segment: FoundSegment, offset: number, header: BatchHeader, count: number): void {
-    const linked = header.number === this.number + 1 && header.chain === this.chain;
-    if (this.#linked && !linked) {
+    if (this.#isAfterGap(header)) {
       this.#addDamage('corrupt', segment.path, offset, 0, 'batches before this one are missing');
     }
     const { starts, sound, known } = this.#checker;

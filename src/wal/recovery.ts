@@ -25,7 +25,7 @@ import {
 } from './recovery-repair.js';
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
 import { logDirectory } from './reserve.js';
-import { type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
+import { encodeSegmentHeader, type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
 import { type FoundSegment, findSegments } from './segment-files.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
@@ -35,6 +35,15 @@ export interface RecoverLogDeps extends SegmentStoreDeps {
   readonly staging: Uint8Array;
   /** Ends the log before its first damage and moves the rest aside. Default false. */
   readonly acceptLoss?: boolean;
+  /** With acceptLoss: this many damages stay, and the log ends before the next. Default 0. */
+  readonly keptDamages?: number;
+  /** Ends the log before its first record and moves all records aside. Default false. */
+  readonly dropsAll?: boolean;
+  /**
+   * The caller refuses a log that lost its end, so it gets no new segment: the missing ones can
+   * be put back. Default false.
+   */
+  readonly refusesLostEnd?: boolean;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
   readonly reachedPosition?: number;
   /** Every intact record in order, marks excepted; the record is valid during the call. */
@@ -54,6 +63,8 @@ export interface RecoveredLog {
   readonly tail: LogTail;
   readonly streams: ReadonlyMap<number, StreamRange>;
   readonly damages: readonly Damage[];
+  /** The last damage is that the log ends before `reachedPosition`. */
+  readonly isEndLost: boolean;
   readonly torn: RemovedTail | null;
   /** The part that acceptLoss dropped. */
   readonly cut: RemovedTail | null;
@@ -67,7 +78,8 @@ export interface RecoveredLog {
 /**
  * Recovers the log in `<directory>/log`, or makes a new one. Throws THEMIS_FOLDER_FOREIGN,
  * THEMIS_FORMAT_NEWER, THEMIS_INCARNATION_STALE, THEMIS_CONFIG_INVALID (other segment size),
- * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord.
+ * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord. With
+ * `refusesLostEnd`, THEMIS_LOG_CORRUPT when all segments are missing.
  */
 export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
   try {
@@ -95,7 +107,8 @@ function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
     kernel: deps.kernel,
     segmentBytes: store.segmentBytes,
     memory: deps.staging,
-    acceptLoss: deps.acceptLoss === true,
+    keptDamages: deps.acceptLoss === true ? (deps.keptDamages ?? 0) : Number.POSITIVE_INFINITY,
+    dropsAll: deps.dropsAll === true,
     onRecord: deps.onRecord,
   });
   const stop = scanAll(scan, segments, deps);
@@ -106,7 +119,12 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   const { identity } = deps;
   const { segmentBytes } = store;
   const isLost = isShort(0, deps);
-  const sequence = isLost ? sequenceAfter(store, deps) : 1;
+  if (isLost && deps.refusesLostEnd === true) {
+    const advice = "Put the missing files back, or open with recovery: 'accept-loss'.";
+    const message = `${logDirectory(deps.directory)} has no log files. ${advice}`;
+    throw new ThemisError('THEMIS_LOG_CORRUPT', message);
+  }
+  const sequence = isLost && keepsGap(deps) ? sequenceAfter(store, deps) : 1;
   const place = { chain: 0, batchNumber: 1 };
   store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
   const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
@@ -114,7 +132,7 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   if (isLost) ledger.add(lostEnd(logDirectory(deps.directory), 0));
   const damages = ledger.finish();
   const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [] };
-  return { tail, ...nothing, records: 0, bytes: 0 };
+  return { tail, ...nothing, isEndLost: isLost, records: 0, bytes: 0 };
 }
 
 /** The tail of a log that continues at the start of a segment. */
@@ -134,9 +152,13 @@ function sequenceAfter(store: SegmentStore, { reachedPosition = 0 }: RecoverLogD
   return Math.floor(reachedPosition / store.segmentBytes) + 1;
 }
 
-/** With acceptLoss the log may end anywhere. */
-function isShort(end: number, { acceptLoss, reachedPosition = 0 }: RecoverLogDeps): boolean {
-  return end < reachedPosition && acceptLoss !== true;
+function isShort(end: number, { reachedPosition = 0 }: RecoverLogDeps): boolean {
+  return end < reachedPosition;
+}
+
+/** Whether a log that lost its end is written to, with a gap that stays detectable. */
+function keepsGap({ acceptLoss, refusesLostEnd }: RecoverLogDeps): boolean {
+  return acceptLoss !== true && refusesLostEnd !== true;
 }
 
 function lostEnd(file: string, offset: number): Omit<Damage, 'lost'> {
@@ -150,11 +172,7 @@ function scanAll(
   deps: RecoverLogDeps,
 ): ScanStop {
   for (const [i, segment] of segments.entries()) {
-    const previous = segments[i - 1];
     const next = segments[i + 1] ?? null;
-    if (previous !== undefined && previous.sequence + 1 !== segment.sequence) {
-      scan.missSegments(logDirectory(deps.directory), previous.sequence + 1);
-    }
     const stop = withReader(deps, segment, (handle) => scan.scanSegment(segment, handle, next));
     if (stop !== null) return stop;
   }
@@ -189,14 +207,17 @@ function repairAll(
   }
   for (const repair of repairs) repairBlock(fileSystem, repair);
   const removed = removeTail(stop, segments, deps);
+  if (stop.end.kind === 'cut' && segment.header === null && stop.offset === segmentDataOffset) {
+    renewHeader(scan, segment, store, deps);
+  }
   const salvaged = stop.end.kind === 'cut' ? (stop.end.salvage?.length ?? 0) : 0;
   const offset = stop.offset + salvaged;
   const start = segment.sequence * store.segmentBytes;
   const from = Math.max(segmentDataOffset, scan.syncedPosition - start);
   if (from < offset) rewriteRegion(fileSystem, segment.path, from, offset);
-  const isLost = isShort(start + offset, deps);
+  const isLost = stop.end.kind !== 'cut' && isShort(start + offset, deps);
   if (isLost) scan.ledger.add(lostEnd(segment.path, offset));
-  const behind = isLost ? continueAfterLoss(scan, store, deps) : null;
+  const behind = isLost && keepsGap(deps) ? continueAfterLoss(scan, store, deps) : null;
   const damages = scan.ledger.finish();
   const streams = scan.ledger.streams();
   const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);
@@ -215,12 +236,25 @@ function repairAll(
     tail: behind ?? tail,
     streams,
     damages,
+    isEndLost: isLost,
     torn: stop.end.kind === 'torn' ? removed : null,
     cut: stop.end.kind === 'cut' ? removed : null,
     repaired: repairs.map((repair) => ({ file: repair.path, offset: repair.offset })),
     records: scan.records,
     bytes: scan.bytes,
   };
+}
+
+/** Gives a header to a segment that lost its own and was emptied. */
+function renewHeader(
+  { chain, number }: RecoveryScan,
+  { path, sequence, fileBytes }: FoundSegment,
+  { segmentBytes }: SegmentStore,
+  { fileSystem, identity, kernel }: RecoverLogDeps,
+): void {
+  const place = { chain, batchNumber: number + 1, syncedPosition: 0 };
+  const header = { identity, sequence, segmentBytes, fileBytes, ...place };
+  repairBlock(fileSystem, { path, offset: 0, bytes: encodeSegmentHeader(header, kernel) });
 }
 
 /**

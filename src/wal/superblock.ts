@@ -138,14 +138,15 @@ export function raiseBallotCeiling(
   return raise(fs, directory, kernel, 'ballotCeiling', ballotCeiling);
 }
 
-/** The same for the position that the log has reached. */
+/** The same for the position that the log has reached. Throws for another `owner`'s folder. */
 export function raiseLogPosition(
   fs: FileSystem,
   directory: string,
   kernel: Kernel,
   logPosition: number,
+  owner?: Identity,
 ): number {
-  return raise(fs, directory, kernel, 'logPosition', logPosition);
+  return raise(fs, directory, kernel, 'logPosition', logPosition, owner);
 }
 
 function raise(
@@ -154,9 +155,10 @@ function raise(
   kernel: Kernel,
   field: 'ballotCeiling' | 'logPosition',
   value: number,
+  owner?: Identity,
 ): number {
   const path = superblockPath(directory);
-  const read = readSuperblock(fs, path, kernel);
+  const read = readSuperblock(fs, path, kernel, owner);
   if (read.kind === 'absent') throw corrupt(path, 'it is gone');
   const { superblock } = read;
   if (value <= superblock[field]) return superblock[field];

@@ -45,6 +45,7 @@ export type SmallOptions = Partial<
     | 'durability'
     | 'syncMode'
     | 'recovery'
+    | 'segmentBytes'
     | 'devices'
     | 'redundancy'
     | 'inlineBytesMax'

@@ -171,7 +171,7 @@ test('a log that ends before the position that it reached has lost its end', () 
       what,
     );
     const accepted = recover(files, { reachedPosition: reached, acceptLoss: true });
-    assert.equal(accepted.recovered.damages, [], what);
+    assert.is(accepted.recovered.damages.length, 1, what);
   }
 });
 

@@ -28,9 +28,9 @@ import {
   writeSuperblock,
 } from '../../wal/index.js';
 import { type JournalFound, type JournalOptions, JournalRecovery } from './journal-recovery.js';
+import { type BatchLocation, commandStream, isNeeded } from './needed-damage.js';
 
-/** The stream of the engine's own commands. */
-export const commandStream = 0;
+export { commandStream };
 
 /** Plain data, sent to the log thread. */
 export interface LogStart {
@@ -46,14 +46,10 @@ export interface LogStart {
   readonly acceptLoss: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
+  /** A snapshot can bring the state up to this index. Default 0. */
+  readonly snapshotIndex?: number;
   /** Streams are journals of groups: they are folded, and there is no backlog. */
   readonly journals?: JournalOptions;
-}
-
-export interface BatchLocation {
-  /** Sequence number of the segment, and offset of the batch in it. */
-  readonly sequence: number;
-  readonly offset: number;
 }
 
 export interface LogReport {
@@ -115,7 +111,7 @@ export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 *
 
 /** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
-  const { options, recovered, reportOf } = readLog(start, deps);
+  const { options, recovered, reportOf } = readUsable(start, deps);
   const writer = new LogWriter(options, recovered.tail);
   const promised = beginRun(start, deps, writer, recovered.damages.length > 0);
   const loop = new LogLoop({
@@ -135,7 +131,7 @@ export function startLog(start: LogStart, deps: LogDeps): StartedLog {
 
 /** Reads a log without writing to it: its file system drops the changes of recovery. */
 export function examineLog(start: LogStart, deps: LogFiles): LogReport {
-  const { before, reportOf } = readLog(start, deps);
+  const { before, reportOf } = readUsable(start, deps);
   const batchBytesMax = limits.commandBytesMax;
   return reportOf({ ...promisesOf(before, before), mode: start.syncMode, batchBytesMax });
 }
@@ -143,7 +139,29 @@ export function examineLog(start: LogStart, deps: LogFiles): LogReport {
 /** Only a log that can be written reports these. */
 type RunReport = Pick<LogReport, keyof Promises | 'mode' | 'batchBytesMax'>;
 
-function readLog(start: LogStart, deps: LogFiles) {
+/** Where a log is cut if its loss is accepted; see RecoverLogDeps. */
+type LogCut = { readonly keptDamages: number } | { readonly dropsAll: true };
+
+/**
+ * Reads the log. If loss is accepted, reads it again to cut it before the first record that the
+ * state needs and cannot get: damage to applied records costs nothing.
+ */
+function readUsable(start: LogStart, deps: LogFiles) {
+  const whole = readLog(start, deps, { keptDamages: Number.POSITIVE_INFINITY });
+  if (!start.acceptLoss) return whole;
+  const { appliedIndex, snapshotIndex = 0 } = start;
+  const { damages, streams, isEndLost } = whole.recovered;
+  const firstIndex = streams.get(commandStream)?.firstIndex ?? 0;
+  if (firstIndex > Math.max(appliedIndex, snapshotIndex) + 1) {
+    return readLog(start, deps, { dropsAll: true });
+  }
+  // A lost end leaves nothing to cut.
+  const inside = isEndLost ? damages.slice(0, -1) : damages;
+  const keptDamages = inside.findIndex((one) => isNeeded(one, appliedIndex, whole.replayFrom));
+  return keptDamages < 0 ? whole : readLog(start, deps, { keptDamages });
+}
+
+function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   const { fileSystem, kernel } = deps;
   const { superblock: before, repaired } = typed(start, () => superblockOf(start, deps));
   const reading = readingOf(start, kernel);
@@ -164,10 +182,10 @@ function readLog(start: LogStart, deps: LogFiles) {
     // Leaders refuse deletes early, and a node without a log takes part in no election.
     keptShare: start.journals === undefined ? undefined : 1 / limits.nodeReserveParts,
     historyBytes: start.historyBytes,
-    reached: (position: number) => {
-      raiseLogPosition(fileSystem, start.directory, kernel, position);
-    },
+    ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
+    ...cut,
+    refusesLostEnd: refusesLoss(start),
     reachedPosition: before.logPosition,
     onRecord: (record: LogRecord) => {
       if (reading.kind === 'commands') {
@@ -199,7 +217,22 @@ function readLog(start: LogStart, deps: LogFiles) {
         ? reading.builder.finish(recovered.damages, before.ballotCeiling)
         : [],
   });
-  return { before, options, recovered, reportOf };
+  return { before, options, recovered, reportOf, replayFrom };
+}
+
+/** A node goes on after a loss, because others have its records. */
+function refusesLoss({ acceptLoss, journals }: LogStart): boolean {
+  return !acceptLoss && journals === undefined;
+}
+
+/** The superblock keeps how far the log has come, so that the loss of its end is detected. */
+function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
+  const reached = (position: number) => {
+    raiseLogPosition(fileSystem, start.directory, kernel, position, start.identity);
+  };
+  // The records are durable: a close that cannot note their end leaves the folder as a crash does.
+  const ended = (position: number) => void outcomeOf(() => reached(position));
+  return { reached, ended: start.journals === undefined ? ended : undefined };
 }
 
 /** Makes the ballot of this run durable. The writer is closed when that fails. */
@@ -207,7 +240,8 @@ function beginRun(start: LogStart, deps: LogDeps, writer: LogWriter, isDamaged: 
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
     if (!isDamaged) writer.forceMark();
-    return typed(start, () => raiseBallot(start, deps, writer.position));
+    const position = isDamaged && refusesLoss(start) ? null : writer.position;
+    return typed(start, () => raiseBallot(start, deps, position));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
     void outcomeOf(() => writer.close());
@@ -263,9 +297,9 @@ function superblockOf(start: LogStart, deps: LogFiles) {
 
 /**
  * Every run writes under a new ballot, which is durable before its first record. The superblock
- * also stores the log's position.
+ * also stores the log's position; null keeps the stored one, for a log that may be refused.
  */
-function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number) {
+function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number | null) {
   const { fileSystem, kernel } = deps;
   const { superblock: before } = superblockOf(start, deps);
   const next = {
@@ -273,7 +307,7 @@ function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number) {
     sequence: before.sequence + 1,
     ballot: before.ballot + 1,
     ballotCeiling: ceilingFor(before.ballotCeiling),
-    logPosition,
+    logPosition: logPosition ?? before.logPosition,
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
   return promisesOf(before, next);

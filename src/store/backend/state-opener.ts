@@ -51,6 +51,11 @@ export class StateOpener {
     }
   }
 
+  /** The index up to which `closeGap` could bring this state; a rebuilt one is there already. */
+  reach({ rebuilt }: PreparedState): number {
+    return rebuilt === null ? (this.#snapshots[0]?.index ?? 0) : 0;
+  }
+
   /** If the state ends before the log begins, rebuilds it from a snapshot that reaches the log. */
   async closeGap(report: LogReport, prepared: PreparedState): Promise<PreparedState> {
     const logStart = report.firstIndex === 0 ? 0 : report.firstIndex - 1;

@@ -43,6 +43,8 @@ export class StateRenewal {
   #restsUntilMs = 0;
   #rebuilds = 0;
   #last: StateRebuildReport | null = null;
+  /** The applied index of the last rebuild. */
+  #lastIndex = 0;
   /** Called whenever the new state has found no disk space. */
   onStalled: () => void = () => undefined;
 
@@ -89,13 +91,16 @@ export class StateRenewal {
   /**
    * Retries until there is space; rejects with `why` once `isWanted` is false. Throws
    * THEMIS_SNAPSHOT_CORRUPT and THEMIS_LOG_CORRUPT when the state is damaged and cannot be rebuilt
-   * up to `appliedIndex`.
+   * up to `appliedIndex`; and `why` when the rebuilt state meets that error again at once.
    */
   async renew(
     why: ThemisError,
     appliedIndex: number,
     isWanted: () => boolean,
   ): Promise<RenewedState> {
+    // Such an error lies in the log that is replayed, so no rebuild gets past it.
+    const isRepeated = why.message === this.#last?.why && appliedIndex === this.#lastIndex;
+    if (why.code === 'THEMIS_IO' && isRepeated) throw why;
     if (why.code === 'THEMIS_DISK_FULL' && isWanted()) await this.#deps.makeRoom();
     for (let pauseMs = 0; ; pauseMs = Math.min(Math.max(retryMs, 2 * pauseMs), retryMsMax)) {
       if (pauseMs > 0) await pause(this.#deps.backend.timers, pauseMs);
@@ -153,6 +158,7 @@ export class StateRenewal {
       });
       this.#rebuilds++;
       this.#last = { why: why.message, from };
+      this.#lastIndex = appliedIndex;
       this.#deps.rebuilt();
       return renewed;
     } catch (error) {

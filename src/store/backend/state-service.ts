@@ -36,7 +36,7 @@ import {
   RingReader,
   setSnapshotAside,
 } from '../../wal/index.js';
-import type { BatchLocation } from './log-service.js';
+import type { BatchLocation } from './needed-damage.js';
 
 /** The folder of the applied state in a data folder. */
 export function stateDirectory(directory: string): string {
