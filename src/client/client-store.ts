@@ -2,7 +2,7 @@
 import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
-import type { TimerHandle } from '../io/index.js';
+import { type TimerHandle, within } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { DirectorySlots, RoutedStore, ShardLeader } from '../router/index.js';
@@ -11,6 +11,7 @@ import {
   askEvents,
   askNodes,
   askReport,
+  givenUpSender,
   type RemoteShard,
   sendSagaCounts,
   simultaneous,
@@ -25,7 +26,7 @@ import {
   type StoreStatus,
   type UnfinishedRestore,
 } from '../shard/index.js';
-import type { Measurements, SloQuestion } from '../slo/index.js';
+import { GivenUpCalls, type Measurements, type SloQuestion } from '../slo/index.js';
 import type { StoreCursor } from '../state/index.js';
 import { arenaText, scrapeOf } from '../store/index.js';
 import type { MetricsArena, Scrape } from '../telemetry/index.js';
@@ -54,11 +55,12 @@ export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
   readonly near: NearReadsDeps | null;
 }
 
-type TimedMethod = 'get' | 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'afterWrites';
+type TimedMethod = 'getMany' | 'stat' | 'put' | 'delete' | 'write' | 'afterWrites';
 type ArgumentsOf<Method extends TimedMethod | 'iterate'> = Parameters<RoutedStore[Method]>;
 
 export class ClientStore extends RoutedStore {
   readonly expiryClock: NodeClock;
+  readonly calls: GivenUpCalls;
   readonly #deps: ClientStoreDeps;
   readonly #nodes: RemoteNodes;
   readonly #metadata: ShardLeader;
@@ -146,12 +148,13 @@ export class ClientStore extends RoutedStore {
     const ask = () => nodes.all().map((node) => node.wallClock());
     this.expiryClock = new NodeClock({ clock, timers, ask });
     this.#sagaMeter = sagaMeter;
+    this.calls = new GivenUpCalls(
+      timers,
+      givenUpSender(() => nodes.all()),
+    );
   }
 
-  override get(...taken: ArgumentsOf<'get'>): ReturnType<RoutedStore['get']> {
-    return this.bounded(super.get(...taken), 'read');
-  }
-
+  /** `get` and `has` call it. */
   override getMany(...taken: ArgumentsOf<'getMany'>): ReturnType<RoutedStore['getMany']> {
     return this.bounded(super.getMany(...taken), 'read');
   }
@@ -214,7 +217,8 @@ export class ClientStore extends RoutedStore {
     return scrapeOf(this.#deps.arena);
   }
 
-  observe(question: SloQuestion): Promise<Measurements> {
+  async observe(question: SloQuestion): Promise<Measurements> {
+    await within(this.#deps.timers, limits.sloGivenUpWaitMs, this.calls.flush());
     return askNodes(this.#nodes.all(), question);
   }
 
@@ -224,6 +228,7 @@ export class ClientStore extends RoutedStore {
 
   override async close(): Promise<void> {
     await Promise.all([super.close(), this.#sagaMeter.flush()]);
+    await within(this.#deps.timers, limits.sloGivenUpWaitMs, this.calls.close());
     this.#metadata.close();
     this.#nodes.close();
     this.#deps.view.close();

@@ -1,10 +1,11 @@
 /**
- * Finds the time before a start in which every node was away: nobody was there to see that outage.
+ * Finds the time in which every node was away, stopped or standing still: nobody saw that outage.
  * The probe of each node tells when it was away, by its own clock, which may be wrong. So a node
  * counts as running when its record changes, and that change gives the difference of the clocks.
  */
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import type { Standstill } from '../slo/index.js';
 
 /** Wall times. The node did not probe from `awayMs` to `backMs`, nor after `lastMs`. */
 export interface ProbeRecord {
@@ -23,6 +24,8 @@ export interface AbsencesDeps {
   readonly intervalMs: number;
   /** Monotonic time from which this node has judged by itself. */
   readonly startedMs: number;
+  /** The last one of this process. */
+  readonly standstill: () => Standstill | null;
   /** Times are monotonic. */
   readonly found: (fromMs: number, toMs: number) => void;
 }
@@ -34,6 +37,8 @@ export class Absences {
   readonly #deps: AbsencesDeps;
   #first: { readonly atMs: number; readonly records: Records } | null = null;
   #isSettled = false;
+  /** The absence that is looked at; null for the one before the start. */
+  #standstill: Standstill | null = null;
 
   constructor(deps: AbsencesDeps) {
     this.#deps = deps;
@@ -41,24 +46,41 @@ export class Absences {
 
   /** The record for this node's next probe. `read` returns those of all nodes. */
   async next(read: () => Promise<Records>): Promise<ProbeRecord> {
+    this.#followStandstill();
     if (!this.#isSettled) {
       const records = await read();
+      this.#followStandstill();
       this.#first ??= { atMs: this.#deps.clock.monotonicMs(), records };
       this.#isSettled = this.#settles(this.#first.records, records, this.#first.atMs);
     }
     return this.#own();
   }
 
+  #followStandstill(): void {
+    const standstill = this.#deps.standstill();
+    if (standstill === this.#standstill) return;
+    [this.#standstill, this.#first, this.#isSettled] = [standstill, null, false];
+  }
+
+  get #backMs(): number {
+    return this.#standstill?.toMs ?? this.#deps.startedMs;
+  }
+
   #own(): ProbeRecord {
-    const { clock, node, startedMs } = this.#deps;
+    const { clock, node, intervalMs } = this.#deps;
     const lastMs = Math.round(clock.wallMs());
-    const backMs = Math.round(lastMs - clock.monotonicMs() + startedMs);
+    const backMs = Math.round(lastMs - clock.monotonicMs() + this.#backMs);
+    if (this.#standstill !== null) {
+      // From its last round on, even if that probe failed: the node has judged until then.
+      const { fromMs, toMs } = this.#standstill;
+      return { awayMs: Math.round(backMs - (toMs - fromMs) - intervalMs), backMs, lastMs };
+    }
     return { awayMs: this.#first?.records.get(node())?.lastMs ?? backMs, backMs, lastMs };
   }
 
   /** False while a node may yet show that it runs. */
   #settles(first: Records, latest: Records, sinceMs: number): boolean {
-    const { clock, node, intervalMs, startedMs, found } = this.#deps;
+    const { clock, node, intervalMs, found } = this.#deps;
     const own = this.#own();
     const silentMs = silentIntervals * intervalMs;
     let [fromMs, toMs] = [own.awayMs, own.backMs];
@@ -79,7 +101,7 @@ export class Absences {
     }
     // The last node served until some time before its next probe.
     fromMs = Math.max(fromMs + intervalMs, toMs - limits.sloWindowSecondsMax * 1000);
-    const offsetMs = startedMs - own.backMs;
+    const offsetMs = this.#backMs - own.backMs;
     if (fromMs < toMs) found(fromMs + offsetMs, toMs + offsetMs);
     return true;
   }

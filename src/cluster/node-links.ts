@@ -8,6 +8,7 @@ import type { Archiver } from '../recovery/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { AuditEntry } from '../security/index.js';
 import type { SessionGuard } from '../session/index.js';
+import type { KindNumber } from '../slo/index.js';
 import type { PowerPolicy } from './failover/power-switch.js';
 import type { VoterStatus } from './replica-statuses.js';
 
@@ -15,6 +16,8 @@ import type { VoterStatus } from './replica-statuses.js';
 export interface NodeData extends RoutedStore {
   /** Sees every write that was acknowledged `maxStalenessMs` before the call. */
   getWithin(key: Uint8Array, maxStalenessMs: number): Promise<Buffer | undefined>;
+  /** Counts a call that ended without the answer of a replica. */
+  gaveUp(kind: KindNumber): void;
 }
 
 export type NodeHandlers = MetadataHandlers & {

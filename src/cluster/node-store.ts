@@ -9,6 +9,7 @@ import type { NodeEngine } from '../node/index.js';
 import type { CallPolicy } from '../resilience/index.js';
 import { RoutedStore, VersionProofs } from '../router/index.js';
 import type { ShardService } from '../shard/index.js';
+import type { KindNumber } from '../slo/index.js';
 import type { Gossip } from './gossip.js';
 import { heldByServer } from './node-links.js';
 import { RoutedPeers, type RoutedPeersDeps } from './routed-peers.js';
@@ -57,6 +58,10 @@ export class NodeStore extends RoutedStore {
     });
     this.#deps = deps;
     this.#peers = peers;
+  }
+
+  gaveUp(kind: KindNumber): void {
+    this.#deps.engine.monitor.calls.gaveUp(kind, 1);
   }
 
   /** Reads this node's replica if it is new enough, and otherwise at the leader. */

@@ -24,7 +24,7 @@ export interface ShardProbeDeps {
   readonly kernel: Kernel;
   readonly clock: Clock;
   readonly timers: Timers;
-  readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives'>;
+  readonly monitor: Pick<SloMonitor, 'addOutage' | 'objectives' | 'standstill'>;
   readonly membership: () => NodeMembership;
   readonly phase: () => NodePhase;
   /** See NodeRounds. */
@@ -74,6 +74,7 @@ export class ShardProbe {
       node: () => membership().self.node,
       intervalMs: monitor.objectives.probeSeconds * 1000,
       startedMs: this.#startedMs,
+      standstill: () => monitor.standstill,
       found: (fromMs, toMs) => {
         monitor.addOutage(membership().slots?.shards.map(groupOf) ?? [], fromMs, toMs);
       },

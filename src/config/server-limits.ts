@@ -115,6 +115,11 @@ export const sloRotatedShards = 3;
 export const sloCalmRotationRounds = 6;
 /** Shards in doubt that it probes: more would add load to a cluster in trouble. */
 export const sloDoubtedShardsMax = 64;
+/** Pause between a client's reports of calls that it gave up, and the most of a kind in one. */
+export const sloGivenUpMs = 1_000;
+export const sloGivenUpCallsMax = 100_000_000;
+/** How long a close or a question of that client waits for such a report, in milliseconds. */
+export const sloGivenUpWaitMs = 200;
 /** Interval of saving the windows and of measuring the folder: a crash loses so much history. */
 export const sloSaveMs = 60_000;
 /** Growth after which the file of the windows is compacted, and the longest one that is read. */

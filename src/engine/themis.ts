@@ -58,6 +58,7 @@ import {
 } from '../shard/index.js';
 import { ownKey } from '../state/index.js';
 import { absolute, databaseOptions } from '../store/index.js';
+import { streamedRead, streamedWrite, timedRead } from './counted-calls.js';
 import type { Decoded } from './encodings.js';
 import type {
   EntryOptions,
@@ -139,9 +140,10 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       expiry();
       const own = ownKey(this.#encoded(key, options));
       const put = async () => {
-        const set = ttlMs !== undefined && this[openedStore]().expiryClock?.whenSet();
+        const store = this[openedStore]();
+        const set = ttlMs !== undefined && store.expiryClock?.whenSet();
         if (set) this[orderedWrites]().holdUntil([own], set);
-        return this[orderedWrites]().putStream(own, chunks, expiry);
+        return streamedWrite(store, this[orderedWrites]().putStream(own, chunks, expiry));
       };
       await abortable<unknown>(options.signal, (sending) => {
         chunks.onEnd = sending;
@@ -170,7 +172,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   async stat(key: K | Uint8Array, options?: KeyOptions): Promise<ValueStat | undefined> {
     refuseSnapshot('stat', options);
     const own = ownKey(this.#encoded(key, options));
-    return this[callStore](options, (store) => store.stat(own), optionNames.read);
+    const read = (store: PublicStore) => timedRead(store, () => store.stat(own));
+    return this[callStore](options, read, optionNames.read);
   }
 
   /** Bytes on disk of the keys in [start, end); the newest writes may not be counted yet. */
@@ -300,7 +303,11 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
       const entry = readEntry({ db: this, clock: this.#clock }, store, key, optionsOf(options));
       return store.bounded?.(entry, 'read') ?? entry;
     };
-    return this[callStore](options, read, optionNames.read);
+    return this[callStore](
+      options,
+      (store) => timedRead(store, () => read(store)),
+      optionNames.read,
+    );
   }
 
   /**
@@ -451,7 +458,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const store = await this.#ready();
     const own = ownKey(this.#encoded(key, options));
     checkStreamEncoding(levelIn(this, options), options);
-    const chunks = store.getStream(own, { start, end }, openVersion(snapshot, store));
+    const version = openVersion(snapshot, store);
+    const chunks = streamedRead(store, store.getStream(own, { start, end }, version));
     yield* leasedChunks(store.leases, { kind: 'stream', sinceMs: snapshot?.sinceMs }, chunks);
   }
 

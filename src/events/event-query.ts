@@ -22,6 +22,7 @@ const ownEvents = new Set([
   'disk full',
   'disk has room',
   'node failed',
+  'stood still',
   'certificate replaced',
   'trust changed',
   'security problem',

@@ -231,8 +231,8 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   async _clear(options: ClearOptions): Promise<void> {
     const { snapshot, limit, signal, ...range } = ownRange(options);
     const most = limit === undefined || limit < 0 ? Number.POSITIVE_INFINITY : limit;
-    const { store, writes } = this.#opened();
-    await abortable(signal, (sending) =>
+    const { store, writes, calls } = this.#opened();
+    const cleared = abortable(signal, (sending) =>
       writes.clear(range, async () => {
         sending();
         // After an abort abstract-level no longer keeps the snapshot open.
@@ -244,6 +244,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
         }
       }),
     );
+    await calls.count(write, cleared);
   }
 
   _iterator(options: IteratorOptions): ThemisIterator<this> {

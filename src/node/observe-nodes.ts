@@ -36,11 +36,12 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
     calls: telemetry.calls,
     states: () => statesOf(nodes()),
     lags: () => lagsOf(running(), clock.monotonicMs()),
-    durability: () => durabilityOf(health()),
+    durability: () => durabilityOf(health(), node),
   };
   const ofEmbedded = options.readOnly ? 'none' : 'used';
   const monitor = new SloMonitor({
     ...{ store, clock, timers, host },
+    events: node === 0 ? undefined : backend.events,
     objectives: options.slo,
     directory: options.location,
     saves: node === 0 ? ofEmbedded : 'all',

@@ -257,9 +257,8 @@ export class RoutedStore implements Routed {
     return this.#followed.callNow(() => leader.callNow((service) => service.getSync(key, null)));
   }
 
-  async get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
-    const [value] = await this.getMany([key], snapshot);
-    return value;
+  get(key: Uint8Array, snapshot?: number): Promise<Buffer | undefined> {
+    return this.getMany([key], snapshot).then((values) => values[0]);
   }
 
   async has(key: Uint8Array, snapshot?: number): Promise<boolean> {

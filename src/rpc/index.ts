@@ -29,6 +29,7 @@ export { certifiedPeer, followCertificates, serverTls } from './credentials.js';
 export { GrpcNetwork } from './network/grpc-network.js';
 export { auditing, sessionGuard } from './server/audit.js';
 export { callMetrics } from './server/call-metrics.js';
+export type { Interceptor } from './server/call-runner.js';
 export { failureLog } from './server/failure-log.js';
 export { RpcServer } from './server/rpc-server.js';
 export { peerText } from './server-stream.js';

@@ -76,6 +76,7 @@ const sessionRights: Readonly<Record<string, Right>> = {
   report: 'peer',
   observe: 'peer',
   countSagas: ['write'],
+  countGivenUp: ['read'],
   // Those of clears show keys.
   events: ['read'],
   openRelay: 'peer',

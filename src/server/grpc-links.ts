@@ -36,6 +36,7 @@ import {
 import { type AuditEntry, AuditLog, CertificateFolder } from '../security/index.js';
 import { arenaText } from '../store/index.js';
 import { type Counter, type Gauge, MetricsArena } from '../telemetry/index.js';
+import { givenUpCalls } from './given-up-calls.js';
 import { leaseHandlers } from './lease-handlers.js';
 import type { NodeAdminDeps } from './node-admin.js';
 import { dataHandlers } from './sharding-handlers.js';
@@ -147,6 +148,7 @@ export class GrpcLinks implements NodeLinks {
         callMetrics(this.#arena, methods),
         auditing(this.#audit),
         failureLog(clock, callFailed),
+        givenUpCalls(handlers.store),
       ],
       methods,
       refused: () => this.#refused.inc(),

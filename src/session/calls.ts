@@ -153,6 +153,7 @@ export const methods = {
   /** Measurements. */
   observe: 200,
   countSagas: 201,
+  countGivenUp: 202,
 
   /** Recent events of a node. */
   events: 190,

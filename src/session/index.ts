@@ -16,7 +16,7 @@ export { CheckedPort, type NodeRoute, peerPort } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
 export { type NamedRoute, NodeDialer } from './node-dialer.js';
 export { checkCluster, checkIdentity, type NodeIdentity } from './node-identity.js';
-export { askNodes, sendSagaCounts } from './observe-calls.js';
+export { askNodes, givenUpSender, sendSagaCounts } from './observe-calls.js';
 export { RelayedPort } from './relayed-port.js';
 export { RemoteFragments } from './remote-fragments.js';
 export { RemoteNode } from './remote-node.js';

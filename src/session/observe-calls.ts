@@ -1,8 +1,10 @@
 /** Calls about the measurements of a node: both ends. */
-import { isThemisError, must, ThemisError } from '../base/index.js';
+import { codeOf, isThemisError, must, ThemisError } from '../base/index.js';
 import { type Caller, type Handlers, jsonBody } from '../frames/index.js';
 import { addSagaCounts, type SagaCount, type SagaMeter } from '../saga/index.js';
 import {
+  type CallMeter,
+  checkedGivenUp,
   checkedQuestion,
   type Measurements,
   type Observable,
@@ -12,7 +14,7 @@ import { methods } from './calls.js';
 import type { RemoteNode } from './remote-node.js';
 
 export interface MeasuredEngine {
-  readonly monitor: Observable;
+  readonly monitor: Observable & { readonly calls: Pick<CallMeter, 'gaveUp'> };
   readonly sagaMeter: SagaMeter;
 }
 
@@ -23,6 +25,10 @@ export function observeHandlers(engine: () => MeasuredEngine): Handlers {
       return jsonBody(await engine().monitor.observe(question));
     },
     [methods.countSagas]: async (body) => addSagaCounts(engine().sagaMeter, body.json()),
+    [methods.countGivenUp]: async (body) => {
+      const { calls } = engine().monitor;
+      for (const [kind, count] of checkedGivenUp(body.json()).entries()) calls.gaveUp(kind, count);
+    },
   };
 }
 
@@ -36,8 +42,7 @@ export async function askNodes(
       return (await callJson(node.caller(), methods.observe, question)) as Measurements;
     } catch (error) {
       if (!isThemisError(error)) throw error;
-      // Released nodes have no right for a call that they lack.
-      const isOld = ['THEMIS_CALL_UNKNOWN', 'THEMIS_PERMISSION_DENIED'].includes(error.code);
+      const isOld = lacksCall(error);
       const code = isOld ? 'THEMIS_CALL_UNKNOWN' : error.code;
       const why = isOld ? 'its version of Themis has none; upgrade it.' : error.message;
       const message = `Its measurements are missing: ${why}`;
@@ -57,6 +62,26 @@ export async function sendSagaCounts(
   events: readonly SagaCount[],
 ): Promise<void> {
   await callJson(node.caller(), methods.countSagas, events);
+}
+
+/** Tries the connected nodes in turn, or else all: see GivenUpCalls. */
+export function givenUpSender(nodes: () => readonly RemoteNode[]) {
+  let failures = 0;
+  return async (): Promise<(counts: readonly number[]) => Promise<void>> => {
+    const connected = nodes().filter(({ state }) => state !== 'closed');
+    const among = connected.length > 0 ? connected : nodes();
+    const node = must(among[failures++ % among.length], 'a cluster has a node');
+    await node.wallClock().catch((error: unknown) => {
+      if (!lacksCall(error)) throw error;
+    });
+    failures--;
+    return async (counts) => void (await callJson(node.caller(), methods.countGivenUp, counts));
+  };
+}
+
+/** Released nodes have no right for a call that they lack. */
+function lacksCall(error: unknown): boolean {
+  return ['THEMIS_CALL_UNKNOWN', 'THEMIS_PERMISSION_DENIED'].includes(codeOf(error) ?? '');
 }
 
 function callJson(caller: Caller, method: number, argument: unknown): Promise<unknown> {

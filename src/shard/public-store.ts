@@ -6,7 +6,7 @@ import type { EventQuery, ThemisEvent } from '../events/index.js';
 import type { LeaseArbitration } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import type { SagaMeter } from '../saga/index.js';
-import type { CallMeter, Observable } from '../slo/index.js';
+import type { CallTimer, Observable } from '../slo/index.js';
 import {
   type BlobReference,
   floorAbove,
@@ -89,8 +89,8 @@ export interface PublicStore extends Observable {
   metrics(): Promise<string>;
   /** The same for a registry; absent where another process has the store. */
   scrape?(): Promise<Scrape>;
-  /** The database counts its calls here; absent where nodes or another process do. */
-  readonly calls?: CallMeter | undefined;
+  /** The database counts its calls here; absent where another process has the store. */
+  readonly calls?: CallTimer | undefined;
   /** Ends the wait for a call after the `timeoutMs` of a client; absent in other forms. */
   bounded?<T>(call: Promise<T>, kind: 'read' | 'write'): Promise<T>;
   /** Resolves when the earlier writes have an outcome; absent where `close` waits for all. */

@@ -32,15 +32,16 @@ const sampleGapMs = 1;
 const kindCount = Object.keys(kinds).length;
 
 /** The result of `begin` for a call that is not timed. */
-const untimed = -1;
+export const untimed = -1;
 
-export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended'>;
+export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended' | 'count'>;
 
 /** For calls that another process measures. */
 export const unmeasured: CallTimer = {
   begin: () => untimed,
   end: (_kind, _beganMs, call) => call,
   ended: () => undefined,
+  count: (_kind, call) => call,
 };
 
 export class CallMeter {
@@ -79,6 +80,19 @@ export class CallMeter {
   ended(kind: KindNumber, beganMs: number): void {
     if (beganMs !== untimed)
       this.#observe(kind, this.#clock.monotonicMs() - beganMs, this.#weights[kind] as number);
+  }
+
+  /** For a call whose length is up to its caller, as that of a stream. Returns the call. */
+  count<T>(kind: KindNumber, call: Promise<T>): Promise<T> {
+    this.#tally.add(kind, 1);
+    return this.end(kind, untimed, call);
+  }
+
+  /** Adds calls that failed at their router, which no replica answered. */
+  gaveUp(kind: number, calls: number): void {
+    for (const column of [kind, columns.failedCalls, columns.givenUpCalls]) {
+      this.#tally.add(column, calls);
+    }
   }
 
   /** Counts an error if it is the store's fault. */

@@ -82,19 +82,17 @@ export function capacityReport(
   const { answers } = observed;
   const steps = stepsOf(answers, stepMs);
   const nodes = answers.map((answer) => nodeCapacity(answer, steps));
-  const replicas = Math.max(1, ...answers.map(({ durability }) => durability.voters));
-  // An embedded store has all of its replicas in one folder; silent nodes are taken as average.
-  const perCopy = (answers.length + observed.silent.length) / answers.length / replicas;
+  const { replicas, copies } = copiesOf(observed);
   const rates = steps.map(({ ageMs, nodes: all }): TrendPoint => {
     return [ageMs, readsOf(all.values()) + writesOf(all.values())];
   });
-  const growths = nodes.map(({ dataBytesPerDay }) => dataBytesPerDay).filter((one) => one !== null);
+  const growth = trendPerDay(grownBytes(steps));
   const historyMs = steps[0]?.ageMs ?? 0;
   const measured = {
     historySeconds: Math.round(historyMs / 1000),
     replicas,
-    dataBytes: Math.round(sumOf(nodes.map(({ dataBytes }) => dataBytes)) * perCopy),
-    dataBytesPerDay: growths.length === 0 ? null : Math.round(sumOf(growths) * perCopy),
+    dataBytes: Math.round(sumOf(nodes.map(({ dataBytes }) => dataBytes)) / copies),
+    dataBytesPerDay: growth === null ? null : Math.round(growth / copies),
     callsPerSecond: rounded(meanOf(rates)),
     peakCallsPerSecond: rounded(Math.max(0, ...rates.map(([, rate]) => rate))),
     callsPerSecondPerDay: trendPerDay(rates),
@@ -103,10 +101,44 @@ export function capacityReport(
     cost: costOf(steps),
   };
   const notes = warningsOf(observed).map(({ message }) => message);
+  if (answers.every(({ durability }) => durability.copies === 0))
+    notes.push('No node that answers has replicas, so the size of the data is unknown.');
   if (historyMs < trendMsMin) notes.push('Trends need two minutes of history.');
   else if (historyMs < dayMs) notes.push('Trends rest on less than a day of history.');
   const isStated = Object.values(load).some((value) => value !== undefined);
   return { ...measured, plan: isStated ? planOf(measured, load, notes) : null, notes };
+}
+
+/** The replicas of a shard, and the copies of the data in the folders of the nodes that answered. */
+function copiesOf({ answers, silent }: Measurements): { replicas: number; copies: number } {
+  const all = answers.map(({ durability }) => durability);
+  // Nodes that do not tell their copies count the replicas of the metadata shard, too.
+  const told = all.filter(({ copies }) => copies !== undefined);
+  const replicas = Math.max(1, ...(told.length > 0 ? told : all).map(({ voters }) => voters));
+  const average = replicas / (answers.length + silent.length);
+  const isWhole = silent.length === 0 && told.length < all.length;
+  const copies = isWhole ? replicas : sumOf(all.map((one) => one.copies ?? average));
+  return { replicas, copies: copies || replicas };
+}
+
+/**
+ * The growth of all folders since the first step. Replicas that move leave it as it is, and so does
+ * a node whose history begins later or has a gap.
+ */
+function grownBytes(steps: readonly UsageStep[]): TrendPoint[] {
+  const sizes = new Map<number, number>();
+  let grown = 0;
+  return steps.flatMap(({ ageMs, nodes }): TrendPoint[] => {
+    let isMeasured = false;
+    for (const [node, tally] of nodes) {
+      const bytes = dataBytesOf(tally);
+      if (bytes === null) continue;
+      grown += bytes - (sizes.get(node) ?? bytes);
+      sizes.set(node, bytes);
+      isMeasured = true;
+    }
+    return isMeasured ? [[ageMs, grown]] : [];
+  });
 }
 
 function readsOf(tallies: Iterable<Tally>): number {

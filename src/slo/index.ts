@@ -12,8 +12,15 @@ export { CallMeter, type CallTimer, unmeasured } from './call-meter.js';
 export type { CapacityReport, StatedLoad } from './capacity.js';
 export { DiskGauge } from './disk-gauge.js';
 export { diskFamilies, monitorFamilies } from './families.js';
+export { checkedGivenUp, GivenUpCalls, isGivenUp } from './given-up-calls.js';
 export { historyName } from './history-file.js';
-export { type MonitoredStore, type ProbedStates, type ShardStates, SloMonitor } from './monitor.js';
+export {
+  type MonitoredStore,
+  type ProbedStates,
+  type ShardStates,
+  SloMonitor,
+  type Standstill,
+} from './monitor.js';
 export type { Durability, Measurements, Observable, SloQuestion } from './observation.js';
 export { sloPage } from './page.js';
 export {

@@ -63,7 +63,8 @@ export class KeptWindows {
     const step = this.#step;
     if (step === null || step.atMs < this.#clock.monotonicMs() - lengthMs) return failures;
     const by = `${Math.round(Math.abs(step.byMs) / 1000)} s ${step.byMs < 0 ? 'back' : 'forward'}`;
-    const message = `The wall clock stepped ${by}; the windows ignore that. Check its time source.`;
+    const unless = step.byMs < 0 ? '' : ', unless the machine was suspended';
+    const message = `The wall clock stepped ${by}; the windows ignore that. Check its time source${unless}.`;
     return [...failures, { code: 'THEMIS_CLOCK_STEPPED', message }];
   }
 

@@ -5,6 +5,9 @@
  * Availability is a share of time. A shard whose probe failed was down for the whole round;
  * otherwise it was down for the share of the round's calls that failed. Counting calls alone would
  * hide an outage, in which few of them arrive.
+ *
+ * A process that stands still observes nothing, like one that is stopped. The probe of a node then
+ * finds out whether others served meanwhile; the callers of an embedded store stood still with it.
  */
 import { defaultObjectives, limits, type Objectives } from '../config/index.js';
 import type { Clock, HostMeter, TimerHandle, Timers } from '../io/index.js';
@@ -12,7 +15,13 @@ import type { CallMeter } from './call-meter.js';
 import { DiskGauge } from './disk-gauge.js';
 import { HistoryFile, historyName } from './history-file.js';
 import { KeptWindows } from './kept-windows.js';
-import type { Durability, Measurements, NodeObservation, SloQuestion } from './observation.js';
+import type {
+  Durability,
+  Measurements,
+  NodeObservation,
+  SloQuestion,
+  SloWarning,
+} from './observation.js';
 import { type Cells, columns, kinds, shardAt, shardColumns, shardsAt, Tally } from './tally.js';
 import { type TallySpan, tierFor } from './windows.js';
 
@@ -42,6 +51,13 @@ export interface SloMonitorDeps {
   readonly timers: Timers;
   /** Absent in simulations: no rounds run, and the disk is not measured. */
   readonly host?: HostMeter | undefined;
+  readonly events?: { record(level: 'warn', event: string, message: string): void } | undefined;
+}
+
+/** Monotonic times. It may have begun up to a round earlier. */
+export interface Standstill {
+  readonly fromMs: number;
+  readonly toMs: number;
 }
 
 /** `probed`: the shards whose state is that of a probe; absent: all. */
@@ -55,6 +71,8 @@ export class SloMonitor {
   readonly calls: CallMeter;
   readonly disk: DiskGauge | null;
   readonly probes = { success: 0, failure: 0 };
+  /** The last time in which the process did not run its timers. */
+  standstill: Standstill | null = null;
   readonly #deps: SloMonitorDeps;
   readonly #history: KeptWindows;
   /** The results of the last probe. */
@@ -63,6 +81,8 @@ export class SloMonitor {
   #counted: Tally;
   #countedMs: number;
   #savedMs: number;
+  /** The time of the next round. */
+  #dueMs = Number.POSITIVE_INFINITY;
   #timer: TimerHandle | null = null;
   #isProbing = false;
 
@@ -83,12 +103,17 @@ export class SloMonitor {
 
   /** Without a probe, rounds judge by the store's own states. Timers keep no process alive. */
   start(probe?: ProbeShards): void {
-    const { host, timers, saves } = this.#deps;
+    const { host, clock, timers, saves } = this.#deps;
     if (host === undefined) return;
     const used = this.objectives.probeSeconds === 0 ? undefined : probe;
     // A node that starts has no leaders yet; its first round judges it.
     if (probe !== undefined) this.#probed = new Map();
-    this.#timer = timers.every(this.#roundMs, () => void this.#round(used));
+    this.#dueMs = clock.monotonicMs() + this.#roundMs;
+    this.#timer = timers.every(this.#roundMs, () => {
+      this.#endStandstill();
+      this.#dueMs = clock.monotonicMs() + this.#roundMs;
+      void this.#round(used);
+    });
     // A node answers its first scrape as fast as later ones.
     if (saves === 'all') void Promise.all([this.#history.windows(), this.disk?.measure()]);
   }
@@ -106,6 +131,7 @@ export class SloMonitor {
   async observe({ sums, slotSeconds, measuresData }: SloQuestion): Promise<Measurements> {
     const { store, clock } = this.#deps;
     const { objectives, disk } = this;
+    this.#endStandstill();
     if (measuresData === true) await disk?.measure(true);
     const windows = await this.#history.windows();
     const lengthsMs = sums.map((seconds) => (seconds || objectives.windowSeconds) * 1000);
@@ -127,7 +153,7 @@ export class SloMonitor {
       durability: store.durability(),
       disk: disk?.space ?? null,
       dataBytes: disk?.dataBytes ?? null,
-      warnings: this.#history.warnings(lengthsMs[0] ?? slotsMs),
+      warnings: this.#warnings(lengthsMs[0] ?? slotsMs),
     };
     return { answers: [answer], silent: [] };
   }
@@ -138,6 +164,7 @@ export class SloMonitor {
     this.#timer.cancel();
     this.#timer = null;
     this.#endRound();
+    this.#dueMs = Number.POSITIVE_INFINITY;
     await this.#save((tally) => tally.get(kinds.write) + tally.get(kinds.transaction) > 0);
   }
 
@@ -171,7 +198,31 @@ export class SloMonitor {
       await this.#save(({ calls }) => calls > 0);
   }
 
+  /** Judges the time until the missed round, and spreads the calls over all of it. */
+  #endStandstill(): void {
+    const { clock, events } = this.#deps;
+    const [fromMs, toMs] = [this.#dueMs, clock.monotonicMs()];
+    if (toMs - fromMs <= limits.sloProbeMs) return;
+    const total = this.#total();
+    const span = this.#unjudged(total);
+    const tally = this.#judged(span.tally, Math.max(0, fromMs - span.fromMs));
+    if (span.fromMs < fromMs) this.#history.add({ fromMs: span.fromMs, toMs: fromMs, tally });
+    this.#history.add(span);
+    [this.#counted, this.#countedMs] = [total, span.toMs];
+    this.#dueMs = toMs + this.#roundMs;
+    this.standstill = { fromMs, toMs };
+    events?.record('warn', 'stood still', standstillText(this.standstill));
+  }
+
+  #warnings(lengthMs: number): SloWarning[] {
+    const { standstill } = this;
+    const warnings = this.#history.warnings(lengthMs);
+    if (standstill === null || standstill.toMs < this.#countedMs - lengthMs) return warnings;
+    return [...warnings, { code: 'THEMIS_UNAVAILABLE', message: standstillText(standstill) }];
+  }
+
   #endRound(lags: ReadonlyMap<number, number> = new Map()): Tally {
+    this.#endStandstill();
     const total = this.#total();
     const span = this.#open(total);
     for (const [shard, ms] of lags) {
@@ -198,6 +249,12 @@ export class SloMonitor {
 
   /** The round that has not ended. */
   #open(total: Tally): TallySpan {
+    const span = this.#unjudged(total);
+    span.tally.include(this.#judged(span.tally, span.toMs - span.fromMs));
+    return span;
+  }
+
+  #unjudged(total: Tally): TallySpan {
     const { store, clock } = this.#deps;
     const [fromMs, toMs] = [this.#countedMs, clock.monotonicMs()];
     const tally = new Tally().include(total).include(this.#counted, -1);
@@ -208,16 +265,27 @@ export class SloMonitor {
       tally.add(columns.dataBytes, dataBytes);
     }
     if (store.isOneShard === true) tally.add(shardAt(1) + shardColumns.calls, tally.calls);
-    const failed = tally.get(columns.failedCalls);
-    const failedShare = failed === 0 ? 0 : failed / Math.max(failed, tally.calls);
-    // A process that was suspended has observed nothing meanwhile.
-    const observedMs = Math.min(toMs - fromMs, 3 * this.#roundMs);
-    for (const [shard, isUp] of this.#probed ?? store.states()) {
+    return { fromMs, toMs, tally };
+  }
+
+  /** The time of the shards in a round with these calls. */
+  #judged(round: Tally, observedMs: number): Tally {
+    // They may be of an earlier round, or a fault of their caller's network; the probe knows better.
+    const givenUp = round.get(columns.givenUpCalls);
+    const failed = round.get(columns.failedCalls) - givenUp;
+    const failedShare = failed === 0 ? 0 : failed / Math.max(failed, round.calls - givenUp);
+    const tally = new Tally();
+    for (const [shard, isUp] of this.#probed ?? this.#deps.store.states()) {
       tally.add(shardAt(shard) + shardColumns.observedMs, observedMs);
       tally.add(shardAt(shard) + shardColumns.downMs, observedMs * (isUp ? failedShare : 1));
     }
-    return { fromMs, toMs, tally };
+    return tally;
   }
+}
+
+function standstillText({ fromMs, toMs }: Standstill): string {
+  const seconds = Math.round((toMs - fromMs) / 1000);
+  return `The process stood still for ${seconds} s or more: it was paused, or its event loop blocked.`;
 }
 
 function slotOf({ fromMs, toMs, tally }: TallySpan, nowMs: number): NodeObservation['slots'][0] {

@@ -23,8 +23,10 @@ export interface Durability {
   readonly lostValues: number;
   /** Working replicas of the shard with the fewest; null before the first verdict. */
   readonly replicas: number | null;
-  /** Replicas that a shard is meant to have. */
+  /** Replicas that a shard of keys is meant to have. */
   readonly voters: number;
+  /** Copies of the data that belong in this folder: 0.6 at one of five nodes, 0 at a spare. */
+  readonly copies?: number;
 }
 
 export interface NodeObservation {

@@ -20,6 +20,8 @@ export const columns = {
   busyMs: 7,
   diskSamples: 8,
   dataBytes: 9,
+  /** Those of the failed calls that no replica answered, as their routers report them. */
+  givenUpCalls: 10,
 } as const;
 
 /** Columns of each shard, from `shardAt`. */

@@ -25,7 +25,7 @@ function probeOf(count: number, node = { isCalm: false }) {
   const groupOf = (group: number) => ({ group, isWritable: !unwritable.has(group) });
   const probe = new ShardProbe({
     ...{ kernel, clock, timers: memoryTimers(clock), store: () => store },
-    monitor: { objectives: defaultObjectives, addOutage: () => undefined },
+    monitor: { objectives: defaultObjectives, addOutage: () => undefined, standstill: null },
     membership: () => membership,
     phase: () => 'ready',
     isCalm: () => node.isCalm,

@@ -3,6 +3,7 @@ import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
 import { callOrder } from './call-order.js';
 import { client } from './client.js';
+import { counted } from './counted.js';
 import { differences } from './differences.js';
 import { durability } from './durability.js';
 import { expiry } from './expiry.js';
@@ -17,8 +18,12 @@ import { transactions } from './transactions.js';
 import type { Check } from './trial.js';
 import { watch } from './watch.js';
 
-/** Backups come first, while the store is small; expiry last, because it moves the wall clock. */
+/**
+ * Counts come first, while nothing else runs, and then backups, while the store is small. Expiry is
+ * last, because it moves the wall clock.
+ */
 const topics = {
+  counted,
   backup,
   sagas,
   watch,

@@ -2,7 +2,8 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { capacityOf, kinds } from '../../src/slo/index.js';
+import { durabilityOf, type Health } from '../../src/shard/index.js';
+import { capacityOf, kinds, type Observable } from '../../src/slo/index.js';
 import { monitored, PlayedHost } from './monitored.js';
 
 function near(actual: number | null | undefined, expected: number): void {
@@ -48,6 +49,51 @@ test('a stated load needs the nodes of its scarcest resource', async () => {
   for (const [load, nodes, limitedBy] of plans) {
     const { plan } = await capacityOf(monitor, load);
     assert.equal([plan?.nodes, plan?.limitedBy], [nodes, limitedBy]);
+  }
+});
+
+/** Shards on 234, 345, 145, 125 and 123; node 6 is a spare. A copy has 1 GB and grows by 1 GB a day. */
+async function fiveNodes() {
+  const places = [
+    [1, 2, 3, 4, 5],
+    [2, 3, 4],
+    [3, 4, 5],
+    [1, 4, 5],
+    [1, 2, 5],
+    [1, 2, 3],
+  ];
+  const groups = places.map((nodes, group) => {
+    return { group, nodes, slots: group === 0 ? 0 : 10, replicas: [] };
+  });
+  const health = { shards: [], groups } as unknown as Health;
+  const monitors = [];
+  for (const node of [1, 2, 3, 4, 5, 6]) {
+    const host = new PlayedHost();
+    const bytes = node === 6 ? 0 : 0.6e9;
+    host.disk.dataBytes = bytes;
+    const { monitor, durability, pass } = monitored({ node, host, slo: 'probeSeconds=60' });
+    Object.assign(durability, durabilityOf(health, node));
+    await pass(1_800, () => {
+      host.disk.dataBytes += bytes / 1_440;
+    });
+    monitors.push(monitor);
+  }
+  return monitors;
+}
+
+test('one copy has the same size with more nodes than replicas, spares and silent nodes', async () => {
+  const monitors = await fiveNodes();
+  for (const away of [[], [6], [1], [1, 2, 3, 6]]) {
+    const silent = away.map((node) => ({ node, code: 'THEMIS_IO', message: '' }) as const);
+    const asked = monitors.filter((_, at) => !away.includes(at + 1));
+    const observe: Observable['observe'] = async (question) => {
+      const all = await Promise.all(asked.map((monitor) => monitor.observe(question)));
+      return { answers: all.flatMap(({ answers }) => answers), silent };
+    };
+    const report = await capacityOf({ observe }, { dataBytes: 2_600e9 });
+    assert.equal([report.replicas, report.plan?.nodes], [3, 10]);
+    near(report.dataBytes, 1.02e9);
+    near(report.dataBytesPerDay, 1e9);
   }
 });
 

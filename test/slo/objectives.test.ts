@@ -3,10 +3,18 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf, isThemisError, must, ThemisError } from '../../src/base/index.js';
 import { limits, validateOptions } from '../../src/config/index.js';
-import { checkedQuestion, kinds, type SloReport, sloOf, usageOf } from '../../src/slo/index.js';
+import {
+  checkedGivenUp,
+  checkedQuestion,
+  GivenUpCalls,
+  kinds,
+  type SloReport,
+  sloOf,
+  usageOf,
+} from '../../src/slo/index.js';
 import { Tally } from '../../src/slo/tally.js';
 import { tiers, Windows } from '../../src/slo/windows.js';
-import { ManualClock } from '../doubles/index.js';
+import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { monitored, PlayedHost } from './monitored.js';
 
 const hour = 3_600;
@@ -57,6 +65,38 @@ test('only faults of the store count as failures, by their share of a round', as
   const { calls, failed_calls, availability } = await sloOf(monitor);
   assert.equal([calls, failed_calls], [40, 10]);
   near(availability, 0.75);
+});
+
+test('calls that a client gave up are counted when a node answers, and burn no budget', async () => {
+  const { monitor, clock, calls, pass } = monitored({ host: new PlayedHost() });
+  let isReached = false;
+  const client = new GivenUpCalls(memoryTimers(clock), async () => {
+    if (!isReached) throw new ThemisError('THEMIS_UNAVAILABLE', 'It is away.');
+    return async (counts) =>
+      checkedGivenUp(counts).forEach((n, kind) => void calls.gaveUp(kind, n));
+  });
+  for (const code of ['THEMIS_UNAVAILABLE', 'THEMIS_DEADLINE_EXCEEDED', 'THEMIS_IO'] as const) {
+    for (const kind of [kinds.write, kinds.transaction])
+      await client.count(kind, Promise.reject(new ThemisError(code, ''))).catch(codeOf);
+  }
+  await pass(10);
+  isReached = true;
+  await pass(20);
+  const report = await sloOf(monitor);
+  assert.equal([report.calls, report.failed_calls, report.availability], [3, 3, 1]);
+  assert.throws(() => checkedGivenUp([1, 2, 3, -4]), /malformed/);
+});
+
+test('a process that stands still observes nothing meanwhile, and says so', async () => {
+  const { monitor, clock, pass } = monitored({ host: new PlayedHost() });
+  await pass(20);
+  const running = clock.monotonicMs.bind(clock);
+  const wall = clock.wallMs.bind(clock);
+  Object.assign(clock, { monotonicMs: () => running() + 45_000, wallMs: () => wall() + 45_000 });
+  const { observed_seconds, warnings } = await sloOf(monitor);
+  assert.is(observed_seconds, 25);
+  assert.match(warnings.map(({ message }) => message).join(), /^Node 1: .* stood still for 40 s/);
+  assert.equal(monitor.standstill, { fromMs: running() + 5_000, toMs: running() + 45_000 });
 });
 
 test('latency, lag, elections and durability are judged by their targets', async () => {

@@ -28,6 +28,8 @@ export interface ReplicaCommitsDeps {
   readonly ownShard: () => TransactionShard;
   /** Runs `work` at the leader, and rejects if leadership is lost meanwhile. */
   readonly atLeader: <T>(work: (shard: TransactionShard) => Promise<T>) => Promise<T>;
+  /** Counts a read of these keys as a call. */
+  readonly counted: <T>(keys: readonly Uint8Array[], read: () => Promise<T>) => Promise<T>;
 }
 
 export class ReplicaCommits implements ShardCommits {
@@ -38,13 +40,18 @@ export class ReplicaCommits implements ShardCommits {
   }
 
   track(request: TrackRequest): Promise<TrackedRead> {
-    return this.#deps.atLeader(() => trackedRead(this.#deps.ownShard, request));
+    const { atLeader, counted, ownShard } = this.#deps;
+    const read = () => trackedRead(ownShard, request);
+    // Versions are asked for keys that were read before, or as a part of a conditional write.
+    return atLeader(() => (request.withVersions ? read() : counted(request.keys, read)));
   }
 
   read(keys: readonly Uint8Array[]): Promise<readonly ValueRead[]> {
     return this.#deps.atLeader(async (shard) => {
       const request = { keys, span: null, withVersions: true, keepMs: limits.transactionTurnMs };
-      const { values, since } = await trackedRead(this.#deps.ownShard, request);
+      const { values, since } = await this.#deps.counted(keys, () =>
+        trackedRead(this.#deps.ownShard, request),
+      );
       // The next leader may reuse the version of a write that was only proposed.
       await shard.whenCommitted(since);
       return values;

@@ -68,6 +68,7 @@ export class ReplicaService implements ShardService {
       shard: () => this.#serving().store.transactionShard,
       ownShard: () => this.transactionShard(),
       atLeader: (work) => this.#atLeader(({ store }) => work(store.transactionShard)),
+      counted: (keys, read) => this.#calls.tracked(keys, read),
     });
   }
 
@@ -228,12 +229,15 @@ export class ReplicaService implements ShardService {
   clear(upTo: number, what: KeyRange | readonly Uint8Array[]): Promise<number> {
     const { backend, group: shard } = this.#host;
     return this.#readOwned((store) => {
-      return recordedClear(backend, { shard, what }, () => store.clearUpTo(what, upTo));
+      const clear = () => store.clearUpTo(what, upTo);
+      return this.#calls.cleared(recordedClear(backend, { shard, what }, clear));
     });
   }
 
   stat(key: Uint8Array): Promise<ValueStat | undefined> {
-    return this.#readOwned((store) => store.stat(key), [key]);
+    const read = () => this.#readOwned((store) => store.stat(key), [key]);
+    if (!this.#host.isServing) return read();
+    return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), read());
   }
 
   get values(): ValueService {

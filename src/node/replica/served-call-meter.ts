@@ -1,7 +1,13 @@
 /** Counts the calls that a replica serves, and times them unless an embedded database does. */
 import { compareBytes } from '../../base/index.js';
 import { type CallMeter, type KindNumber, kinds } from '../../slo/index.js';
-import { type KeyRange, readBy, reservedKeysStart, type StoreCursor } from '../../state/index.js';
+import {
+  isReserved,
+  type KeyRange,
+  readBy,
+  reservedKeysStart,
+  type StoreCursor,
+} from '../../state/index.js';
 
 export interface ServedCallMeterDeps {
   readonly calls: CallMeter;
@@ -36,15 +42,27 @@ export class ServedCallMeter {
     return this.#timer?.end(kind, beganMs, call) ?? call;
   }
 
+  /** A read of a transaction, which counts as load of the shard by itself. */
+  tracked<T>([key]: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
+    if (this.#timer === undefined || key === undefined || isReserved(key)) return read();
+    return this.#timer.end(kinds.read, this.#timer.begin(kinds.read), read());
+  }
+
+  /** Its time depends on its range. */
+  cleared<T>(call: Promise<T>): Promise<T> {
+    this.count();
+    return this.#timer?.count(kinds.write, call) ?? call;
+  }
+
   failed(error: unknown): void {
     this.#timer?.failed(error);
   }
 
-  /** Each page is a call. Scans of Themis' own records are left out. */
-  scanned({ gt, gte = gt }: KeyRange, cursor: StoreCursor): StoreCursor {
+  /** Each page is a call; a stream reads its key by a cursor. Scans of Themis' own records are left out. */
+  scanned({ gt, gte = gt, lte }: KeyRange, cursor: StoreCursor): StoreCursor {
     if (gte !== undefined && compareBytes(gte, reservedKeysStart) >= 0) return cursor;
-    return readBy(cursor, (count) =>
-      this.end(kinds.scan, this.begin(kinds.scan), cursor.nextv(count)),
-    );
+    const isOneKey = gte !== undefined && lte !== undefined && compareBytes(gte, lte) === 0;
+    const kind = isOneKey ? kinds.read : kinds.scan;
+    return readBy(cursor, (count) => this.end(kind, this.begin(kind), cursor.nextv(count)));
   }
 }

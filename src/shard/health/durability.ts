@@ -2,15 +2,24 @@
 import type { Durability } from '../../slo/index.js';
 import type { Health } from '../health-report.js';
 
-export function durabilityOf(health: Health | null): Durability {
+/** `node`: 0 for an embedded store, which has all replicas in one folder. */
+export function durabilityOf(health: Health | null, node = 0): Durability {
   if (health === null) return { lostValues: 0, replicas: null, voters: 0 };
   const lostValues = health.shards.reduce((sum, one) => sum + one.documentsUnrecoverable, 0);
   // A store without replicas has no groups, and is its own copy.
   if (health.groups.length === 0) return { lostValues, replicas: 1, voters: 1 };
   const counted = health.groups.map(({ replicas }) => replicas.filter(({ counts }) => counts));
+  // The metadata shard has up to five replicas, and none of the data.
+  const shards = health.groups.filter(({ group }) => group !== 0);
+  let [slots, held] = [0, 0];
+  for (const shard of shards) {
+    slots += shard.slots;
+    held += shard.slots * shard.nodes.filter((one) => node === 0 || one === node).length;
+  }
   return {
     lostValues,
     replicas: Math.min(...counted.map(({ length }) => length)),
-    voters: Math.max(...health.groups.map(({ nodes }) => nodes.length)),
+    voters: Math.max(0, ...shards.map(({ nodes }) => nodes.length)),
+    ...(slots === 0 ? {} : { copies: held / slots }),
   };
 }

@@ -1,0 +1,100 @@
+/**
+ * Calls that a client gave up. No replica has answered them, so the client counts them and tells a
+ * node. The counts wait while no node answers, and are sent once at most.
+ */
+import { codeOf, ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
+import type { TimerHandle, Timers } from '../io/index.js';
+import { type CallTimer, untimed } from './call-meter.js';
+import { callKinds, type KindNumber, kinds } from './tally.js';
+
+type SendCounts = (counts: readonly number[]) => Promise<void>;
+
+const unanswered: ReadonlySet<string | undefined> = new Set([
+  'THEMIS_DEADLINE_EXCEEDED',
+  'THEMIS_OUTCOME_UNKNOWN',
+  'THEMIS_OVERLOADED',
+  'THEMIS_UNAVAILABLE',
+]);
+
+export function isGivenUp(kind: number, error: unknown): boolean {
+  const code = codeOf(error);
+  // The time of a transaction includes its callback.
+  if (kind === kinds.transaction && code === 'THEMIS_DEADLINE_EXCEEDED') return false;
+  return unanswered.has(code);
+}
+
+export class GivenUpCalls implements CallTimer {
+  readonly #timers: Timers;
+  readonly #reach: () => Promise<SendCounts>;
+  readonly #counts = callKinds.map(() => 0);
+  readonly #failed = callKinds.map((_, kind) => (error: unknown) => this.#add(kind, error));
+  #timer: TimerHandle | null = null;
+  #isClosed = false;
+
+  /** `reach` resolves when a node has answered, and tries another one after it has rejected. */
+  constructor(timers: Timers, reach: () => Promise<SendCounts>) {
+    this.#timers = timers;
+    this.#reach = reach;
+  }
+
+  begin(): number {
+    return untimed;
+  }
+
+  end<T>(kind: KindNumber, _beganMs: number, call: Promise<T>): Promise<T> {
+    return this.count(kind, call);
+  }
+
+  ended(): void {}
+
+  count<T>(kind: KindNumber, call: Promise<T>): Promise<T> {
+    call.then(undefined, this.#failed[kind]);
+    return call;
+  }
+
+  /** Never rejects, and may wait as long as a node is silent. */
+  async flush(): Promise<void> {
+    if (this.#counts.every((calls) => calls === 0)) return;
+    try {
+      const send = await this.#reach();
+      const counts = this.#counts.map((calls) => Math.min(calls, limits.sloGivenUpCallsMax));
+      this.#counts.fill(0);
+      await send(counts);
+    } catch {
+      // The counts stay if no node was reached. A node of an earlier release lacks the call.
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    return this.flush();
+  }
+
+  #add(kind: number, error: unknown): void {
+    if (!isGivenUp(kind, error)) return;
+    (this.#counts[kind] as number)++;
+    this.#sendLater();
+  }
+
+  #sendLater(): void {
+    if (this.#timer !== null || this.#isClosed) return;
+    this.#timer = this.#timers.after(limits.sloGivenUpMs, () => {
+      void this.flush().then(() => {
+        this.#timer = null;
+        if (this.#counts.some((calls) => calls > 0)) this.#sendLater();
+      });
+    });
+  }
+}
+
+/** Validates counts that came over a connection. Throws THEMIS_MESSAGE_INVALID. */
+export function checkedGivenUp(given: unknown): readonly number[] {
+  const isCount = (one: number) => {
+    return Number.isInteger(one) && one >= 0 && one <= limits.sloGivenUpCallsMax;
+  };
+  const isList = Array.isArray(given) && given.length === callKinds.length;
+  if (isList && given.every(isCount)) return given;
+  throw new ThemisError('THEMIS_MESSAGE_INVALID', 'The counts of failed calls are malformed.');
+}

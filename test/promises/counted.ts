@@ -1,0 +1,82 @@
+/** "Calls" of docs/OBJECTIVES.md: how every method of a database is counted. */
+import { text } from 'node:stream/consumers';
+import * as assert from 'uvu/assert';
+import { Themis } from '../../src/index.js';
+import { steady } from './forms.js';
+import type { Keys } from './keys.js';
+import { chunks, large, marked, put, type Topic } from './trial.js';
+
+/** Reads, writes, scans and transactions, as in `rrw`. Nodes count as the store, unless given. */
+type Row = [call: (db: Themis, keys: Keys) => unknown, embedded: string, nodes?: string];
+
+const range = ([a]: Keys) => ({ gte: a, lt: `${a}!`, limit: 1 });
+
+/** By method. Each row finds a value at the first key. */
+const rows: Readonly<Record<string, Row>> = {
+  get: [(db, [a]) => db.get(a), 'r'],
+  getSync: [(db, [a]) => db.supports.createIfMissing && db.getSync(a), 'r', ''],
+  getMany: [(db, [a, b]) => db.getMany([a, b]), 'r', 'rr'],
+  has: [(db, [a]) => db.has(a), 'r'],
+  hasMany: [(db, [a]) => db.hasMany([a]), 'r'],
+  getEntry: [(db, [a]) => db.getEntry(a), 'r'],
+  'getEntry of a sublevel': [(db, [a]) => db.sublevel('s').getEntry(a), 'r'],
+  stat: [(db, [a]) => db.stat(a), 'r'],
+  getStream: [(db, [a]) => text(db.getStream(a)), 'r'],
+  put: [(db, [a]) => db.put(a, 'v'), 'w'],
+  'put with a condition': [(db, [, , c]) => db.put(c, 'v', { ifAbsent: true }), 'w', 't'],
+  del: [(db, [a]) => db.del(a), 'w'],
+  batch: [(db, [a]) => db.batch().put(a, 'v').write(), 'w'],
+  'batch over shards': [(db, [a, b]) => db.batch([put(a), put(b)]), 'w', 't'],
+  putStream: [(db, [a]) => db.putStream(a, chunks('v')), 'w'],
+  'putStream of a large value': [(db, [a]) => db.putStream(a, chunks(large)), 'w'],
+  clear: [(db, [a]) => db.clear({ gte: a, lt: `${a}!` }), 'w', 'wwww'],
+  iterator: [(db, keys) => db.iterator(range(keys)).all(), 's', 's+'],
+  keys: [(db, keys) => db.keys(range(keys)).all(), 's', 's+'],
+  values: [(db, keys) => db.values(range(keys)).all(), 's', 's+'],
+  transaction: [(db, [a]) => db.transaction((tx) => tx.put(a, 'v')), 't'],
+  'transaction that only reads': [(db, [a]) => db.transaction((tx) => tx.get(a)), 't', 'r'],
+  update: [(db, [a]) => db.update(a, () => 'w'), 't', 'rt'],
+};
+
+/** They read or write no keys of the caller, or do so by the calls above. */
+const others = `
+  open close sublevel snapshot watch lease saga registerSaga attachResource detachResource defer
+  deferAsync prefixKey keyEncoding valueEncoding approximateSize compactRange contents devices
+  addDevice replaceDevice removeDevice repair scrub takeSnapshot backup health events info metrics
+  slo usage capacity constructor`;
+
+async function counts(db: Themis): Promise<[letter: string, calls: number][]> {
+  const { latency_slos } = await db.slo();
+  return latency_slos.map(({ query_type, calls }) => [query_type.charAt(0), calls]);
+}
+
+export const counted: Topic = {
+  'every method is counted by its kind': marked({ forms: steady }, async ({ db, keys, site }) => {
+    const wrong: string[] = [];
+    for (const [name, [call, embedded, nodes = embedded]] of Object.entries(rows)) {
+      await db.put(keys[0], 'v');
+      const before = new Map(await counts(db));
+      await call(db, keys);
+      const added = (await counts(db)).map(([kind, calls]) => {
+        return kind.repeat(calls - (before.get(kind) ?? 0));
+      });
+      const meant = new RegExp(`^${site.nodes === null ? embedded : nodes}$`);
+      if (!meant.test(added.join(''))) wrong.push(`${name}: ${added.join('')}`);
+    }
+    assert.equal(wrong, []);
+  }),
+
+  'the table has every method': marked({ forms: ['plain'] }, async () => {
+    const known = new Set([...Object.keys(rows), ...others.split(/\s+/)]);
+    let level: object = Themis.prototype;
+    for (; !Object.hasOwn(level, 'emit'); level = Object.getPrototypeOf(level)) {
+      const methods = Object.entries(Object.getOwnPropertyDescriptors(level)).filter(
+        ([name, { value }]) => typeof value === 'function' && !name.startsWith('_'),
+      );
+      assert.equal(
+        methods.map(([name]) => name).filter((name) => !known.has(name)),
+        [],
+      );
+    }
+  }),
+};
