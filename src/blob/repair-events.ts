@@ -26,7 +26,7 @@ export class RepairEvents {
     const named = this.#period?.named;
     if (named === undefined || named.has(blob) || named.size >= limits.lostKeysNamedMax) return;
     named.add(blob);
-    const message = `The value of the key ${quotedKey(key)} cannot be read now: too few of its fragments are reachable.`;
+    const message = `The value of the key ${quotedKey(key)} cannot be read now: too many of its fragments are damaged or out of reach.`;
     this.#events?.record('error', 'value unreadable', message, { shard: Number(this.#shard) });
   }
 

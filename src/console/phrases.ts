@@ -11,7 +11,7 @@ export function numbered(noun: string, numbers: readonly number[]): string {
   return `${noun}s ${numbers.slice(0, -1).join(', ')} and ${numbers.at(-1)}`;
 }
 
-/** For a list of transactions that lacks these shards. */
+/** For a list that lacks these shards. */
 export function incompleteText(missingShards: readonly number[]): string {
   return `The list is incomplete: no answer from ${numbered('shard', missingShards)}.`;
 }

@@ -35,6 +35,8 @@ export class CallbackScope {
   readonly transactions: Transactions;
   readonly attempt: Attempt;
   readonly outer: CallbackScope | null;
+  /** The last error that a method of `tx` gave to the callback. */
+  failure: unknown = null;
 
   constructor(transactions: Transactions, attempt: Attempt, outer: CallbackScope | null) {
     this.transactions = transactions;
@@ -65,6 +67,7 @@ export class CallbackScope {
         (value) => this.#around(resolve, value),
         (error: unknown) => {
           outcome.catch(ignore);
+          this.failure = error;
           this.#around(reject, error);
         },
       );

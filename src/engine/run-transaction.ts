@@ -1,7 +1,7 @@
 /** Runs the callbacks of `db.transaction`, and commits their writes. */
 
 import type { AbstractLevel } from 'abstract-level';
-import { ThemisError } from '../base/index.js';
+import { codeOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { checkFence, fenceWrite } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
@@ -30,7 +30,7 @@ import { soleUpdate, Transaction } from './transaction.js';
 
 type Database<K, V> = AbstractLevel<Uint8Array, K, V>;
 
-type TransactionStore = Pick<PublicStore, 'transactions' | 'arbitration' | 'expiryClock'>;
+type TransactionStore = Pick<PublicStore, 'transactions' | 'arbitration' | 'expiryClock' | 'calls'>;
 
 interface TransactionCall<K, V, T> {
   readonly db: Database<K, V>;
@@ -64,7 +64,7 @@ export function timedTransaction<K, V, T>(
 
 export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;
-  const { transactions, arbitration, expiryClock } = call.store();
+  const { transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
   const budget = checkedBudget(call.options);
   const protocol = checkedProtocol(call.options);
   if (typeof callback !== 'function') {
@@ -88,7 +88,12 @@ export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): P
       writes = new CallbackWrites(attempt, clock, arbitration);
       const transaction = new Transaction(db, { scope, writes });
       const { finish } = writes;
-      const begin = () => Promise.resolve(scope.run(() => callback(transaction))).then(finish);
+      const thrown = (error: unknown): never => {
+        if (error instanceof Error && codeOf(error) !== codeOf(scope.failure)) calls.excuse(error);
+        throw error;
+      };
+      const begin = () =>
+        Promise.resolve(scope.run(() => callback(transaction))).then(finish, thrown);
       const own = writes;
       return abortable(signal, lease === undefined ? begin : () => own.fenceAll(lease).then(begin));
     } catch (error) {

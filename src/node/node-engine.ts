@@ -147,7 +147,7 @@ export class NodeEngine {
 
   private constructor(
     node: ClusterNode,
-    { membership, wanted }: NodeEngineDeps,
+    { membership, wanted, events }: NodeEngineDeps,
     machine: EngineMachine,
     telemetry: NodeTelemetry,
   ) {
@@ -166,7 +166,7 @@ export class NodeEngine {
     this.#metrics = observeNodes({
       ...{ node: node.self.node, nodes: () => [node], telemetry, leases: this.leases },
       health: () => this.health(),
-      ...{ backend: machine.own, options: machine.options },
+      ...{ backend: machine.own, events, options: machine.options },
     });
   }
 

@@ -1,5 +1,6 @@
 /** The metrics and the objectives of one node, or of all nodes of an embedded cluster. */
 import type { ValidatedOptions } from '../config/index.js';
+import type { EventRecorder } from '../events/index.js';
 import {
   type ArchiveSlot,
   durabilityOf,
@@ -21,6 +22,8 @@ export interface ObservedNodesDeps {
   readonly health: () => Health | null;
   readonly archive?: ArchiveSlot;
   readonly backend: Backend;
+  /** Those of a node. */
+  readonly events?: EventRecorder | undefined;
   readonly options: ValidatedOptions;
   readonly telemetry: NodeTelemetry;
   readonly leases: SnapshotLeases;
@@ -41,7 +44,7 @@ export function observeNodes(deps: ObservedNodesDeps): Metrics {
   const ofEmbedded = options.readOnly ? 'none' : 'used';
   const monitor = new SloMonitor({
     ...{ store, clock, timers, host },
-    events: node === 0 ? undefined : backend.events,
+    events: deps.events,
     objectives: options.slo,
     directory: options.location,
     saves: node === 0 ? ofEmbedded : 'all',

@@ -25,6 +25,9 @@ export interface RoutedRepairDeps {
 
 type StepListener = (step: RepairStepReport) => void;
 
+/** Errors by shard. The job fails with the first, after it has done the other shards. */
+type Leaderless = Map<number, unknown>;
+
 export class RoutedRepair {
   readonly #deps: RoutedRepairDeps;
   readonly #jobs: RepairJobs;
@@ -67,21 +70,24 @@ export class RoutedRepair {
     };
     if (request.kind === 'key') await this.#repairKey(request.key, onStep);
     else {
-      progress(await this.#count(request));
-      await this.#runOnAll(request.kind, request.shard, onStep);
+      const leaderless: Leaderless = new Map();
+      progress(await this.#count(request, leaderless));
+      await this.#runOnAll(request.kind, request.shard, onStep, leaderless);
+      for (const error of leaderless.values()) throw error;
     }
     return why;
   }
 
-  async #count({
-    kind: step,
-    shard,
-  }: Exclude<RepairRequest, { kind: 'key' }>): Promise<JobProgress> {
+  async #count(
+    { kind: step, shard }: Exclude<RepairRequest, { kind: 'key' }>,
+    leaderless: Leaderless,
+  ): Promise<JobProgress> {
     let [documentsTotal, bytes] = [0, 0];
-    await this.#runOnAll('count', shard, (counted) => {
+    const onStep: StepListener = (counted) => {
       documentsTotal += counted.values;
       bytes += counted.bytes;
-    });
+    };
+    await this.#runOnAll('count', shard, onStep, leaderless);
     return { documentsTotal, bytesTotal: step === 'scrub' ? bytes : 0 };
   }
 
@@ -99,15 +105,23 @@ export class RoutedRepair {
     step: RepairStep,
     shard: number | undefined,
     onStep: StepListener,
+    leaderless: Leaderless,
   ): Promise<void> {
     const waiting = this.#deps
       .leaders()
-      .filter(({ group }) => groupOf(group) === (shard ?? groupOf(group)));
+      .filter(
+        ({ group }) => groupOf(group) === (shard ?? groupOf(group)) && !leaderless.has(group),
+      );
     let hasFailed = false;
     const work = async (): Promise<void> => {
       for (let leader = waiting.shift(); leader !== undefined; leader = waiting.shift()) {
         let at: RepairPlace | null = repairStart;
-        while (at !== null && !hasFailed) at = await stepAt(leader, step, at, onStep);
+        try {
+          while (at !== null && !hasFailed) at = await stepAt(leader, step, at, onStep);
+        } catch (error) {
+          if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+          leaderless.set(leader.group, error);
+        }
       }
     };
     const works = Array.from({ length: limits.shardsRepairedAtOnce }, work);

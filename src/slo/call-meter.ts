@@ -34,7 +34,7 @@ const kindCount = Object.keys(kinds).length;
 /** The result of `begin` for a call that is not timed. */
 export const untimed = -1;
 
-export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended' | 'count'>;
+export type CallTimer = Pick<CallMeter, 'begin' | 'end' | 'ended' | 'count' | 'excuse'>;
 
 /** For calls that another process measures. */
 export const unmeasured: CallTimer = {
@@ -42,11 +42,13 @@ export const unmeasured: CallTimer = {
   end: (_kind, _beganMs, call) => call,
   ended: () => undefined,
   count: (_kind, call) => call,
+  excuse: () => undefined,
 };
 
 export class CallMeter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #followsAll: boolean;
+  readonly #excused = new WeakSet<object>();
   /** Cumulative, without the calls in `#skipped`. */
   readonly #tally = new Tally();
   /** By kind: calls since the last timed one, how many to skip, and when that one began. */
@@ -97,8 +99,14 @@ export class CallMeter {
 
   /** Counts an error if it is the store's fault. */
   readonly failed = (error: unknown): void => {
-    if (faults.has(codeOf(error))) this.#tally.add(columns.failedCalls, 1);
+    if (!faults.has(codeOf(error)) || this.#excused.has(error as object)) return;
+    this.#tally.add(columns.failedCalls, 1);
   };
+
+  /** The error is the caller's own, whatever its code. */
+  excuse(error: object): void {
+    this.#excused.add(error);
+  }
 
   countShard(shard: number): void {
     this.#tally.add(shardAt(shard) + shardColumns.calls, 1);

@@ -83,16 +83,17 @@ export function capacityReport(
   const steps = stepsOf(answers, stepMs);
   const nodes = answers.map((answer) => nodeCapacity(answer, steps));
   const { replicas, copies } = copiesOf(observed);
+  const held = sumOf([...copies.values()]);
   const rates = steps.map(({ ageMs, nodes: all }): TrendPoint => {
     return [ageMs, readsOf(all.values()) + writesOf(all.values())];
   });
-  const growth = trendPerDay(grownBytes(steps));
+  const growth = trendPerDay(sizesOfCopy(steps, copies));
   const historyMs = steps[0]?.ageMs ?? 0;
   const measured = {
     historySeconds: Math.round(historyMs / 1000),
     replicas,
-    dataBytes: Math.round(sumOf(nodes.map(({ dataBytes }) => dataBytes)) / copies),
-    dataBytesPerDay: growth === null ? null : Math.round(growth / copies),
+    dataBytes: Math.round(sumOf(nodes.map(({ dataBytes }) => dataBytes)) / (held || replicas)),
+    dataBytesPerDay: growth === null ? null : Math.round(growth),
     callsPerSecond: rounded(meanOf(rates)),
     peakCallsPerSecond: rounded(Math.max(0, ...rates.map(([, rate]) => rate))),
     callsPerSecondPerDay: trendPerDay(rates),
@@ -101,7 +102,7 @@ export function capacityReport(
     cost: costOf(steps),
   };
   const notes = warningsOf(observed).map(({ message }) => message);
-  if (answers.every(({ durability }) => durability.copies === 0))
+  if (held === 0)
     notes.push('No node that answers has replicas, so the size of the data is unknown.');
   if (historyMs < trendMsMin) notes.push('Trends need two minutes of history.');
   else if (historyMs < dayMs) notes.push('Trends rest on less than a day of history.');
@@ -109,35 +110,37 @@ export function capacityReport(
   return { ...measured, plan: isStated ? planOf(measured, load, notes) : null, notes };
 }
 
-/** The replicas of a shard, and the copies of the data in the folders of the nodes that answered. */
-function copiesOf({ answers, silent }: Measurements): { replicas: number; copies: number } {
+/** The replicas of a shard, and the copies of the data at each node that answered. */
+function copiesOf({ answers, silent }: Measurements) {
   const all = answers.map(({ durability }) => durability);
   // Nodes that do not tell their copies count the replicas of the metadata shard, too.
   const told = all.filter(({ copies }) => copies !== undefined);
   const replicas = Math.max(1, ...(told.length > 0 ? told : all).map(({ voters }) => voters));
-  const average = replicas / (answers.length + silent.length);
-  const isWhole = silent.length === 0 && told.length < all.length;
-  const copies = isWhole ? replicas : sumOf(all.map((one) => one.copies ?? average));
-  return { replicas, copies: copies || replicas };
+  const untold = replicas - sumOf(told.map(({ copies = 0 }) => copies));
+  const average = Math.max(0, untold) / (answers.length - told.length + silent.length);
+  const copies = new Map(
+    answers.map(({ node, durability }) => [node, durability.copies ?? average]),
+  );
+  return { replicas, copies };
 }
 
 /**
- * The growth of all folders since the first step. Replicas that move leave it as it is, and so does
- * a node whose history begins later or has a gap.
+ * The size of one copy at each step, from the nodes that have that step. So it stays as it is when
+ * replicas move, or when a history begins later or has a gap.
  */
-function grownBytes(steps: readonly UsageStep[]): TrendPoint[] {
-  const sizes = new Map<number, number>();
-  let grown = 0;
+function sizesOfCopy(
+  steps: readonly UsageStep[],
+  present: ReadonlyMap<number, number>,
+): TrendPoint[] {
   return steps.flatMap(({ ageMs, nodes }): TrendPoint[] => {
-    let isMeasured = false;
+    let [bytes, copies] = [0, 0];
     for (const [node, tally] of nodes) {
-      const bytes = dataBytesOf(tally);
-      if (bytes === null) continue;
-      grown += bytes - (sizes.get(node) ?? bytes);
-      sizes.set(node, bytes);
-      isMeasured = true;
+      const [own, samples] = [dataBytesOf(tally), tally.get(columns.copiesSamples)];
+      if (own === null) continue;
+      bytes += own;
+      copies += samples > 0 ? tally.get(columns.copies) / samples : (present.get(node) ?? 0);
     }
-    return isMeasured ? [[ageMs, grown]] : [];
+    return copies > 0 ? [[ageMs, bytes / copies]] : [];
   });
 }
 

@@ -29,6 +29,7 @@ export class GivenUpCalls implements CallTimer {
   readonly #reach: () => Promise<SendCounts>;
   readonly #counts = callKinds.map(() => 0);
   readonly #failed = callKinds.map((_, kind) => (error: unknown) => this.#add(kind, error));
+  readonly #excused = new WeakSet<object>();
   #timer: TimerHandle | null = null;
   #isClosed = false;
 
@@ -53,17 +54,19 @@ export class GivenUpCalls implements CallTimer {
     return call;
   }
 
+  excuse(error: object): void {
+    this.#excused.add(error);
+  }
+
   /** Never rejects, and may wait as long as a node is silent. */
   async flush(): Promise<void> {
     if (this.#counts.every((calls) => calls === 0)) return;
-    try {
-      const send = await this.#reach();
-      const counts = this.#counts.map((calls) => Math.min(calls, limits.sloGivenUpCallsMax));
-      this.#counts.fill(0);
-      await send(counts);
-    } catch {
-      // The counts stay if no node was reached. A node of an earlier release lacks the call.
-    }
+    // The counts stay if no node is reached.
+    const send = await this.#reach().catch(() => null);
+    if (send === null) return;
+    const counts = this.#counts.map((calls) => Math.min(calls, limits.sloGivenUpCallsMax));
+    this.#counts.fill(0);
+    await send(counts).catch(() => undefined); // A node of an earlier release lacks the call.
   }
 
   close(): Promise<void> {
@@ -73,7 +76,7 @@ export class GivenUpCalls implements CallTimer {
   }
 
   #add(kind: number, error: unknown): void {
-    if (!isGivenUp(kind, error)) return;
+    if (!isGivenUp(kind, error) || this.#excused.has(error as object)) return;
     (this.#counts[kind] as number)++;
     this.#sendLater();
   }

@@ -264,13 +264,18 @@ export class SloMonitor {
       tally.add(columns.diskSamples, 1);
       tally.add(columns.dataBytes, dataBytes);
     }
+    const copies = store.node === 0 ? undefined : store.durability().copies;
+    if (copies !== undefined) {
+      tally.add(columns.copiesSamples, 1);
+      tally.add(columns.copies, copies);
+    }
     if (store.isOneShard === true) tally.add(shardAt(1) + shardColumns.calls, tally.calls);
     return { fromMs, toMs, tally };
   }
 
   /** The time of the shards in a round with these calls. */
   #judged(round: Tally, observedMs: number): Tally {
-    // They may be of an earlier round, or a fault of their caller's network; the probe knows better.
+    // They may be of an earlier round, or a fault of their caller's network.
     const givenUp = round.get(columns.givenUpCalls);
     const failed = round.get(columns.failedCalls) - givenUp;
     const failedShare = failed === 0 ? 0 : failed / Math.max(failed, round.calls - givenUp);
@@ -285,7 +290,7 @@ export class SloMonitor {
 
 function standstillText({ fromMs, toMs }: Standstill): string {
   const seconds = Math.round((toMs - fromMs) / 1000);
-  return `The process stood still for ${seconds} s or more: it was paused, or its event loop blocked.`;
+  return `The process stood still for ${seconds} s or more: a pause, or a blocked event loop.`;
 }
 
 function slotOf({ fromMs, toMs, tally }: TallySpan, nowMs: number): NodeObservation['slots'][0] {

@@ -22,6 +22,9 @@ export const columns = {
   dataBytes: 9,
   /** Those of the failed calls that no replica answered, as their routers report them. */
   givenUpCalls: 10,
+  /** At nodes: see Durability. */
+  copiesSamples: 11,
+  copies: 12,
 } as const;
 
 /** Columns of each shard, from `shardAt`. */

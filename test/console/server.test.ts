@@ -250,7 +250,8 @@ const forecasts: readonly (readonly [ConsoleAction, silent: number[], RegExp])[]
   [{ kind: 'drain', node: 2 }, [2], /^refused Node 2 does not answer/],
   [{ kind: 'drain', node: 9 }, [], /^refused The cluster has no node 9/],
   [{ kind: 'leave', node: 1 }, [], /^runs (?!.*until you add a node)/],
-  [{ kind: 'leave', node: 1 }, [4], /^runs .*until you add a node/],
+  [{ kind: 'leave', node: 1 }, [4], /^runs .*until you add a node or start node 4 again/],
+  [{ kind: 'repair' }, [1, 2], /^runs .*leaves out shard 1/],
   [{ kind: 'leave', node: 1 }, [2, 3], /^refused .*themis cluster recover/],
   [{ kind: 'stay', node: 1 }, [], /^refused Node 1 is not leaving/],
   [{ kind: 'fence', node: 2 }, [], /^runs .*undone.*still answers.*one more failure stops shard 1/],
@@ -269,6 +270,21 @@ const forecasts: readonly (readonly [ConsoleAction, silent: number[], RegExp])[]
   [{ kind: 'resume', id: 'none' }, [], /^refused This saga is not parked/],
   [{ kind: 'resolve', id: '1-1-1' }, [], /^refused This transaction has ended/],
 ];
+
+test('the plan of a leave names the majority that it waits for', () => {
+  const { nodes, groups } = clusterHealth(new Set([2, 3]));
+  const recording = groups.map((one) => (one.group === 0 ? { ...one, mayFail: 0 } : one));
+  const plan = clusterForecast(
+    { kind: 'leave', node: 1 },
+    {
+      nodes,
+      groups: recording,
+      activities: [],
+    },
+  );
+  assert.not.match(plan.effects.join(), /clients go on/);
+  assert.match(plan.warnings.join(), /^The leave waits for a majority of shard 1\./);
+});
 
 test('a plan states the consequences in the present state, and changes nothing', () => {
   return served(async ({ page, machine, changes, silent }) => {

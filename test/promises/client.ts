@@ -224,6 +224,7 @@ export const client: Topic = {
       await nodes.start(0);
       assert.equal([read, await db.get(a)], ['THEMIS_UNAVAILABLE', 'v']);
       assert.equal(others, ['THEMIS_UNAVAILABLE', 'THEMIS_UNAVAILABLE']);
+      await until('the node counts them', async () => (await db.slo()).failed_calls === 4);
       assert.match(`${write}`, /^THEMIS_(UNAVAILABLE|OUTCOME_UNKNOWN)$/);
       if (write === 'THEMIS_UNAVAILABLE') assert.is(await db.get(b), undefined);
     },

@@ -4,7 +4,7 @@ import * as assert from 'uvu/assert';
 import { Themis } from '../../src/index.js';
 import { steady } from './forms.js';
 import type { Keys } from './keys.js';
-import { chunks, large, marked, put, type Topic } from './trial.js';
+import { chunks, codeOf, failure, large, marked, put, type Topic } from './trial.js';
 
 /** Reads, writes, scans and transactions, as in `rrw`. Nodes count as the store, unless given. */
 type Row = [call: (db: Themis, keys: Keys) => unknown, embedded: string, nodes?: string];
@@ -64,6 +64,16 @@ export const counted: Topic = {
       if (!meant.test(added.join(''))) wrong.push(`${name}: ${added.join('')}`);
     }
     assert.equal(wrong, []);
+  }),
+
+  'an error of a callback is no failure of the store': marked({ forms: steady }, async ({ db }) => {
+    const before = (await db.slo()).failed_calls;
+    const other = failure('THEMIS_UNAVAILABLE');
+    assert.is(
+      await db.transaction(() => Promise.reject(other)).catch(codeOf),
+      'THEMIS_UNAVAILABLE',
+    );
+    assert.is((await db.slo()).failed_calls, before);
   }),
 
   'the table has every method': marked({ forms: ['plain'] }, async () => {

@@ -2,7 +2,7 @@
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
-import { durabilityOf, type Health } from '../../src/shard/index.js';
+import { durabilityOf } from '../../src/shard/index.js';
 import { capacityOf, kinds, type Observable } from '../../src/slo/index.js';
 import { monitored, PlayedHost } from './monitored.js';
 
@@ -52,7 +52,7 @@ test('a stated load needs the nodes of its scarcest resource', async () => {
   }
 });
 
-/** Shards on 234, 345, 145, 125 and 123; node 6 is a spare. A copy has 1 GB and grows by 1 GB a day. */
+/** Node 6 is a spare. A copy has 1 GB, and grows by 1 GB a day. */
 async function fiveNodes() {
   const places = [
     [1, 2, 3, 4, 5],
@@ -65,7 +65,7 @@ async function fiveNodes() {
   const groups = places.map((nodes, group) => {
     return { group, nodes, slots: group === 0 ? 0 : 10, replicas: [] };
   });
-  const health = { shards: [], groups } as unknown as Health;
+  const health = { shards: [], groups };
   const monitors = [];
   for (const node of [1, 2, 3, 4, 5, 6]) {
     const host = new PlayedHost();
@@ -73,7 +73,9 @@ async function fiveNodes() {
     host.disk.dataBytes = bytes;
     const { monitor, durability, pass } = monitored({ node, host, slo: 'probeSeconds=60' });
     Object.assign(durability, durabilityOf(health, node));
-    await pass(1_800, () => {
+    // Node 5 has had a new folder for a minute.
+    if (node === 5) host.disk.dataBytes += (29 * bytes) / 1_440;
+    await pass(node === 5 ? 60 : 1_800, () => {
       host.disk.dataBytes += bytes / 1_440;
     });
     monitors.push(monitor);
@@ -81,7 +83,7 @@ async function fiveNodes() {
   return monitors;
 }
 
-test('one copy has the same size with more nodes than replicas, spares and silent nodes', async () => {
+test('further, spare, new and silent nodes leave the size of one copy as it is', async () => {
   const monitors = await fiveNodes();
   for (const away of [[], [6], [1], [1, 2, 3, 6]]) {
     const silent = away.map((node) => ({ node, code: 'THEMIS_IO', message: '' }) as const);

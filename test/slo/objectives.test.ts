@@ -67,7 +67,7 @@ test('only faults of the store count as failures, by their share of a round', as
   near(availability, 0.75);
 });
 
-test('calls that a client gave up are counted when a node answers, and burn no budget', async () => {
+test('calls that a client gave up count when a node answers, and burn no budget', async () => {
   const { monitor, clock, calls, pass } = monitored({ host: new PlayedHost() });
   let isReached = false;
   const client = new GivenUpCalls(memoryTimers(clock), async () => {

@@ -3,12 +3,13 @@ import type { GroupHealth, Health, NodeHealth } from '../../shard/index.js';
 import type { ActionForecast, NodeAction, ShardAction } from '../model.js';
 import { counted, numbered } from '../phrases.js';
 
+type Members = Pick<Health, 'nodes' | 'groups' | 'activities'>;
 type Consequences = Partial<Pick<ActionForecast, 'effects' | 'warnings' | 'refusal'>>;
 
 const noDirectory =
   'The metadata shard has no majority, so the cluster cannot record a change. Start its nodes again; if they are lost for good, use themis cluster recover.';
 
-export function clusterForecast(action: NodeAction | ShardAction, health: Health): ActionForecast {
+export function clusterForecast(action: NodeAction | ShardAction, health: Members): ActionForecast {
   const isRecorded = action.kind !== 'drain';
   // An election is no reason to refuse: the change waits for its end.
   const canRecord = health.groups.some(({ group, mayFail }) => group === 0 && mayFail >= 0);
@@ -37,7 +38,7 @@ function namesOf(action: NodeAction | ShardAction): Pick<ActionForecast, 'title'
   return { title, words: [noun, kind, `${node}`] };
 }
 
-function consequencesOf(action: NodeAction | ShardAction, health: Health): Consequences {
+function consequencesOf(action: NodeAction | ShardAction, health: Members): Consequences {
   if ('shard' in action) {
     const group = health.groups.find((one) => one.group === action.shard);
     if (group === undefined) return { refusal: `The cluster has no shard ${action.shard}.` };
@@ -66,22 +67,45 @@ function ofDrain({ node, condition, leads, holds, whyNotStop }: NodeHealth): Con
   };
 }
 
-function ofLeave({ node, state, holds }: NodeHealth, { nodes, groups }: Health): Consequences {
+function ofLeave({ node, state, holds }: NodeHealth, { nodes, groups }: Members): Consequences {
   if (state === 'DRAINING') return { refusal: `Node ${node} is leaving already.` };
-  const takers = nodes.filter((one) => one.state === 'ACTIVE' && one.condition !== 'silent');
-  const stuck = groups.filter((group) => {
-    return group.nodes.includes(node) && takers.every((one) => group.nodes.includes(one.node));
+  const stopped = groups.filter(({ mayFail }) => mayFail < 0).map(({ group }) => group);
+  const waiting = holds.filter((shard) => stopped.includes(shard));
+  const moving = holds.filter((shard) => !stopped.includes(shard));
+  const effects = [
+    holds.length === 0 && `Node ${node} holds no shard of keys.`,
+    moving.length > 0 &&
+      `Its replicas of ${numbered('shard', moving)} move to other nodes while clients go on.`,
+    waiting.length > 0 &&
+      `Its replicas of ${numbered('shard', waiting)} cannot move without a majority.`,
+    'Stop the node when it is no longer listed. Until then, Stay cancels this.',
+  ];
+  const warnings = [
+    stopped.length > 0 &&
+      `The leave waits for a majority of ${numbered('shard', stopped)}. Start the missing nodes again, and keep node ${node} running.`,
+    lackOfPlace(node, nodes, groups),
+  ];
+  const said = (all: readonly (string | false)[]) => all.filter((one) => one !== false);
+  return { effects: said(effects), warnings: said(warnings) };
+}
+
+function lackOfPlace(
+  node: number,
+  nodes: Health['nodes'],
+  groups: Health['groups'],
+): string | false {
+  const takers = nodes.filter(({ state, isSpare }) => state === 'ACTIVE' || isSpare === true);
+  // The metadata shard of a larger cluster can do without the node.
+  const held = groups.filter(({ group, nodes: members }) => {
+    return members.includes(node) && (group !== 0 || members.length <= 3);
   });
-  const noPlace = `No other node can take ${stuck.length > holds.length ? 'its' : 'some of its'} replicas. Node ${node} keeps them, and stays listed, until you add a node.`;
-  return {
-    effects: [
-      holds.length === 0
-        ? `Node ${node} holds no shard of keys.`
-        : `Its replicas of ${numbered('shard', holds)} move to other nodes while clients go on.`,
-      'Stop the node when it is no longer listed. Until then, Stay cancels this.',
-    ],
-    warnings: stuck.length === 0 ? [] : [noPlace],
-  };
+  const stuck = held
+    .map((group) => takers.filter((one) => !group.nodes.includes(one.node)))
+    .filter((free) => free.every(({ condition }) => condition === 'silent'));
+  if (stuck.length === 0) return false;
+  const silent = [...new Set(stuck.flat().map((one) => one.node))].sort((a, b) => a - b);
+  const orStart = silent.length === 0 ? '' : ` or start ${numbered('node', silent)} again`;
+  return `No other node can take ${stuck.length === held.length ? 'its' : 'some of its'} replicas. Node ${node} keeps them, and stays listed, until you add a node${orStart}.`;
 }
 
 /** Names no number of replicas: each move would outdate the plan while the node goes on leaving. */
@@ -90,7 +114,7 @@ function ofStay({ node, state }: NodeHealth): Consequences {
   return { effects: [`Node ${node} stops leaving, and keeps the replicas that it still holds.`] };
 }
 
-function ofFence({ node, condition, holds }: NodeHealth, { groups }: Health): Consequences {
+function ofFence({ node, condition, holds }: NodeHealth, { groups }: Members): Consequences {
   const exposed = groups.filter(({ group, mayFail, replicas }) => {
     const counts = replicas.some((replica) => replica.node === node && replica.counts);
     return group !== 0 && mayFail - (counts ? 1 : 0) === 0 && holds.includes(group);
@@ -114,7 +138,7 @@ function ofFence({ node, condition, holds }: NodeHealth, { groups }: Health): Co
 function ofMove(
   { shard, from, to }: Extract<ShardAction, { kind: 'move' }>,
   group: GroupHealth,
-  { nodes }: Health,
+  { nodes }: Members,
 ): Consequences {
   const target = nodes.find(({ node }) => node === to);
   if (!group.nodes.includes(from)) return { refusal: `Node ${from} has no replica of it.` };
@@ -134,7 +158,7 @@ function ofMove(
   return { effects, warnings: neighbour === undefined ? [] : [sameZone] };
 }
 
-function ofSplit({ group, slots }: GroupHealth, { nodes, activities }: Health): Consequences {
+function ofSplit({ group, slots }: GroupHealth, { nodes, activities }: Members): Consequences {
   const silent = nodes.filter(({ condition }) => condition === 'silent').map(({ node }) => node);
   if (silent.length > 0) {
     return { refusal: `A split needs all nodes; start ${numbered('node', silent)} again.` };

@@ -25,7 +25,9 @@ export function storeForecast(
 }
 
 async function ofRepair(kind: 'repair' | 'scrub', target: ConsoleTarget): Promise<ActionForecast> {
-  const { shards } = await target.health();
+  const { shards, groups } = await target.health();
+  const stopped = groups.flatMap(({ group, mayFail }) => (group !== 0 && mayFail < 0 ? group : []));
+  const leftOut = `It leaves out ${numbered('shard', stopped)}, for want of a majority, and so ends as failed.`;
   const lost = shards.reduce((sum, shard) => sum + shard.documentsUnrecoverable, 0);
   const isScrub = kind === 'scrub';
   const unreadable = `${counted(lost, 'value')} cannot be rebuilt until missing devices or nodes are back.`;
@@ -41,6 +43,7 @@ async function ofRepair(kind: 'repair' | 'scrub', target: ConsoleTarget): Promis
     ],
     warnings: [
       ...(isScrub ? ['Reads of large values are slower until it ends.'] : []),
+      ...(stopped.length > 0 ? [leftOut] : []),
       ...(lost > 0 ? [unreadable] : []),
     ],
   };

@@ -90,7 +90,8 @@ class Gathering {
     if (available.length >= data) return [...first, ...rest].slice(0, Math.max(data, first.length));
     const message =
       `Stripe ${this.#stripe} of a large value needs ${data} of its fragments, and nodes that ` +
-      `answer have ${available.length}. Bring nodes back that are away, or restore the value.`;
+      `answer have ${available.length} undamaged. Bring nodes back if any are away, or else ` +
+      'restore the value.';
     throw new ThemisError('THEMIS_BLOB_LOST', message);
   }
 

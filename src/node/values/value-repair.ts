@@ -126,7 +126,10 @@ export class ValueRepair {
       if (next !== null) return { ...nothingRepaired, next, bytes };
       if (term !== this.#term) throw notLeader(null);
       term.repair.start();
-      return { ...(await repairPage(term.repair, at.after, page)), bytes };
+      const report = await repairPage(term.repair, at.after, page);
+      // The steps may have gone to several leaders, so a survey renews the counts of this one.
+      if (first === undefined) await term.repair.survey();
+      return { ...report, bytes };
     } catch (error) {
       throw term === this.#term ? error : notLeader(null);
     }

@@ -1,9 +1,13 @@
 /** The objective of durability, read from the verdict. */
 import type { Durability } from '../../slo/index.js';
-import type { Health } from '../health-report.js';
+import type { GroupHealth, Health } from '../health-report.js';
+
+interface Judged extends Pick<Health, 'shards'> {
+  readonly groups: readonly Pick<GroupHealth, 'group' | 'nodes' | 'slots' | 'replicas'>[];
+}
 
 /** `node`: 0 for an embedded store, which has all replicas in one folder. */
-export function durabilityOf(health: Health | null, node = 0): Durability {
+export function durabilityOf(health: Judged | null, node = 0): Durability {
   if (health === null) return { lostValues: 0, replicas: null, voters: 0 };
   const lostValues = health.shards.reduce((sum, one) => sum + one.documentsUnrecoverable, 0);
   // A store without replicas has no groups, and is its own copy.

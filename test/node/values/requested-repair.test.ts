@@ -59,6 +59,17 @@ for (const way of ['in its process', 'through its nodes']) {
 
     // Leaders look at their values when they begin; what is missing then is rebuilt by that.
     await until(() => store.health().shards.every(({ lastScan }) => lastScan !== null));
+    for (const [at, kind] of (['survey', 'scrub'] as const).entries()) {
+      await store.put(bytes(`new ${at}`), value);
+      await run(asked, { kind });
+      const whole = store.health().shards.map(({ documentsHealthy }) => documentsHealthy);
+      assert.is(
+        whole.reduce((sum, count) => sum + count),
+        6 + at,
+        'a job counts as a survey',
+      );
+    }
+    for (const at of [0, 1]) await store.delete(bytes(`new ${at}`));
     await lose(store, key, [1]);
     assert.equal(outcome(await run(asked, { kind: 'survey' })), [5, 1, 0, true]);
     assert.equal(outcome(await run(asked, { kind: 'survey' })), [5, 0, 0, true]);

@@ -9,14 +9,18 @@ const unitMs: Readonly<Record<string, number>> = { s: 1e3, m: 60e3, h: 3600e3, d
 
 export async function run(context: CommandContext): Promise<Answer> {
   const { settings, terminal } = context;
+  const limit = settings.number('limit') ?? Number.MAX_SAFE_INTEGER - 1;
   const query = {
     sinceMs: sinceOf(context),
     level: settings.text('level') as EventLevel,
-    limit: settings.number('limit') ?? undefined,
+    limit: limit + 1,
   };
-  const { events, missing } = await withObserver(context, (observer, { cluster }) =>
+  const { events: found, missing } = await withObserver(context, (observer, { cluster }) =>
     observer.events(cluster, query),
   );
+  const events = found.slice(-limit);
+  if (found.length > limit)
+    terminal.note(`note: these are the newest ${limit}; --limit shows more\n`);
   for (const { node, why } of missing) {
     terminal.note(`note: the events of node ${node} are missing: ${why}\n`);
   }

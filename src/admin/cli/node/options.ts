@@ -17,6 +17,7 @@ export function nodeOptions(context: CommandContext): NodeOptions {
   const engine: NodeStoreOptions = {
     ...engineOptions(settings, nodeEngineFlags),
     ...archiveOf(context),
+    ...(settings.text('slo') === '' ? { slo: undefined } : {}),
   };
   return {
     directory: storeFolder(context),

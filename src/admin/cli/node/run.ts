@@ -112,7 +112,7 @@ function remember(
     ...(zone === undefined ? {} : { zone }),
     ...(http === null ? {} : { http }),
     ...failoverOptions(settings),
-    ...(slo === null ? {} : { slo }),
+    ...(slo ? { slo } : {}),
   };
   saveOrWarn(report, () => keepSettings(environment.fileSystem, directory, values));
 }

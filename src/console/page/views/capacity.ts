@@ -84,7 +84,9 @@ function limits(report: CapacityReport): Markup {
     return el('strong', node === 0 ? 'This store' : `Node ${node}`);
   };
   const left = ({ days }: CapacityReport['limits'][number]): Markup => {
-    if (days === null) return el('span.muted', 'no trend towards it');
+    const hasTrends = report.callsPerSecondPerDay !== null;
+    if (days === null)
+      return el('span.muted', hasTrends ? 'no trend towards it' : 'too little history');
     if (days === 0) return badge('bad', 'reached');
     const text = duration(days * 86_400_000);
     return days < 30 ? badge('warn', text) : text;

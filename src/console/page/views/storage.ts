@@ -2,6 +2,7 @@
 import type { VNode } from 'preact';
 import type { DeviceStatus, Health } from '../../../shard/index.js';
 import type { CapacityReport } from '../../../slo/index.js';
+import { incompleteText } from '../../phrases.js';
 import { actionButton } from '../parts/action-dialog.js';
 import { useView } from '../parts/api.js';
 import { activityPanel, type ViewProps } from '../parts/cluster-parts.js';
@@ -23,7 +24,7 @@ export function StorageView({ health }: ViewProps): VNode {
   return el(
     'div.stack',
     activityPanel(health.activities.filter(({ kind }) => kind === 'repair')),
-    panel('Large values', buttons, largeValues(health)),
+    panel('Large values', buttons, [missingShards(health), largeValues(health)]),
     health.devices.length > 0 && panel('Devices', null, devices(health.devices)),
     panel(
       'Disks',
@@ -31,6 +32,14 @@ export function StorageView({ health }: ViewProps): VNode {
       loaded(useView('capacity', 30_000), disks),
     ),
   );
+}
+
+function missingShards({ shards, groups }: Health): Markup {
+  const missing = groups.flatMap(({ group, isReadable }) => {
+    const isListed = shards.some(({ shardId }) => shardId === `${group}`);
+    return group === 0 || isReadable || isListed ? [] : group;
+  });
+  return missing.length > 0 && el('p.notice.warn', incompleteText(missing));
 }
 
 function largeValues({ shards }: Health): Markup {
