@@ -30,6 +30,7 @@ import {
   nodeFileName,
   openStore,
   requireWritable,
+  unchangingStore,
   useWhileLocked,
 } from '../store/index.js';
 
@@ -66,7 +67,7 @@ async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<E
     refuseClusterOptions(options);
     const store = await openStore(options, use);
     // A socket in the folder would be a change.
-    return options.readOnly ? store : shared(options, store);
+    return options.readOnly ? unchangingStore(store) : shared(options, store);
   }
   const createBackends = () => clusterBackendsFor(options, use);
   if (options.readOnly) return openScratchCluster(createBackends, options);

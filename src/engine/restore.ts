@@ -114,6 +114,9 @@ function checkTarget(target: unknown, { store, range }: SourceRestoreOptions): v
     if (archiveOptionNames.some((name) => store?.[name] !== undefined)) {
       throw invalid('store names an archive; give that when the restored store is opened.');
     }
+    if (store?.readOnly === true) {
+      throw invalid('store has readOnly; give that when the restored store is opened.');
+    }
     if (range !== undefined) throw invalid('A range is restored into a database, not a folder.');
   } else if (!(target instanceof Themis)) {
     throw invalid('The target of a restore is a folder, or a database of connect.');

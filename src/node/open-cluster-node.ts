@@ -249,6 +249,7 @@ function createHost(
       changed,
       peerOf,
       slots,
+      isReadOnly: options.readOnly,
       commandBytesMax: commandBytesMaxOf(report),
       blockBytesMax: blockBytesMaxOf(report),
       ringBytes: options.ringBytes,

@@ -6,7 +6,7 @@
  * compared: a saga is abandoned when a process has long seen it unchanged.
  */
 
-import { ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type TimerHandle, within } from '../io/index.js';
 import { Closing } from './closing.js';
@@ -68,6 +68,8 @@ export class Sagas<Tx> {
   #lastScan = Promise.resolve();
   /** A scan that is queued and has not begun. */
   #nextScan: Promise<void> | null = null;
+  /** Set when a claim was refused with THEMIS_READ_ONLY: no saga continues in this open. */
+  #refusal: unknown = null;
 
   constructor(deps: SagasDeps<Tx>) {
     this.#deps = deps;
@@ -220,6 +222,7 @@ export class Sagas<Tx> {
         if (state.kind === 'completed') return results;
         if (!isCalled(state)) throw errorOf(record, running?.coordinator.cause);
       }
+      if (this.#refusal !== null) throw this.#refusal;
       if (!this.#running.has(begun.id)) await this.#closing.pause(limits.sagaPollMs);
     }
   }
@@ -253,7 +256,7 @@ export class Sagas<Tx> {
   async #scanOnce(): Promise<void> {
     const seen = new Map<string, SeenSaga>();
     for await (const bytes of this.#deps.database.list(openPrefix)) {
-      if (this.#closing.isClosed) return;
+      if (this.#closing.isClosed || this.#refusal !== null) return;
       const record = decodeRecord(bytes);
       const { id, name, state } = record;
       const isHere = this.#running.has(id) || this.#beginning.has(id);
@@ -262,8 +265,11 @@ export class Sagas<Tx> {
       if (steps === undefined || !isCalled(state) || isFull || isHere) continue;
       if (!this.#isAbandoned(record, seen)) continue;
       // One failed claim does not block the others; the next scan retries it.
-      this.#claiming = { id, done: this.#claim(record, steps).catch(() => undefined) };
-      await this.#claiming.done;
+      const done = this.#claim(record, steps).catch((error: unknown) => {
+        if (isThemisError(error, 'THEMIS_READ_ONLY')) this.#refusal = error;
+      });
+      this.#claiming = { id, done };
+      await done;
       this.#claiming = null;
     }
     this.#seen = seen;

@@ -11,10 +11,11 @@ import { ThemisError } from '../base/index.js';
 import type { TimerHandle } from '../io/index.js';
 import { throughOutages } from '../resilience/index.js';
 import { joined, nameOf, rangeOf } from '../transaction/index.js';
-import type { ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
+import type { ChangeFeed, ChangeFollower, FollowedPage, SpanEdit } from './change-feed.js';
 import { type ChangePage, commitsOf, type LoggedChange } from './change-page.js';
 import { SpanIndex } from './span-index.js';
 import type { RawChange, Subscription } from './subscription.js';
+import { eraEnded } from './watch-position.js';
 import type { WatchedLogs } from './watched-logs.js';
 
 type PageCommits = readonly { version: number; changes: readonly LoggedChange[] }[];
@@ -24,12 +25,20 @@ interface HubMember {
   readonly unindex: () => void;
 }
 
+export interface ChangeHubDeps {
+  readonly logs: WatchedLogs;
+  readonly readEra: () => Promise<number>;
+  /** Called when the hub has no members left, and closes. */
+  readonly ended: () => void;
+}
+
 /** A subscription is dropped after one to two such intervals without a wait, in milliseconds. */
 const idleMs = 1_000;
 
 export class ChangeHub {
   readonly #logs: WatchedLogs;
   readonly #shard: number;
+  readonly #readEra: () => Promise<number>;
   readonly #ended: () => void;
   readonly #members = new Map<Subscription, HubMember>();
   readonly #index = new SpanIndex<Subscription>();
@@ -48,13 +57,14 @@ export class ChangeHub {
   /** The highest target that the follower was woken for. */
   #target = 0;
   #numbers = 0;
+  #era = 0;
   #mapVersion: number;
   #follower: ChangeFollower | null = null;
   #isCatchingUp = false;
   #isOpen = true;
 
-  /** `ended` is called when the hub has no members left, and closes. */
-  constructor(logs: WatchedLogs, shard: number, ended: () => void) {
+  constructor({ logs, readEra, ended }: ChangeHubDeps, shard: number) {
+    this.#readEra = readEra;
     this.#logs = logs;
     this.#shard = shard;
     this.#ended = ended;
@@ -68,6 +78,10 @@ export class ChangeHub {
    * without a change wakes it, too.
    */
   wait(subscription: Subscription, target: number | null): void {
+    if (subscription.era < this.#era) {
+      this.#fail([subscription], eraEnded());
+      return;
+    }
     this.#idle.delete(subscription);
     if (target !== null) this.#eager.add(subscription);
     if (target !== null && target > this.#target) {
@@ -138,6 +152,19 @@ export class ChangeHub {
     return throughOutages(this.#logs.timers, () => this.#isOpen, work);
   }
 
+  /** After an outage the leader may have a log that was recovered without its end. */
+  async #feed(): Promise<ChangeFeed> {
+    const feed = await this.#logs.feedOf(this.#shard);
+    const era = await this.#readEra();
+    if (era <= this.#era) return feed;
+    this.#era = era;
+    this.#fail(
+      [...this.#members.keys()].filter((member) => member.era < era),
+      eraEnded(),
+    );
+    return feed;
+  }
+
   async #follow(): Promise<void> {
     try {
       while (this.#isOpen) await this.#retried(() => this.#followLeader());
@@ -149,7 +176,7 @@ export class ChangeHub {
 
   async #followLeader(): Promise<void> {
     this.#checkMap();
-    const follower = (await this.#logs.feedOf(this.#shard)).follow();
+    const follower = (await this.#feed()).follow();
     this.#follower = follower;
     try {
       this.#unsent = new Set(this.#members.keys());
@@ -232,7 +259,7 @@ export class ChangeHub {
     const spans = joined(cohort.map(({ span }) => span));
     const hull = rangeOf({ low: spans[0]?.low ?? '', high: spans.at(-1)?.high ?? null });
     const { page, commits } = await this.#retried(async () => {
-      const page = await (await this.#logs.feedOf(this.#shard)).read(place, hull);
+      const page = await (await this.#feed()).read(place, hull);
       if (page.upTo <= place.after && page.position === null) throw leaderBehind();
       return { page, commits: await this.#commitsOf(page) };
     });

@@ -13,6 +13,7 @@ import { isInRange, nameOf } from '../transaction/index.js';
 import type { ChangeHub } from './change-hub.js';
 import { type RawChange, Subscription } from './subscription.js';
 import {
+  checkEra,
   type GivenPosition,
   indexesOf,
   markOf,
@@ -35,6 +36,11 @@ export interface ChangeStreamDeps {
   readonly hubOf: (shard: number) => ChangeHub;
   /** Reads the version floor at a shard. */
   readonly floorOf: (shard: number) => Promise<number>;
+  readonly eraOf: (shard: number) => Promise<number>;
+  /** Null where it has to be read. */
+  readonly era: number | null;
+  /** Stands for the era in positions, if the log is a copy that ends with the store. */
+  readonly scratchEra: number | null;
   /** Whether the store is open. */
   readonly isOpen: () => boolean;
   readonly range: KeyRange;
@@ -73,6 +79,8 @@ export class ChangeStream {
   #given: GivenPosition | null = null;
   /** Read before the first commit: a watch may begin before its cluster is restored. */
   #floor: number | null = null;
+  /** Known before the first leg. */
+  #era: number;
   #legs: StreamLeg[] = [];
   #turn = 0;
   /** Marks of keys whose next change is left out, because the snapshot of the start has it. */
@@ -89,6 +97,7 @@ export class ChangeStream {
 
   constructor(deps: ChangeStreamDeps, start: StreamStart) {
     this.#deps = deps;
+    this.#era = deps.era ?? 0;
     if (start.kind === 'position') {
       this.#given = start.given;
       for (const mark of start.given.marks) this.#shown.add(mark);
@@ -147,7 +156,8 @@ export class ChangeStream {
     if (this.#given !== null) return this.#given.text;
     const versions = this.#legs.map((leg) => [leg.shard, leg.subscription.takenUpTo] as const);
     this.#shownText ??= marksText(this.#shown);
-    return positionOf(new Map(versions), this.#deps.logs.storeId) + this.#shownText;
+    const { logs, scratchEra } = this.#deps;
+    return positionOf(new Map(versions), logs.storeId, scratchEra ?? this.#era) + this.#shownText;
   }
 
   #begin(versions: StartVersions): void {
@@ -155,7 +165,9 @@ export class ChangeStream {
       this.#chooseLegs(known);
       return replan;
     };
-    if (versions instanceof Promise) this.#prepare(versions.then(chosen));
+    if (this.#deps.era === null) {
+      this.#prepare(Promise.all([versions, this.#readEra()]).then(([known]) => chosen(known)));
+    } else if (versions instanceof Promise) this.#prepare(versions.then(chosen));
     else chosen(versions);
   }
 
@@ -176,7 +188,7 @@ export class ChangeStream {
   }
 
   #addLeg(shard: number, after: number): void {
-    const subscription = new Subscription(this.#deps.range, after, this.#wake);
+    const subscription = new Subscription(this.#deps.range, { after, era: this.#era }, this.#wake);
     this.#legs.push({ shard, subscription, hub: null });
   }
 
@@ -216,11 +228,19 @@ export class ChangeStream {
     return this.#floor;
   }
 
+  async #readEra(): Promise<void> {
+    const { logs, range, eraOf } = this.#deps;
+    this.#era = await this.#retried(() => eraOf(logs.shardsOf(range)[0] ?? 0));
+  }
+
   /** Asking the leaders also brings the slot map up to date: the position may be of a later one. */
   async #check(given: GivenPosition): Promise<StreamState> {
-    const { logs, range } = this.#deps;
+    const { logs, range, scratchEra } = this.#deps;
     const [first = 0] = logs.shardsOf(range);
+    // Before the floor: a recovery between the two reads then ends the watch.
+    await this.#readEra();
     const versions = indexesOf(given, given.kind === 'own' ? 0 : await this.#readFloor(first));
+    checkEra(given, [this.#era, scratchEra ?? this.#era]);
     const newest = await this.#retried(() => {
       const asked = logs.shardsOf(range).map(async (shard) => {
         return [shard, await logs.newestOf(shard)] as const;

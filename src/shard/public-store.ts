@@ -105,7 +105,7 @@ export function writeVersionFloor(store: PublicStore, value: Uint8Array): Promis
 export async function skipLostVersions(store: PublicStore, wallMs: number): Promise<void> {
   const record = await store.get(versionFloorKey);
   const target = { record, splits: false, logIndex: (await store.status()).committedIndex };
-  await writeVersionFloor(store, floorAbove(record, target, wallMs));
+  await writeVersionFloor(store, floorAbove(record, { ...target, isAfterLoss: true }, wallMs));
 }
 
 /** The wall clock of other machines, as this one estimates it. */

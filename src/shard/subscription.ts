@@ -24,6 +24,8 @@ export class Subscription {
   readonly span: KeySpan;
   /** Called when a commit or a failure arrives while the watch waits. */
   readonly wake: () => void;
+  /** Of the log in which its place counts: see version-floor.ts. */
+  readonly era: number;
   readonly #excluded: readonly string[];
   #place: ChangePlace;
   /** The end of the log, while the subscription gets every page that is read there. */
@@ -34,7 +36,8 @@ export class Subscription {
   /** Thrown after the buffered commits. */
   failure: { readonly error: unknown } | null = null;
 
-  constructor(range: KeyRange, after: number, wake: () => void) {
+  constructor(range: KeyRange, { after, era }: { after: number; era: number }, wake: () => void) {
+    this.era = era;
     this.span = spanOf(range);
     this.wake = wake;
     this.#place = { after, position: null };

@@ -6,9 +6,9 @@
  *   "1:52,2:17"                  the same without a tag
  *   "52"                         the only shard of the range, without a tag
  *
- * Parts from 900000000 on have the marks of keys whose next change is left out, because the
- * snapshot of the start had it. Tag and marks have the form of a shard, so that earlier releases
- * accept them.
+ * The part 999999998 has the era (version-floor.ts), unless that is 0. Parts from 900000000 on have
+ * the marks of keys whose next change is left out, because the snapshot of the start had it. Tag,
+ * era and marks have the form of a shard, so that earlier releases accept them.
  */
 import { createHash } from 'node:crypto';
 import { ThemisError } from '../base/index.js';
@@ -20,14 +20,17 @@ export type Versions = ReadonlyMap<number, number>;
 export const soleShard = 0;
 
 const tagShard = 999_999_999;
+const eraShard = 999_999_998;
 const firstMarkShard = 900_000_000;
+const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
 const versionPattern = /^[0-9]{1,16}$/;
 const partPattern = /^([0-9]{1,9}):([0-9]{1,16})$/;
 
 /** `storeId` is hexadecimal, or null where it is unknown. */
-export function positionOf(versions: Versions, storeId: string | null): string {
+export function positionOf(versions: Versions, storeId: string | null, era = 0): string {
   const parts = Array.from(versions, ([shard, version]) => `${shard}:${version}`);
   if (storeId !== null) parts.push(`${tagShard}:${tagOf(storeId)}`);
+  if (era !== 0) parts.push(`${eraShard}:${era}`);
   return parts.join(',');
 }
 
@@ -46,6 +49,7 @@ export interface GivenPosition {
   readonly text: string;
   readonly versions: Versions;
   readonly marks: readonly number[];
+  readonly era: number;
   /** `version`: a bare number, as commits and `getEntry` show it. `untagged`: of an earlier release. */
   readonly kind: 'own' | 'foreign' | 'untagged' | 'version';
 }
@@ -60,11 +64,13 @@ export function readPosition(position: string, storeId: string | null): GivenPos
     versions.set(Number(shard), Number(version));
   }
   const tag = versions.get(tagShard);
+  const era = versions.get(eraShard) ?? 0;
   versions.delete(tagShard);
+  versions.delete(eraShard);
   const marked = [...versions].filter(([shard]) => shard >= firstMarkShard);
   for (const [shard] of marked) versions.delete(shard);
   if (versions.size === 0) return null;
-  const given = { text: position, versions, marks: marked.map(([, mark]) => mark) };
+  const given = { text: position, versions, era, marks: marked.map(([, mark]) => mark) };
   if (tag === undefined) return { ...given, kind: whole === position ? 'untagged' : 'version' };
   return { ...given, kind: storeId === null || tag === tagOf(storeId) ? 'own' : 'foreign' };
 }
@@ -75,7 +81,6 @@ export function readPosition(position: string, storeId: string | null): GivenPos
  */
 export function indexesOf({ text, versions, kind }: GivenPosition, floor: number): Versions {
   if (kind === 'own' || (floor === 0 && kind !== 'foreign')) return versions;
-  const advice = 'Read the entries at a snapshot, and watch since that snapshot.';
   if (floor === 0) {
     const message = `The position ${text} is of another store or cluster than this one. ${advice}`;
     throw new ThemisError('THEMIS_POSITION_FOREIGN', message);
@@ -85,6 +90,21 @@ export function indexesOf({ text, versions, kind }: GivenPosition, floor: number
   }
   const message = `The store was restored, and has no changes since the position ${text}. ${advice}`;
   throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+/** Throws THEMIS_REVISION_COMPACTED unless the position counts in a log of one of these eras. */
+export function checkEra({ text, kind, era }: GivenPosition, eras: readonly number[]): void {
+  // The floor decides for the others: only a store without one accepts an untagged position.
+  if ((kind !== 'own' && era === 0) || eras.includes(era)) return;
+  const message =
+    `The position ${text} may name writes that the store does not have: it is from before a ` +
+    `recovery that gave up writes, or of another open with readOnly and replicas. ${advice}`;
+  throw new ThemisError('THEMIS_REVISION_COMPACTED', message);
+}
+
+export function eraEnded(): ThemisError {
+  const message = `The store was recovered while the watch ran, and gave up writes. ${advice}`;
+  return new ThemisError('THEMIS_REVISION_COMPACTED', message);
 }
 
 /** The first 48 bits of the id, which is random. */

@@ -1,6 +1,6 @@
 /** The watches of one store, in bytes. They share one reader of each shard's log. */
 import { generationOf, groupOf } from '../metadata/index.js';
-import { floorOf, type KeyRange, versionFloorKey } from '../state/index.js';
+import { eraOf, floorOf, type KeyRange, versionFloorKey } from '../state/index.js';
 import { ChangeHub } from './change-hub.js';
 import { ChangeStream, type StreamStart } from './change-stream.js';
 import {
@@ -33,8 +33,10 @@ export class Watches implements StoreWatches {
   readonly logs: WatchedLogs;
   /** By group, while it has subscriptions. */
   readonly #hubs = new Map<number, ChangeHub>();
-  readonly #floors = new Map<number, Promise<number>>();
+  readonly #floorRecords = new Map<number, Promise<Uint8Array | undefined>>();
   readonly #isOpen: () => boolean;
+  #era: number | null = null;
+  #scratchEra: number | null = null;
   #isClosed = false;
 
   /** `isStoreOpen` is for an owner that cannot call `close`. */
@@ -47,6 +49,17 @@ export class Watches implements StoreWatches {
     return this.logs.storeId;
   }
 
+  /**
+   * Reads the era once, in a store that cannot be recovered while it is open: its watches then have
+   * a position from their call on. With `scratchEra`, no other open accepts their positions.
+   */
+  async fixEra(scratchEra: number | null = null): Promise<void> {
+    this.#scratchEra = scratchEra;
+    const [first = 0] = this.logs.shardsOf({});
+    // After a failure each watch reads the era itself, and gets the error.
+    this.#era = await this.#eraOf(first).catch(() => null);
+  }
+
   open(range: KeyRange, { position, snapshot }: WatchSince = {}): ChangeStream {
     const start: StreamStart =
       position === undefined
@@ -54,7 +67,13 @@ export class Watches implements StoreWatches {
         : { kind: 'position', given: this.#given(position, range) };
     const hubOf = (shard: number) => this.#hubOf(shard);
     const deps = { logs: this.logs, range, hubOf, isOpen: this.#isOpen };
-    return new ChangeStream({ ...deps, floorOf: (shard) => this.#floorOf(shard) }, start);
+    const versions = {
+      era: this.#era,
+      scratchEra: this.#scratchEra,
+      eraOf: (shard: number) => this.#eraOf(shard),
+      floorOf: (shard: number) => this.#floorRecordOf(shard).then(floorOf),
+    };
+    return new ChangeStream({ ...deps, ...versions }, start);
   }
 
   /** Ends all streams. */
@@ -67,23 +86,27 @@ export class Watches implements StoreWatches {
     const group = groupOf(shard);
     let hub = this.#hubs.get(group);
     if (hub === undefined) {
-      hub = new ChangeHub(this.logs, shard, () => this.#hubs.delete(group));
+      const ended = () => this.#hubs.delete(group);
+      hub = new ChangeHub({ logs: this.logs, readEra: () => this.#eraOf(shard), ended }, shard);
       this.#hubs.set(group, hub);
     }
     return hub;
   }
 
+  async #eraOf(shard: number): Promise<number> {
+    return this.#era ?? eraOf(await this.#floorRecordOf(shard));
+  }
+
   /** Watches that ask at the same time share one read. */
-  #floorOf(shard: number): Promise<number> {
-    let floor = this.#floors.get(shard);
-    if (floor === undefined) {
-      floor = this.logs
+  #floorRecordOf(shard: number): Promise<Uint8Array | undefined> {
+    let record = this.#floorRecords.get(shard);
+    if (record === undefined) {
+      record = this.logs
         .record(shard, versionFloorKey)
-        .then(floorOf)
-        .finally(() => this.#floors.delete(shard));
-      this.#floors.set(shard, floor);
+        .finally(() => this.#floorRecords.delete(shard));
+      this.#floorRecords.set(shard, record);
     }
-    return floor;
+    return record;
   }
 
   #given(position: string, range: KeyRange): GivenPosition {

@@ -98,6 +98,6 @@ export {
   type StoredValue,
 } from './stored-value.js';
 export { SwitchedStore } from './switched-store.js';
-export { floorAbove, floorOf, logIndexesMax } from './version-floor.js';
+export { eraOf, floorAbove, floorOf, logIndexesMax } from './version-floor.js';
 export { far, type ValueOrPromise, VersionedReader } from './versioned-reader.js';
 export type { HasExpired } from './versioned-records.js';

@@ -10,8 +10,10 @@
  *        0     8  floor
  *        8     8  reach: how far splits, or an older log, put the versions ahead of the clock
  *       16     8  when the floor was set, in milliseconds since 1970
+ *       24     8  era: the floor that was set when the store last gave up writes; 0 if it never did
  *
- * Integers are little-endian; readers ignore further bytes.
+ * The log goes on at the indexes of the lost writes, so an index names a commit only with its era.
+ * Integers are little-endian; readers ignore further bytes, and a record may end before the era.
  */
 import { readU64, ThemisError, viewOf, writeU64 } from '../base/index.js';
 import { limits } from '../config/index.js';
@@ -22,7 +24,8 @@ export const logIndexesMax = 2 ** 40;
 const splitReach = (limits.splitShardsMax + 1) * logIndexesMax;
 /** No log grows faster over time. Safe integers last for 280 years at this rate. */
 const versionsPerMs = 1_000;
-const recordBytes = 24;
+const eraOffset = 24;
+const recordBytes = 32;
 
 interface VersionFloor {
   readonly floor: number;
@@ -37,6 +40,11 @@ export function floorOf(record: Uint8Array | undefined): number {
   return decode(record).floor;
 }
 
+export function eraOf(record: Uint8Array | undefined): number {
+  const hasEra = record !== undefined && record.length >= recordBytes;
+  return hasEra ? readU64(viewOf(record), eraOffset) : 0;
+}
+
 export interface FloorTarget {
   /** The record that the store has already; its versions must not fall either. */
   readonly record: Uint8Array | undefined;
@@ -44,6 +52,8 @@ export interface FloorTarget {
   readonly splits: boolean;
   /** The end of its log, where the store goes on in a log that has grown already. */
   readonly logIndex?: number;
+  /** Whether the end of its log was given up. */
+  readonly isAfterLoss?: boolean;
 }
 
 /** The record of a store that continues `source`. Throws THEMIS_VERSIONS_EXHAUSTED. */
@@ -67,7 +77,8 @@ export function floorAbove(
   }
   const record = new Uint8Array(recordBytes);
   const view = viewOf(record);
-  for (const [at, field] of [floor, reach, setMs].entries()) writeU64(view, 8 * at, field);
+  const era = target.isAfterLoss === true ? floor : eraOf(target.record);
+  for (const [at, field] of [floor, reach, setMs, era].entries()) writeU64(view, 8 * at, field);
   return record;
 }
 

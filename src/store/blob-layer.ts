@@ -33,7 +33,6 @@ import type {
 import type { BlobEntry, BlobReference } from '../state/index.js';
 import type { Identity } from '../wal/index.js';
 import type { Backend } from './backend/backend.js';
-import { readOnlyError } from './backend/read-only-log.js';
 import type { BlobCatalog } from './blob-catalog.js';
 import { rulesOf, storeRedundancy } from './store-redundancy.js';
 
@@ -99,27 +98,23 @@ export class BlobLayer implements BlobSource, BlobSink {
 
   /** Resolves when the job has ended. */
   async repair(request: RepairRequest, onChange: (job: RepairJob) => void): Promise<RepairJob> {
-    this.#requireWritable();
     const { repair } = await this.#open();
     await this.#collecting;
     return repair.run(request, onChange);
   }
 
   async addDevice(path: string, isSpare: boolean): Promise<DeviceStatus> {
-    this.#requireWritable();
     const { devices } = await this.#open();
     return statusOf(await devices.addDevice(path, isSpare ? 'spare' : 'active'));
   }
 
   async replaceDevice(device: number, path: string): Promise<DeviceStatus> {
-    this.#requireWritable();
     const { devices } = await this.#open();
     checkKnown(devices, device);
     return statusOf(await devices.replaceDevice(device, path));
   }
 
   async removeDevice(device: number): Promise<void> {
-    this.#requireWritable();
     const { devices } = await this.#open();
     checkKnown(devices, device);
     await devices.removeDevice(device);
@@ -152,7 +147,6 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   async write(key: Uint8Array, value: Uint8Array, isStable: boolean): Promise<BlobDraft> {
-    this.#requireWritable();
     if (this.#opened !== null) return this.#opened.blobs.write(key, value, isStable);
     const ownKey = Uint8Array.from(key);
     const ownValue = isStable ? value : new Uint8Array(value);
@@ -161,7 +155,6 @@ export class BlobLayer implements BlobSource, BlobSink {
   }
 
   async openWriteStream(key: Uint8Array, signal?: AbortSignal): Promise<BlobWriteStream> {
-    this.#requireWritable();
     const { blobs } = await this.#open();
     return blobs.openWriteStream(key, signal);
   }
@@ -207,10 +200,6 @@ export class BlobLayer implements BlobSource, BlobSink {
     await opened?.repair.stop();
     await opened?.blobs.close();
     await opened?.devices.close();
-  }
-
-  #requireWritable(): void {
-    if (this.#deps.options.readOnly) throw readOnlyError();
   }
 
   #open(): Promise<OpenedLayer> {

@@ -67,14 +67,17 @@ function createStateReader(
 }
 
 export function createChangeReader(
-  { backend }: StoreOpening,
+  { backend, options }: StoreOpening,
   { log, report, setting }: Recovered,
 ): ReadChanges {
   const { directory } = setting;
-  const { segmentBytes } = report;
+  const { segmentBytes, tail } = report;
+  const recoveredEnd = { position: tail.sequence * segmentBytes + tail.offset };
   return async (place, range, upTo) => {
     // `upTo` is committed, so the log's position is past it.
-    const { position: limit } = await log.status<LogWriterStatus>();
+    const { position: limit } = options.readOnly
+      ? recoveredEnd
+      : await log.status<LogWriterStatus>();
     const query = { ...place, range, upTo, stream: commandStream };
     const page = await backend.compute('read-changes', {
       ...setting,

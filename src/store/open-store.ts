@@ -98,7 +98,9 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
   };
   try {
     checkReplicasObjective(options.slo, 1);
-    return await assemble(opening, await recover(opening));
+    const store = await assemble(opening, await recover(opening));
+    await store.watches.fixEra();
+    return store;
   } catch (error) {
     await undo.runAfterFailure();
     throw systemFailure(`Opening ${options.location}`, error);

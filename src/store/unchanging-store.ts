@@ -1,17 +1,18 @@
-/** Wraps a store so that it refuses every change. */
+/**
+ * The one place that refuses the changes of callers under `readOnly`, in every form of the store.
+ * Members are listed one by one, so that a new one of PublicStore is not passed on unexamined.
+ */
 
-import type { PublicStore } from '../shard/index.js';
+import type { BlobSource, PublicStore } from '../shard/index.js';
+import { type Attempt, unfinishedOver } from '../transaction/index.js';
 import { readOnlyError } from './backend/read-only-log.js';
 
-/** `location` names the store in errors; its real folder may be another. */
-export function unchangingStore(
-  store: PublicStore,
-  { location, close }: Pick<PublicStore, 'close'> & { readonly location: string },
-): PublicStore {
-  const refuse = async (): Promise<never> => {
-    throw readOnlyError();
-  };
-  const { transactions } = store;
+async function refuse(): Promise<never> {
+  throw readOnlyError();
+}
+
+export function unchangingStore(store: PublicStore): PublicStore {
+  const { transactions, unfinished = unfinishedOver(() => new Map()) } = store;
   return {
     put: refuse,
     delete: refuse,
@@ -21,12 +22,16 @@ export function unchangingStore(
     putStream: refuse,
     takeSnapshot: refuse,
     transactions: {
-      run: ({ run, commit }, budget) => {
-        const commitReads: typeof commit = (attempt) =>
-          attempt.operations.length === 0 ? commit(attempt) : refuse();
-        return transactions.run({ run, commit: commitReads }, budget);
+      run: (work, budget) => {
+        const commit = (attempt: Attempt) => work.commit(unchangingAttempt(attempt));
+        return transactions.run({ ...work, commit }, budget);
       },
       close: () => transactions.close(),
+    },
+    unfinished: {
+      list: (options) => unfinished.list(options),
+      get: (id) => unfinished.get(id),
+      resolve: refuse,
     },
     arbitration: { ask: refuse, statusOf: (name) => store.arbitration.statusOf(name) },
     getSync: (...read) => store.getSync(...read),
@@ -42,8 +47,12 @@ export function unchangingStore(
     releaseSnapshot: (snapshot) => store.releaseSnapshot(snapshot),
     changes: (range) => store.changes(range),
     watches: store.watches,
-    blobs: store.blobs,
-    space: store.space,
+    blobs: unchangingBlobs(store.blobs),
+    space: {
+      approximateSize: (start, end) => store.space.approximateSize(start, end),
+      totals: () => store.space.totals(),
+      compact: refuse,
+    },
     leases: store.leases,
     sagaMeter: store.sagaMeter,
     metrics: () => store.metrics(),
@@ -52,7 +61,53 @@ export function unchangingStore(
     calls: store.calls,
     health: () => store.health(),
     events: (query) => store.events(query),
-    status: async () => ({ ...(await store.status()), location }),
-    close,
+    status: () => store.status(),
+    close: () => store.close(),
+  };
+}
+
+/** A commit may have operations that the attempt has not seen, such as the records of sagas. */
+function unchangingAttempt(attempt: Attempt): Attempt {
+  return {
+    get isOpen() {
+      return attempt.isOpen;
+    },
+    get operations() {
+      return attempt.operations;
+    },
+    get: (key) => attempt.get(key),
+    getMany: (keys) => attempt.getMany(keys),
+    versionOf: (key) => attempt.versionOf(key),
+    expiryOf: (key) => attempt.expiryOf(key),
+    iterate: (range) => attempt.iterate(range),
+    write: (operations) => attempt.write(operations),
+    commit: (operations) => (operations.length === 0 ? attempt.commit(operations) : refuse()),
+  };
+}
+
+function unchangingBlobs(blobs: BlobSource): BlobSource {
+  return {
+    get inUse() {
+      return blobs.inUse;
+    },
+    get devices() {
+      return blobs.devices;
+    },
+    get reports() {
+      return blobs.reports;
+    },
+    get garbageFailure() {
+      return blobs.garbageFailure;
+    },
+    read: (reference) => blobs.read(reference),
+    readSync: (reference) => blobs.readSync(reference),
+    readStream: (reference, range) => blobs.readStream(reference, range),
+    stat: (reference) => blobs.stat(reference),
+    repair: refuse,
+    addDevice: refuse,
+    replaceDevice: refuse,
+    removeDevice: refuse,
+    unreferenced: () => undefined,
+    close: () => blobs.close(),
   };
 }

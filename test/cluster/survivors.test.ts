@@ -57,6 +57,10 @@ test('one node of three gives its data back, goes on alone, and fences the other
     await world.stop(1);
     await putAll(client, 'lost');
     const lostVersions = await versionsOf(client);
+    const watcher = await clientOf(world);
+    const running = watcher.watches.open({});
+    await running.whenStarted();
+    const { position } = running;
     // The others get a directory with a higher revision than the survivor's.
     for (let turn = 0; turn < 8; turn++) {
       await world.change({ kind: turn % 2 === 0 ? 'remove' : 'keep', node: 3 });
@@ -95,7 +99,11 @@ test('one node of three gives its data back, goes on alone, and fences the other
     client = await clientOf(world);
     assert.equal(await valuesIn(client), ['kept']);
     assert.ok(Math.min(...(await versionsOf(client))) > Math.max(...lostVersions));
-    await putAll(client, 'new');
+    for (const watch of [running, client.watches.open({}, { position })]) {
+      for (let turn = 0; turn < 5; turn++) await putAll(client, 'new');
+      assert.is(await outcome(watch.next()), 'THEMIS_REVISION_COMPACTED');
+    }
+    await watcher.close();
     const nodes = await world.startAll([2, 3], {}, [1]);
     await world.until(() => nodes[0].status().groups.every(({ voters }) => voters.length === 3));
     assert.ok(nodes.slice(0, 2).every((node) => must(node.status().incarnation, 'joined') > 1));

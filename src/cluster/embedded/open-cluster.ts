@@ -106,6 +106,8 @@ async function openAll(
   await store.whenServed();
   await whenSettled(cluster, backend.timers);
   if (start.wasUnsafe && !options.readOnly) await skipLostVersions(store, backend.clock.wallMs());
+  // Elections and unfinished transactions add entries to the copied logs that the real ones lack.
+  await store.watches.fixEra(options.readOnly ? 1 + backend.random.stream('era').u32() : null);
   // Lag is measured against earlier reports; without one, the first burst of writes would be lag.
   store.health();
   return store;

@@ -50,7 +50,8 @@ export async function openScratchCluster(
       const found = store.health();
       return { ...found, findings: found.findings.map((one) => one.replaceAll(scratch, location)) };
     };
-    return { ...unchangingStore(store, { location, close: () => undo.run() }), health };
+    const status = () => ({ ...store.status(), location });
+    return { ...unchangingStore(store), health, status, close: () => undo.run() };
   } catch (error) {
     await undo.runAfterFailure();
     if (!isThemisError(error)) throw error;

@@ -123,7 +123,8 @@ async function goOn(
 ): Promise<Topology> {
   const store = await survivors.start();
   const record = await store.get(versionFloorKey);
-  await store.writeFloor(floorAbove(record, { record, splits: true }, clock.wallMs()));
+  const target = { record, splits: true, isAfterLoss: true };
+  await store.writeFloor(floorAbove(record, target, clock.wallMs()));
   const directory = await survivors.directory();
   await directory.update((known) => ({ nodes: recoveredNodes(known, folders) }));
   return directory.read();

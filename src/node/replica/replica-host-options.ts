@@ -30,6 +30,8 @@ export interface ReplicaHostOptions<Host> {
   /** Size of the ring, which holds the entries that the state has not applied. */
   readonly ringBytes: number;
   readonly snapshotLogBytes: number;
+  /** The replica is a copy that is only read: expired values are hidden, and not deleted. */
+  readonly isReadOnly?: boolean;
   /** Frees a part of the log's reserve for a state that found no space to open; never throws. */
   readonly spendReserve?: () => void;
 }

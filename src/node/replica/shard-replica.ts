@@ -77,6 +77,7 @@ export interface ShardReplicaDeps {
   readonly peerOf: (shard: number) => TransactionPeer;
   /** The newest slot map that the node knows. */
   readonly slots: () => SlotMap | null;
+  readonly isReadOnly?: boolean;
   /** Called when the replica begins to serve. */
   readonly serves: () => void;
   /** Called when its state cannot be read or written any more. */
@@ -411,7 +412,7 @@ export class ShardReplica {
     this.log.serve(ballot);
     this.store.transactionShard.beginTerm();
     this.#cache.resume();
-    this.#expiries.start();
+    if (this.#deps.isReadOnly !== true) this.#expiries.start();
     this.#values.upkeep.start();
     participant.start(peerOf);
     serves();

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { open } from '../../../src/index.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
 import { program, runCli } from './spawn-cli.js';
 
@@ -33,6 +34,15 @@ test(name, async () => {
   assert.is(found, 'value');
   assert.match(runReadOnly(cwd, ['delete', 'key']) ?? '', /THEMIS_READ_ONLY/);
   assert.match(runReadOnly(cwd, ['doctor']) ?? '', /OK +state/);
+});
+
+test('a store that another process has open with readOnly is read', async () => {
+  const cwd = temporaryFolder();
+  await runCli(['put', 'key', 'value', '--dir', cwd], { cwd });
+  const reader = await open(cwd, { readOnly: true });
+  const { out, err } = await runCli(['get', 'key', '--dir', cwd], { cwd });
+  await reader.close();
+  assert.is(out, 'value', err);
 });
 
 test.run();

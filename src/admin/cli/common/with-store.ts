@@ -37,7 +37,7 @@ export async function withStore<T>(
   if (kind === null && !createIfMissing) throw noStore(folder, 'does not exist');
   if (kind !== null && kind !== 'directory') throw noStore(folder, 'is no folder');
   const readOnly = isReading && (await wouldMigrate(fileSystem, folder));
-  const flags = { createIfMissing, readOnly };
+  const flags = { createIfMissing, readOnly, isReading };
   const opening = openOrAttach(context, folder, flags).catch((error: unknown) => {
     const isInvalid = isThemisError(error, 'THEMIS_FOLDER_INVALID') && !createIfMissing;
     // The engine's message names an option that the command line does not have.
@@ -111,6 +111,7 @@ const unwritable: ReadonlySet<string | undefined> = new Set(['EROFS', 'EACCES', 
 interface FolderUse {
   readonly createIfMissing: boolean;
   readonly readOnly: boolean;
+  readonly isReading: boolean;
 }
 
 /** Concurrent commands take turns on the folder; an application that has it open shares it. */
@@ -121,13 +122,15 @@ async function openOrAttach(
 ): Promise<Themis> {
   const { clock } = context.environment;
   let deadline = Deadline.after(clock, limits.folderWaitMs);
-  for (;;) {
+  for (let { readOnly } = flags; ; ) {
     try {
-      return await opened(context, folder, flags);
+      return await opened(context, folder, { ...flags, readOnly });
     } catch (error) {
       if (!isThemisError(error, 'LEVEL_LOCKED')) throw error;
       const store = await attached(context, folder);
       if (typeof store === 'object') return store;
+      // A process that has the store open with readOnly answers no calls, and admits other readers.
+      if (store === 'silent' && flags.isReading) readOnly = true;
       if (store === 'ended') deadline = Deadline.after(clock, limits.folderWaitMs);
       if (deadline.isPassed) throw unanswered(folder, error);
     }
