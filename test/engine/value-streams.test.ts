@@ -25,6 +25,9 @@ let liveBytes = 0;
 test.before(async () => {
   db = await open(temporaryFolder());
   await db.put('key', old, raw);
+  // A put does not wait for its last fragments on a slow disk; a close does.
+  await db.close();
+  await db.open();
   liveBytes = await liveBytesNow();
 });
 test.after(() => db.close());
