@@ -36,7 +36,7 @@ export interface LogWriterDeps extends SegmentStoreDeps {
   /** Receives the log's position when a segment begins, before anything in it is durable. */
   readonly reached?: (position: number) => void;
   /** Receives the synced end of the last record at `close`, if any was written. */
-  readonly ended?: ((position: number) => void) | undefined;
+  readonly ended?: (position: number) => void;
 }
 
 export interface LogWriterStatus {

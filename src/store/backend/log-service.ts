@@ -232,7 +232,7 @@ function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
   };
   // The records are durable: a close that cannot note their end leaves the folder as a crash does.
   const ended = (position: number) => void outcomeOf(() => reached(position));
-  return { reached, ended: start.journals === undefined ? ended : undefined };
+  return { reached, ended };
 }
 
 /** Makes the ballot of this run durable. The writer is closed when that fails. */

@@ -8,7 +8,13 @@ import {
   writeCluster,
 } from '../../../src/cluster/embedded/cluster-folder.js';
 import type { ClusterStore } from '../../../src/cluster/embedded/cluster-store.js';
-import { holdProcess, nodeClock, seededRandom } from '../../../src/io/index.js';
+import {
+  holdProcess,
+  nodeClock,
+  readWhole,
+  seededRandom,
+  writeWhole,
+} from '../../../src/io/index.js';
 import { portableKernel as kernel } from '../../../src/kernel/index.js';
 import { readBlock, readNodeFile, shardFolder, writeBlock } from '../../../src/node/index.js';
 import { openFolder } from '../../../src/store/index.js';
@@ -151,8 +157,8 @@ test('old copies of all nodes that are there need an unsafe recovery', async () 
   const ports = { fileSystem: disk.fileSystem, kernel };
   const manifest = must(readCluster(ports, '/cluster'), 'it was written');
   assert.is(manifest.starts.length, 3);
-  // As a later open leaves it.
-  const starts = manifest.starts.map((start) => ({ ...start, boot: start.boot + 1 }));
+  // As a later open leaves it; a close counts, too.
+  const starts = manifest.starts.map((start) => ({ ...start, boot: start.boot + 2 }));
   writeCluster(ports, '/cluster', { ...manifest, starts });
   const rules = [{ path: 'node-3/', error: 'EIO', sticky: true }] as const;
   const failing = new FaultyFileSystem(disk.fileSystem, { rules });
@@ -272,6 +278,21 @@ test('a node whose device is gone gets a new one, and its fragments back', async
   await unmounted.blobs.repair({ kind: 'survey' }, () => undefined);
   assert.is((await unmounted.blobs.repair({ kind: 'survey' }, () => undefined)).documentsFailed, 0);
   await unmounted.close();
+});
+
+test('a log that ends in zeros after a close does not pass for a short one', async () => {
+  const disk = await closedCluster(1);
+  const only = nodeFolder('/cluster', 1);
+  const log = disk.fileSystem.open(`${only}/log/0000000000000001.wal`, { access: 'read-write' });
+  const contents = Buffer.alloc(log.size());
+  readWhole(log, contents, contents.length, 0);
+  const marks = contents.findLastIndex((byte) => byte !== 0);
+  contents.fill(0, marks - (marks % 4096) - 2 * 4096);
+  writeWhole(log, contents, contents.length, 0);
+  log.close();
+  disk.stores.remove(`${shardFolder(only, 1)}/state`);
+  const opened = () => openOnDisk(disk, clusterOptions({ replicas: 1 }));
+  assert.is(await codeOfFailure(opened), 'THEMIS_LOG_UNKNOWN');
 });
 
 test('five replicas each hold everything', async () => {

@@ -262,7 +262,8 @@ function logFinding(
 ): Finding {
   const { folder, files, kernel, segmentBytes } = check;
   const hasLog = files.list(`${folder}/log`).some((name) => name.endsWith('.wal'));
-  if (!hasLog) return good('log', 'empty');
+  if (!hasLog && reachedPosition === 0) return good('log', 'empty');
+  if (!hasLog) return fail('log', 'its files are missing', 'put them back, or restore a backup');
   const { damages, torn, repaired, records, bytes } = recoverLog({
     fileSystem: files,
     directory: folder,

@@ -33,13 +33,15 @@ test('any kernel finds the same', async () => {
   assert.equal(bad, []);
 });
 
-test('a state that moved to another folder is found there', async () => {
+test('a state that moved to another folder is found there, and a lost log is missed', async () => {
   const cwd = temporaryFolder();
   await runCli(['put', 'k', 'v', '--dir', 'd'], { cwd });
   renameSync(join(cwd, 'd/state'), join(cwd, 'd/state.1'));
+  renameSync(join(cwd, 'd/log/0000000000000001.wal'), join(cwd, 'moved'));
   const { out } = await runCli(['doctor', '--dir', 'd', '--json'], { cwd });
   const findings: Finding[] = JSON.parse(out).findings;
   assert.is(findings.find(({ topic }) => topic === 'state')?.verdict, 'OK');
+  assert.is(findings.find(({ topic }) => topic === 'log')?.text, 'its files are missing');
 });
 
 test.run();
