@@ -21,6 +21,8 @@ export const archiveScrubMs = 7 * 24 * 3_600_000;
 export const archiveScrubBytes = 1 * GiB;
 /** How long a segment waits until the store has recorded its history. */
 export const archiveRecordMs = 2_000;
+/** Earlier attempts to begin a chain whose first segment a store recognizes if it arrives late. */
+export const archiveStartsKept = 16;
 /** A writer that has added no segment for this long has stopped. */
 export const archiveSilenceMs = 15_000;
 /** Size at which an object is written. A longer command is not split. */

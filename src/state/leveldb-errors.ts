@@ -34,7 +34,7 @@ export function storeError(error: unknown): ThemisError {
 function refusalOf(error: unknown): ThemisError | null {
   const why = messageOf(error);
   if (/no space left|quota exceeded/i.test(why)) {
-    const message = `LevelDB found no space (${why}). What was acknowledged is in the log; free space, then open again.`;
+    const message = `LevelDB found no space (${why}). What was acknowledged is in the log; free space.`;
     return new ThemisError('THEMIS_DISK_FULL', message, error);
   }
   if (/too many open files|cannot allocate memory/i.test(why)) {

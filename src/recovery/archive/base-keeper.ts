@@ -152,7 +152,7 @@ export class BaseKeeper {
     this.#deps.shipped(bytes);
     this.#newest = base;
     this.bases = [...this.bases.filter((one) => one.segment < base.segment), base];
-    const message = `The archive has a new base of ${entries} entries.`;
+    const message = `The archive has a new base of ${entries} ${entries === 1 ? 'entry' : 'entries'}.`;
     this.#deps.events.record('info', 'archive base written', message, { entries, bytes });
     await scrubValues(this.#deps, archive, held, { values: reused, fromMs, toMs: base.timeMs });
   }

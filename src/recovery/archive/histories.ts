@@ -33,7 +33,7 @@ export type Standing = 'continues' | 'equal' | 'newer' | 'lacks';
 interface HistoryRecord {
   /** The archive's newest segment when the record was written. */
   readonly segment: number;
-  /** The point of that segment, and that of the next one, which may never be written. */
+  /** Ends with the point of that segment and that of the next one, which may never be written. */
   readonly points: readonly HistoryPoint[];
 }
 
@@ -103,9 +103,13 @@ export class StoreHistories {
 
   /** For a new chain. `sharesWrites`: the archive's other copies may go on in it, too. */
   async startAt(group: number, version: number, sharesWrites: boolean): Promise<HistoryPoint> {
-    const { shared } = this.#of(group);
+    const own = this.#of(group);
+    const { shared } = own;
     const isUsable = sharesWrites && shared !== null && shared.upTo <= version;
-    return (isUsable ? await this.#replayed(group, shared, version) : null) ?? randomPoint(version);
+    const replayed = isUsable ? await this.#replayed(group, shared, version) : null;
+    const start = replayed ?? randomPoint(version);
+    own.points = [...own.points.slice(-limits.archiveStartsKept), start];
+    return start;
   }
 
   follow(point: HistoryPoint): LogHistory {
@@ -120,12 +124,15 @@ export class StoreHistories {
     const written = shards.map(async ({ group, history }) => {
       const own = this.#of(group);
       const { recorded, shared } = own;
-      own.points = shared === null ? [history] : [shared, history];
+      const points = shared === null ? [history] : [shared, history];
+      // The first segment of an earlier attempt may still arrive, and only its start leads to it.
+      if (isStart) points.unshift(...own.points);
+      else own.points = points;
       // A record takes a version itself.
       const isNear = recorded !== null && history.upTo <= recorded.upTo + 1;
       if (!isStart && isNear && haveSameCommands(recorded, history)) return;
       try {
-        await this.#write(group, own, { segment: head, points: own.points });
+        await this.#write(group, own, { segment: head, points });
         own.recorded = history;
       } catch (error) {
         if (isStart || !isThemisError(error)) throw error;

@@ -1,5 +1,5 @@
 /** Of several copies of a store, only the one with the archive's history writes to it. */
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, renameSync, rmSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, MiB, ThemisError } from '../../../src/base/index.js';
@@ -91,6 +91,24 @@ test('a copy that ships the writes of a crashed store does not fence it', () =>
     assert.is(await settled(original), 'shipping');
     await original.close();
     assert.equal(await stateAt(archive, null), { a: '1', b: '2', c: '3' });
+  }));
+
+test('a first segment that arrives after the next attempt does not fence its store', () =>
+  inFolder(async (at) => {
+    const archive = at('archive');
+    for (const attempt of ['first', 'second']) {
+      const store = await Stepped.open(at('db'), { archive });
+      await store.archiver.abort();
+      await writeAll(store, { [attempt]: '1' });
+      await store.store.close();
+      renameSync(at('archive/log'), at(attempt));
+      rmSync(at('archive/bases'), { recursive: true, force: true });
+    }
+    renameSync(at('first'), at('archive/log'));
+    const store = await Stepped.open(at('db'), { archive });
+    assert.is(await settled(store), 'shipping');
+    await store.close();
+    assert.equal(await stateAt(archive, null), { first: '1', second: '1' });
   }));
 
 test('with trimmed logs, the store goes on from a new base and its stale copy does not', () =>
