@@ -55,6 +55,8 @@ export class ShardProbe {
   readonly #deps: ShardProbeDeps;
   /** Monotonic time at which the monitor began to judge. */
   readonly #startedMs: number;
+  /** This process founds or joins the cluster. */
+  readonly #isNew: boolean;
   /** Groups whose probe has not ended; they get no second one. */
   readonly #pending = new Set<number>();
   /** Groups whose last probe failed. */
@@ -69,6 +71,7 @@ export class ShardProbe {
     this.#deps = deps;
     const { clock, membership, monitor } = deps;
     this.#startedMs = clock.monotonicMs();
+    this.#isNew = membership().phase !== 'member';
     this.#absences = new Absences({
       clock,
       node: () => membership().self.node,
@@ -86,7 +89,7 @@ export class ShardProbe {
     const { membership, phase, clock, timers, monitor } = this.#deps;
     const { slots, self, phase: stage } = membership();
     // A cluster that is being founded, and a node that joins, promise nothing yet.
-    if (stage !== 'member') return new Map();
+    if (stage !== 'member' || (this.#isNew && phase() === 'starting')) return new Map();
     // A node that has just started has no leaders, although the cluster may have.
     const isLate = clock.monotonicMs() - this.#startedMs > limits.leaderWaitMs;
     if (phase() === 'starting' || slots === null) return isLate ? null : new Map();

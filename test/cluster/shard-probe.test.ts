@@ -89,4 +89,22 @@ test('a wide outage gets a bounded number of probes, and counts in full', async 
   }
 });
 
+test('a long wait for leaders counts after a restart, and not at the founding', async () => {
+  for (const first of ['entering', 'member'] as const) {
+    const clock = new ManualClock();
+    const membership = { ...foundingTopology(['a:1'], 1), phase: first };
+    const probe = new ShardProbe({
+      ...{ kernel, clock, timers: memoryTimers(clock), store: () => assert.unreachable() as never },
+      monitor: { objectives: defaultObjectives, addOutage: () => undefined, standstill: null },
+      membership: () => membership as NodeMembership,
+      phase: () => 'starting',
+      isCalm: () => false,
+      health: () => null,
+    });
+    membership.phase = 'member';
+    clock.advance(2 * limits.leaderWaitMs);
+    assert.equal(await probe.run(), first === 'member' ? null : new Map());
+  }
+});
+
 test.run();
