@@ -72,6 +72,17 @@ test('a client gets a folder of its own, with the roles that were asked for', as
   assert.equal([client?.holder, client?.roles], ['client web of shop', ['read', 'write']]);
 });
 
+test('revoke refuses a file of several certificates, unless they are a chain', async () => {
+  const machine = await machineWithCerts();
+  await machine.run(['cert', 'init', '--certs', 'next']);
+  const before = read(machine, 'certs/revoked');
+  machine.write('/work/two', read(machine, 'certs/ca.crt') + read(machine, 'next/ca.crt'));
+  assert.match((await machine.run(['cert', 'revoke', 'two'])).err, /Nothing was revoked: two has/);
+  assert.is(read(machine, 'certs/revoked'), before);
+  machine.write('/work/chain', read(machine, 'certs/client.crt') + read(machine, 'certs/ca.crt'));
+  assert.is((await machine.run(['cert', 'revoke', 'chain'])).exit, 0);
+});
+
 test('a revoked certificate cannot be used, whichever way it was named', async () => {
   for (const bySerial of [true, false]) {
     const machine = await machineWithCerts();

@@ -67,6 +67,7 @@ function revokedBy(context: CommandContext, word: string): Revoked {
     throw new ThemisError('THEMIS_USAGE', `${word} is no file, and no serial number`);
   }
   const certificate = parsed(word, text);
+  checkChain(word, certificate, text);
   const { serialNumber: serial, fingerprint256 } = certificate;
   const identity = identityOf(certificate);
   const isShared = othersOf(context, text).some((other) => {
@@ -78,6 +79,18 @@ function revokedBy(context: CommandContext, word: string): Revoked {
     holder: identity === null ? '' : ` # ${identityText(identity)}`,
     authorities: certificate.ca ? [certificate] : [],
   };
+}
+
+/** A certificate may be followed by its issuers. Any other would stay valid unnoticed. */
+function checkChain(word: string, first: X509Certificate, text: string): void {
+  const rest = certificatesOf(() => text).slice(1);
+  const chain = new Set([first]);
+  for (const link of chain) for (const one of rest) if (link.verify(one.publicKey)) chain.add(one);
+  const others = rest.filter((one) => !chain.has(one));
+  if (others.length === 0) return;
+  const serials = [first, ...others].map(({ serialNumber }) => serialNumber).join(', ');
+  const message = `Nothing was revoked: ${word} has several certificates that are no chain (${serials}); give each in a file of its own.`;
+  throw new ThemisError('THEMIS_USAGE', message);
 }
 
 function parsed(word: string, text: string): X509Certificate {
@@ -92,11 +105,13 @@ function parsed(word: string, text: string): X509Certificate {
 function othersOf(context: CommandContext, text: string): X509Certificate[] {
   const paths = ['ca.crt', ...holderFiles].map((name) => join(certsFolder(context), name));
   const reads = paths.map((path) => () => readText(context.environment.fileSystem, path) ?? '');
-  return [() => text, ...reads].flatMap((read) => {
-    try {
-      return certificatesIn({ path: '', text: read() });
-    } catch {
-      return [];
-    }
-  });
+  return [() => text, ...reads].flatMap(certificatesOf);
+}
+
+function certificatesOf(read: () => string): X509Certificate[] {
+  try {
+    return certificatesIn({ path: '', text: read() });
+  } catch {
+    return [];
+  }
 }
