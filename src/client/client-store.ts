@@ -12,6 +12,7 @@ import {
   askNodes,
   askReport,
   givenUpSender,
+  notRelayed,
   type RemoteShard,
   sendSagaCounts,
   simultaneous,
@@ -33,6 +34,7 @@ import type { MetricsArena, Scrape } from '../telemetry/index.js';
 import { defineConflicts } from '../transaction/index.js';
 import { type BoundedKind, CallTimeout } from './call-timeout.js';
 import { reportOf, statusOf } from './cluster-report.js';
+import type { ClusterTracker } from './cluster-tracker.js';
 import { firstSlots } from './first-slots.js';
 import { NearReads, type NearReadsDeps } from './near-reads.js';
 import { NodeClock } from './node-clock.js';
@@ -40,6 +42,7 @@ import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
 import { SessionMetrics } from './session-metrics.js';
 
 export interface ClientStoreDeps extends Omit<RemoteNodesDeps, 'metrics'> {
+  readonly view: ClusterTracker;
   /** Ends the waits of `open`. */
   readonly signal?: AbortSignal;
   readonly kernel: Kernel;
@@ -223,7 +226,14 @@ export class ClientStore extends RoutedStore {
   }
 
   async takeSnapshot(): Promise<void> {
-    await Promise.all(this.#nodes.allDirect().map((node) => node.takeSnapshot()));
+    const taken = this.#nodes.allDirect().map((node) => {
+      return node.takeSnapshot().catch((error: unknown) => {
+        const isUnsent =
+          isThemisError(error, 'THEMIS_UNAVAILABLE') && error.hints.wasSent === false;
+        throw isUnsent ? notRelayed(node.number, error) : error;
+      });
+    });
+    await Promise.all(taken);
   }
 
   override async close(): Promise<void> {

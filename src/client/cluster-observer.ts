@@ -1,56 +1,67 @@
 /** Reads the health and the events of a cluster from each of its nodes. It needs no majority. */
 
+import { limits } from '../config/index.js';
 import type { EventQuery } from '../events/index.js';
-import { type FramePort, holdProcess, type Timers } from '../io/index.js';
+import { holdProcess, within } from '../io/index.js';
 import {
   askEvents,
   askNodes,
+  askReport,
   askReports,
   type GatheredEvents,
-  NodeSessions,
-  peerPort,
   type RemoteNode,
 } from '../session/index.js';
 import type { ClusterReport } from '../shard/index.js';
 import type { Measurements, SloQuestion } from '../slo/index.js';
 import { reportOf } from './cluster-report.js';
 import type { ClusterDescription } from './cluster-tracker.js';
+import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
 
+export interface ClusterObserverDeps
+  extends Pick<RemoteNodesDeps, 'clock' | 'timers' | 'given' | 'openSession' | 'identify'> {
+  /** The directory, as any node has it. */
+  readonly cluster: () => ClusterDescription;
+}
+
+/** It reaches the nodes by the routes of a client. */
 export class ClusterObserver {
-  readonly #timers: Timers;
-  readonly #sessions: NodeSessions;
-  #clusterId = '';
+  readonly #deps: ClusterObserverDeps;
+  readonly #nodes: RemoteNodes;
 
-  constructor(timers: Timers, openSession: (address: string) => FramePort) {
-    this.#timers = timers;
-    this.#sessions = new NodeSessions({
-      timers,
-      hold: holdProcess,
-      openSession: ({ node, address }) => {
-        return peerPort(timers, { clusterId: this.#clusterId, node }, () => openSession(address));
+  constructor(deps: ClusterObserverDeps) {
+    const view = {
+      get newest() {
+        return deps.cluster();
       },
-    });
+      refresh: () => undefined,
+    };
+    this.#deps = deps;
+    this.#nodes = new RemoteNodes({ ...deps, view, hold: holdProcess });
   }
 
-  /** `cluster`: the directory, as any node has it. */
-  async report(cluster: ClusterDescription): Promise<ClusterReport> {
-    return reportOf(cluster, await askReports(this.#nodesOf(cluster), this.#timers));
+  async report(): Promise<ClusterReport> {
+    const { cluster, timers } = this.#deps;
+    return reportOf(cluster(), await askReports(await this.#dialled(), timers));
   }
 
-  events(cluster: ClusterDescription, query: EventQuery): Promise<GatheredEvents> {
-    return askEvents(this.#nodesOf(cluster), { query, timers: this.#timers });
+  async events(query: EventQuery): Promise<GatheredEvents> {
+    return askEvents(await this.#dialled(), { query, timers: this.#deps.timers });
   }
 
-  #nodesOf({ clusterId, nodes }: ClusterDescription): RemoteNode[] {
-    this.#clusterId = clusterId;
-    return this.#sessions.to(nodes);
-  }
-
-  observe(cluster: ClusterDescription, question: SloQuestion): Promise<Measurements> {
-    return askNodes(this.#nodesOf(cluster), question);
+  observe(question: SloQuestion): Promise<Measurements> {
+    return askNodes(this.#nodes.all(), question);
   }
 
   close(): void {
-    this.#sessions.close();
+    this.#nodes.close();
+  }
+
+  /** Behind a forward, the wait for a listed address must not count as the node's silence. */
+  async #dialled(): Promise<RemoteNode[]> {
+    const nodes = this.#nodes.all();
+    if (!this.#nodes.hasEntrances) return nodes;
+    const answers = Promise.all(nodes.map((node) => askReport(node)));
+    await within(this.#deps.timers, limits.relayAfterMs, answers);
+    return nodes;
   }
 }

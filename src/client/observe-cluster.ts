@@ -26,7 +26,7 @@ export async function observeCluster(
 ): Promise<ObservedCluster> {
   const places = validateConnectOptions(endpoints, options);
   // Loaded only now: embedded stores need none of it.
-  const { clusterAt, RpcClient } = await import('../rpc/index.js');
+  const { clusterAt, identityOf, RpcClient } = await import('../rpc/index.js');
   const { CertificateFolder } = await import('../security/index.js');
   const { addressesAt } = await import('../discovery/index.js');
   const { certificates: path } = options;
@@ -37,9 +37,9 @@ export async function observeCluster(
       ? null
       : await CertificateFolder.open({ path, kind: 'any', files, clock, timers });
   const client = new RpcClient({ certificates, timers });
-  const observer = new ClusterObserver(timers, (address) => client.shared(address).openSession());
-  const close = async (): Promise<void> => {
-    for (const one of [observer, client, certificates]) one?.close();
+  const close = (): void => {
+    client.close();
+    certificates?.close();
   };
   const describe = (known: KnownCluster | null): Promise<KnownCluster> => {
     const addresses = new Set([...given, ...(known?.nodes.map(({ address }) => address) ?? [])]);
@@ -54,18 +54,26 @@ export async function observeCluster(
       throw new ThemisError('THEMIS_UNAVAILABLE', message, errors[0]);
     });
   };
-  let cluster = await describe(null).catch(async (error: unknown) => {
-    await close();
+  let cluster = await describe(null).catch((error: unknown) => {
+    close();
     throw error;
+  });
+  const observer = new ClusterObserver({
+    ...{ clock, timers, cluster: () => cluster, given: () => given },
+    openSession: (address) => client.shared(address).openSession(),
+    identify: (address) => identityOf(client.shared(address)),
   });
   return {
     given,
     async health() {
       cluster = await describe(cluster);
-      return judge(await observer.report(cluster));
+      return judge(await observer.report());
     },
-    events: async (query) => (await observer.events(cluster, query)).events,
-    observe: (question) => observer.observe(cluster, question),
-    close,
+    events: async (query) => (await observer.events(query)).events,
+    observe: (question) => observer.observe(question),
+    async close() {
+      observer.close();
+      close();
+    },
   };
 }

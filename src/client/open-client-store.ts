@@ -18,7 +18,7 @@ import {
 } from '../io/index.js';
 import { type Kernel, loadKernel } from '../kernel/index.js';
 import { CallPolicy, PeerCalls } from '../resilience/index.js';
-import { clusterOf, type Dial, RpcClient, statusOf } from '../rpc/index.js';
+import { clusterOf, type Dial, identityOf, RpcClient } from '../rpc/index.js';
 import { CertificateFolder } from '../security/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 import { ClientStore } from './client-store.js';
@@ -168,14 +168,7 @@ async function openOnce(
         if (certificates === null) checkLoopback(address);
         return client.shared(address).openSession();
       },
-      identify: async (address) => {
-        const channel = client.shared(address);
-        const [{ clusterId }, { node }] = await Promise.all([
-          clusterOf(channel),
-          statusOf(channel),
-        ]);
-        return { clusterId, node };
-      },
+      identify: (address) => identityOf(client.shared(address)),
       near: readPreference === 'nearest' ? near : null,
     });
   } catch (error) {

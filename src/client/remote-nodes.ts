@@ -18,7 +18,7 @@ import type { NearReplica } from './near-reads.js';
 import type { SessionMetrics } from './session-metrics.js';
 
 export interface RemoteNodesDeps {
-  readonly view: ClusterTracker;
+  readonly view: Pick<ClusterTracker, 'newest' | 'refresh'>;
   readonly clock: Clock;
   readonly timers: Timers;
   /** Keeps the process alive until the returned function is called. */
@@ -29,7 +29,7 @@ export interface RemoteNodesDeps {
   readonly openSession: (address: string) => FramePort;
   /** Asks a node of an earlier release, whose sessions begin without its identity. */
   readonly identify: (address: string) => Promise<NodeIdentity>;
-  readonly metrics: SessionMetrics;
+  readonly metrics?: SessionMetrics;
 }
 
 interface KnownNode {
@@ -81,9 +81,14 @@ export class RemoteNodes {
     return this.#listed().map(({ direct }) => direct);
   }
 
+  /** Some given address is not listed, so the listed ones may be out of reach. */
+  get hasEntrances(): boolean {
+    return this.#currentEntrances().size > 0;
+  }
+
   /** Updates the gauges of connections. */
   countConnections(): void {
-    this.#deps.metrics.count(this.#sessions().map(({ state }) => state));
+    this.#deps.metrics?.count(this.#sessions().map(({ state }) => state));
   }
 
   close(): void {
@@ -127,7 +132,7 @@ export class RemoteNodes {
     });
     const lost = (error: ThemisError): void => {
       view.refresh();
-      this.#deps.metrics.lost(error);
+      this.#deps.metrics?.lost(error);
     };
     const shared = { number, timers, hold, lost };
     const node = new RemoteNode({

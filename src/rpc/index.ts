@@ -18,6 +18,7 @@
 export {
   clusterAt,
   clusterOf,
+  identityOf,
   type KnownCluster,
   statusOf,
 } from './client/cluster-questions.js';

@@ -158,10 +158,27 @@ const ownFaults: ReadonlySet<string> = new Set([
   'THEMIS_UNAUTHENTICATED',
 ]);
 
-/** The cause is THEMIS_CLUSTER_FOREIGN only if every route led to another cluster. */
+/**
+ * A node that refuses this end's certificate says more than the silence of other routes. Another
+ * cluster is the cause only if all detours lead there: the own address may lead elsewhere here.
+ */
 function unreached(failures: readonly unknown[]): ThemisError {
-  const cause = failures.find((one) => foreignCause(one) === null) ?? failures[0];
+  const detours = failures.slice(failures.length > 1 ? 1 : 0);
+  const foreign = failures.map(foreignCause).find((one) => one !== null);
+  const cause =
+    failures.find((one) => isThemisError(one, 'THEMIS_UNAUTHENTICATED')) ??
+    (detours.every((one) => foreignCause(one) !== null) ? detours[0] : undefined) ??
+    failures.find((one) => foreignCause(one) === null);
   const code =
     isThemisError(cause) && ownFaults.has(cause.code) ? cause.code : 'THEMIS_UNAVAILABLE';
-  return new ThemisError(code, messageOf(cause), cause, { wasSent: false });
+  const also = foreign && foreignCause(cause) === null ? ` ${foreign.message}` : '';
+  return new ThemisError(code, `${messageOf(cause)}${also}`, cause, { wasSent: false });
+}
+
+/** The failure of an audited call that was not sent, since no address leads to its node. */
+export function notRelayed(node: number, cause: unknown): ThemisError {
+  const message =
+    `No address leads to node ${node}, and no other node relays a call that is audited. If the ` +
+    `node runs, forward a port to it and add that to the endpoints. ${messageOf(cause)}`;
+  return new ThemisError('THEMIS_UNAVAILABLE', message, cause, { wasSent: false });
 }

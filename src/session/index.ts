@@ -12,7 +12,7 @@ export {
   simultaneous,
 } from './ask-nodes.js';
 export { callerOver } from './caller-over.js';
-export { CheckedPort, type NodeRoute, peerPort } from './checked-port.js';
+export { CheckedPort, type NodeRoute, notRelayed, peerPort } from './checked-port.js';
 export { declareCommand, outlastCallers } from './command-callers.js';
 export { type NamedRoute, NodeDialer } from './node-dialer.js';
 export { checkCluster, checkIdentity, type NodeIdentity } from './node-identity.js';

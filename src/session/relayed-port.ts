@@ -116,9 +116,13 @@ export class RelayedPort implements FramePort {
     this.listener.ended(error === null ? null : this.#failureOf(error));
   }
 
-  /** Another route may work, unless a relay of version 0.1 ends at a call that it denies. */
+  /**
+   * Another route may work, unless the relay refuses this end's certificate, or is of version 0.1
+   * and ends at a call that it denies.
+   */
   #failureOf(error: unknown): ThemisError {
-    if (this.#isOpen && isThemisError(error, 'THEMIS_PERMISSION_DENIED')) return error;
+    const refusal = this.#isOpen ? 'THEMIS_PERMISSION_DENIED' : 'THEMIS_UNAUTHENTICATED';
+    if (isThemisError(error, refusal)) return error;
     const message = `Node ${this.#node} is not reached through another one: ${messageOf(error)}`;
     return new ThemisError('THEMIS_UNAVAILABLE', message, error);
   }

@@ -1,9 +1,12 @@
 /** The time until a client takes a relay, by the state of the node's own address. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { codeOf, messageOf, must, ThemisError } from '../../src/base/index.js';
+import { RemoteNodes } from '../../src/client/remote-nodes.js';
 import { limits } from '../../src/config/index.js';
 import { type FramePort, noListener } from '../../src/io/index.js';
 import { type NamedRoute, NodeDialer } from '../../src/session/node-dialer.js';
+import { foreignCause } from '../../src/shard/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
 type Address = 'answers' | 'refuses' | 'is silent';
@@ -65,5 +68,38 @@ for (const [states, expected] of cases) {
     assert.equal(outcomes, expected);
   });
 }
+
+const [down, revoked, foreign] = (
+  ['UNAVAILABLE', 'UNAUTHENTICATED', 'CLUSTER_FOREIGN'] as const
+).map((code) => new ThemisError(`THEMIS_${code}`, `<${code}>`));
+
+/** The failures of the listed address, of the forward, and of the relay behind the forward. */
+const failures = [
+  [[down, revoked, down], 'THEMIS_UNAUTHENTICATED', '<UNAUTHENTICATED>'],
+  [[down, down, revoked], 'THEMIS_UNAUTHENTICATED', '<UNAUTHENTICATED>'],
+  [[down, foreign, foreign], 'THEMIS_CLUSTER_FOREIGN', '<CLUSTER_FOREIGN>'],
+  [[foreign, down, down], 'THEMIS_UNAVAILABLE', '<CLUSTER_FOREIGN>'],
+] as const;
+
+test('the silence of one route does not hide the refusal on another', async () => {
+  for (const [errors, code, text] of failures) {
+    const [time, left] = [new VirtualTime(), [...errors]];
+    const records = [{ node: 1, address: 'listed', zone: '' }];
+    const nodes = new RemoteNodes({
+      ...{ clock: time.clock, timers: time.timers, hold: () => () => undefined },
+      view: { newest: { revision: 1, clusterId: 'a', nodes: records, shards: [] }, refresh() {} },
+      given: () => ['forward'],
+      identify: () => Promise.reject(new Error('no node answers')),
+      openSession: () => {
+        throw left.shift();
+      },
+    });
+    const asked = must(nodes.all()[0], 'there is one').report();
+    const error = await time.until(asked.catch((thrown: unknown) => thrown));
+    assert.is(codeOf(foreignCause(error) ?? error), code);
+    assert.match(messageOf(error), text);
+    nodes.close();
+  }
+});
 
 test.run();

@@ -2,6 +2,7 @@
 import { errorCodes, isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import type { NodeRecord } from '../../metadata/index.js';
+import type { NodeIdentity } from '../../session/index.js';
 import { MetadataServiceDefinition, type Shard } from '../generated/themis/v1/metadata.js';
 import { ShardingServiceDefinition, type StatusResponse } from '../generated/themis/v1/sharding.js';
 import { nodeOf } from '../services/membership-messages.js';
@@ -51,4 +52,10 @@ export async function clusterAt(
 export function statusOf(channel: RpcChannel): Promise<StatusResponse> {
   const service = ShardingServiceDefinition;
   return channel.call(service, service.methods.status, {}, inTime);
+}
+
+/** For a node of an earlier release, whose sessions begin without its identity. */
+export async function identityOf(channel: RpcChannel): Promise<NodeIdentity> {
+  const [{ clusterId }, { node }] = await Promise.all([clusterOf(channel), statusOf(channel)]);
+  return { clusterId, node };
 }

@@ -15,8 +15,8 @@ export async function run(context: CommandContext): Promise<Answer> {
     level: settings.text('level') as EventLevel,
     limit: limit + 1,
   };
-  const { events: found, missing } = await withObserver(context, (observer, { cluster }) =>
-    observer.events(cluster, query),
+  const { events: found, missing } = await withObserver(context, (observer) =>
+    observer.events(query),
   );
   const events = found.slice(-limit);
   if (found.length > limit)

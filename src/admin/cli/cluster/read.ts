@@ -18,20 +18,20 @@ import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
   clusterAt,
-  type KnownCluster,
+  identityOf,
   MetadataClient,
   type RpcChannel,
   RpcClient,
   statusOf,
 } from '../../../rpc/index.js';
 import { CertificateFolder } from '../../../security/index.js';
-import type { ClusterReport, ReportedNode } from '../../../shard/index.js';
+import { type ClusterReport, judge, type ReportedNode } from '../../../shard/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
+import { callNode, type GivenCluster, unlistedOf, withDirectChannels } from './direct-channels.js';
 
-interface ReachedCluster {
-  readonly cluster: KnownCluster;
-  readonly channelTo: (address: string) => RpcChannel;
+interface ReachedCluster extends GivenCluster {
+  readonly observer: ClusterObserver;
 }
 
 /** Throws THEMIS_UNAVAILABLE when none of the endpoints answers. */
@@ -39,15 +39,20 @@ async function withCluster<T>(
   context: CommandContext,
   use: (reached: ReachedCluster) => Promise<T>,
 ): Promise<T> {
+  const { clock, timers } = context.environment;
   const endpoints = await endpointsOf(context);
   const certificates = await openCertificates(context);
-  const client = new RpcClient({ certificates, timers: context.environment.timers });
-  const channelTo = (address: string): RpcChannel => client.shared(address);
+  const client = new RpcClient({ certificates, timers });
   try {
     const cluster = await firstAnswer(endpoints, (address) => {
       return clusterAt(client, address, endpoints.length === 1);
     });
-    return await use({ cluster, channelTo });
+    const observer = new ClusterObserver({
+      ...{ clock, timers, cluster: () => cluster, given: () => endpoints },
+      openSession: (address) => client.shared(address).openSession(),
+      identify: (address) => identityOf(client.shared(address)),
+    });
+    return await use({ cluster, endpoints, client, observer }).finally(() => observer.close());
   } finally {
     client.close();
     certificates?.close();
@@ -57,33 +62,30 @@ async function withCluster<T>(
 /** Needs one node that answers, and no majority. */
 export function withObserver<T>(
   context: CommandContext,
-  use: (observer: ClusterObserver, reached: ReachedCluster) => Promise<T>,
+  use: (observer: ClusterObserver, reached: GivenCluster) => Promise<T>,
 ): Promise<T> {
-  const observed = withCluster(context, async ({ cluster, channelTo }) => {
-    const openSession = (address: string) => channelTo(address).openSession();
-    const observer = new ClusterObserver(context.environment.timers, openSession);
-    return use(observer, { cluster, channelTo }).finally(() => observer.close());
-  });
+  const observed = withCluster(context, (reached) => use(reached.observer, reached));
   return untilAborted(context.signal, observed);
 }
 
 export function readReport(
   context: CommandContext,
 ): Promise<{ clusterId: string; report: ClusterReport }> {
-  return withObserver(context, async (observer, { cluster, channelTo }) => {
-    const report = await observer.report(cluster);
-    const nodes = report.nodes.map((node) => withVersion(node, channelTo(node.address)));
+  return withObserver(context, async (observer, { cluster, client }) => {
+    const report = await observer.report();
+    const nodes = report.nodes.map((node) => withVersion(node, client.shared(node.address)));
     return { clusterId: cluster.clusterId, report: { ...report, nodes: await Promise.all(nodes) } };
   });
 }
 
-/** The reports of version 0.1 do not name it. */
+/** The reports of version 0.1 do not name it, and no relay passes the question on. */
 async function withVersion(node: ReportedNode, channel: RpcChannel): Promise<ReportedNode> {
   if (node.report === null || node.report.version !== undefined) return node;
   try {
     return { ...node, report: { ...node.report, version: (await statusOf(channel)).version } };
   } catch (error) {
-    return { ...node, report: null, why: messageOf(error) };
+    if (!isThemisError(error)) throw error;
+    return node;
   }
 }
 
@@ -121,20 +123,39 @@ export function fenceNode(
 
 async function changeAt(
   { environment: { clock, timers } }: CommandContext,
-  { cluster, channelTo }: ReachedCluster,
+  reached: ReachedCluster,
   change: ClusterChange,
 ): Promise<void> {
-  const addresses = cluster.nodes.map(({ address }) => address);
+  const { nodes } = reached.cluster;
+  const addresses = nodes.map(({ address }) => address);
   const deadline = Deadline.after(clock, limits.leaderWaitMs);
   for (;;) {
     try {
-      const ask = (address: string) => changeOnce(channelTo(address), change);
-      return await firstAnswer(addresses, ask, isRefusal);
+      return await withDirectChannels(reached, nodes, (channelTo) => {
+        const ask = async (address: string) => changeOnce(await channelTo(address), change);
+        return firstAnswer(addresses, ask, isRefusal);
+      });
     } catch (error) {
-      if (!isThemisError(error, 'THEMIS_UNAVAILABLE') || deadline.isPassed) throw error;
+      if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      await checkLeaderReached(reached);
+      if (deadline.isPassed) throw error;
     }
     await pause(timers, limits.clientRefreshMs);
   }
+}
+
+/** Throws if the metadata shard has a leader that only a relay reaches: waiting would not help. */
+async function checkLeaderReached(reached: ReachedCluster): Promise<void> {
+  if (unlistedOf(reached).length === 0) return;
+  const { groups } = judge(await reached.observer.report());
+  const leader = groups.find(({ group }) => group === 0)?.leader;
+  const record = reached.cluster.nodes.find(({ node }) => node === leader);
+  if (record === undefined) return;
+  await callNode(reached, record, async () => undefined).catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+    const message = `Nothing was changed: only node ${leader}, which leads the metadata shard, accepts changes.`;
+    throw new ThemisError(error.code, `${message} ${error.message}`, error);
+  });
 }
 
 /**
@@ -159,12 +180,12 @@ function isRefusal({ code, cause, hints }: ThemisError): boolean {
 
 /** The node answers when it has transferred all its leaderships. */
 export function drainNode(context: CommandContext, node: number): Promise<void> {
-  return withCluster(context, async ({ cluster, channelTo }) => {
-    const record = cluster.nodes.find((one) => one.node === node);
+  return withCluster(context, async (reached) => {
+    const record = reached.cluster.nodes.find((one) => one.node === node);
     if (record === undefined) {
       throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
     }
-    await new MetadataClient(channelTo(record.address)).drain();
+    await callNode(reached, record, (channel) => new MetadataClient(channel).drain());
   });
 }
 

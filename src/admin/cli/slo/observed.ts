@@ -14,7 +14,5 @@ export async function withObserved<T>(
   const isFolder = settings.source('dir') === 'flag' && settings.source('endpoints') !== 'file';
   if (isFolder || settings.list('endpoints').length === 0) return readStore(context, ofStore);
   const { withObserver } = await import('../cluster/read.js');
-  return withObserver(context, (observer, { cluster }) => {
-    return ofNodes({ observe: (question) => observer.observe(cluster, question) });
-  });
+  return withObserver(context, ofNodes);
 }
