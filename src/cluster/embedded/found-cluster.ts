@@ -13,6 +13,7 @@ import {
   type MissingNode,
   readNodeFile,
 } from '../../node/index.js';
+import { identityName } from '../../store/index.js';
 import { fenceBoot, newestStarts, staleness, withLastBoot } from '../handshake.js';
 import {
   type ClusterManifest,
@@ -148,6 +149,8 @@ function findNode(
   if (read.phase === 'joining') return 'it was interrupted while it came back';
   const booted = withLastBoot(read, () => lastBootOf(ports, directory));
   if (typeof booted === 'string') return booted;
+  const hasIdentity = ports.fileSystem.stat(`${directory}/${identityName}`) !== null;
+  if (read.phase === 'member' && !hasIdentity) return 'its identity is missing';
   // Format 1 used up incarnations that never started, and fenced the earlier ones in the manifest.
   const fences = manifest.incarnations.flatMap((lowest, at) => {
     return lowest > 1 ? [{ node: at + 1, incarnation: lowest - 1, boot: fenceBoot }] : [];

@@ -180,7 +180,7 @@ export function isNameOfNewFolder(name: string): boolean {
 /** Refuses a folder without identity that holds anything but the remains of its creation. */
 function refuseData(fileSystem: FileSystem, location: string, names: readonly string[]): void {
   const unknown = names.find((name) => !isNameOfNewFolder(name));
-  if (unknown !== undefined) {
+  if (unknown !== undefined && !names.includes('superblock')) {
     const what = `holds ${unknown}, but no Themis database`;
     throw invalid(location, `${what}. Choose an empty folder, or one that Themis created.`);
   }

@@ -99,6 +99,11 @@ const losses: readonly (readonly [string, (disk: ClusterDisk) => void, RegExp])[
     },
     /1 of 4 copies are valid/,
   ],
+  [
+    'the loss of its identity',
+    (disk) => disk.fileSystem.rename(`${own}/identity`, '/cluster/moved'),
+    /identity is missing/,
+  ],
   ['the loss of its log', (disk) => disk.fileSystem.removeTree(`${own}/log`), /node-2/],
 ];
 
@@ -111,7 +116,7 @@ for (const [what, befall, why] of losses) {
     assert.match(store.health().findings[0] ?? '', why);
     assert.not.match(store.health().findings[0] ?? '', /backup/);
     assert.equal(await whenWhole(store), [1, 2, 1]);
-    assert.ok(disk.fileSystem.list(`${own}/lost/1`).includes('identity'));
+    assert.ok(disk.fileSystem.list(`${own}/lost/1`).includes('shards'));
     await store.close();
   });
 }
