@@ -6,6 +6,7 @@ import { must } from '../../../src/base/index.js';
 import { nodeFolder } from '../../../src/cluster/index.js';
 import { holdProcess, nodeClock } from '../../../src/io/index.js';
 import { shardFolder } from '../../../src/node/index.js';
+import { groupKey } from '../../../src/state/state-key.js';
 import { stateDirectory } from '../../../src/store/backend/state-service.js';
 import { bytes, type ClusterDisk, clusterOptions, newDisk, openOnDisk } from '../cluster-world.js';
 
@@ -13,12 +14,12 @@ const clock = nodeClock();
 const release = holdProcess();
 test.after(release);
 
-/** Keys and values that the state of each node has, beside its meta record. */
+/** Keys and values that the state of each node has, beside its own records. */
 async function states({ stores }: ClusterDisk): Promise<string[]> {
   const nodes = [1, 2, 3].map(async (node) => {
     const path = stateDirectory(shardFolder(nodeFolder('/cluster', node), 1));
     const store = await stores.open(path);
-    const iterator = store.iterate({ lt: Buffer.from('ff6d', 'hex') });
+    const iterator = store.iterate({ lt: groupKey });
     const entries = await iterator.nextv(1_000);
     await iterator.close();
     await store.close();
