@@ -22,8 +22,8 @@ export const clientIdleMs = 1_000;
 export const clientRefreshMs = 250;
 /** A client that cannot reach a node for this long relays its calls through other nodes. */
 export const relayAfterMs = 1_000;
-/** It then probes the node's own address, with pauses of this share of the time it has failed. */
-export const probePauseShare = 1 / 8;
+/** It then probes the node's own address, and pauses for the time it has failed, divided by this. */
+export const probePauseDivisor = 8;
 export const probePauseMsMax = 60_000;
 /** Connections that a command tries to a sole address, which may be a load balancer. */
 export const balancedTriesMax = 3;

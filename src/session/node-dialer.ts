@@ -90,7 +90,7 @@ export class NodeDialer {
     if (this.#failingSinceMs === null) return this.isRelayed;
     const nowMs = clock.monotonicMs();
     if (nowMs < this.#nextProbeMs) return false;
-    const pauseMs = (nowMs - this.#failingSinceMs) * limits.probePauseShare;
+    const pauseMs = (nowMs - this.#failingSinceMs) / limits.probePauseDivisor;
     this.#nextProbeMs = nowMs + Math.min(pauseMs, limits.probePauseMsMax);
     const settled = (route: NamedRoute | null): void => {
       if (route !== null) this.#ownWorked();
