@@ -20,8 +20,8 @@ import { statusCodes, statusNameOf } from './status-codes.js';
 /** The trailer of gRPC that has the google.rpc.Status. */
 export const detailsHeader = 'grpc-status-details-bin';
 const domain = 'themis';
-/** Clients refuse long headers, and a message is in them twice. */
-const messageCharactersMax = 1024;
+/** Clients refuse long headers, and a message is in them twice: escaped, and in base64. */
+const messageBytesMax = 1024;
 const typePrefix = 'type.googleapis.com/google.rpc.';
 
 /** The status that a client gets for an error. Unexpected errors reveal no details. */
@@ -30,7 +30,7 @@ export function statusOf(error: unknown): CallStatus {
     ? error
     : new ThemisError('THEMIS_ASSERTION', `The call failed: ${messageOf(error)}`, error);
   const { code: reason, hints } = known;
-  const message = known.message.slice(0, messageCharactersMax);
+  const message = shortened(known.message);
   const traits = errorCodes[reason];
   const metadata: Record<string, string> = {};
   if (traits.outcome !== undefined) metadata['outcome'] = traits.outcome;
@@ -42,6 +42,11 @@ export function statusOf(error: unknown): CallStatus {
   }
   const code = statusCodes[traits.status];
   return { code, message, details: Status.encode({ code, message, details }).finish() };
+}
+
+function shortened(message: string): string {
+  const { read } = new TextEncoder().encodeInto(message, new Uint8Array(messageBytesMax));
+  return message.slice(0, read);
 }
 
 function detail(type: string, value: Uint8Array): Any {

@@ -167,4 +167,9 @@ test('a call that its caller gives up ends at both ends, and its connection goes
   await fixture.close();
 });
 
+test('a status fits into the 8 KiB of headers that clients take, whatever its letters', () => {
+  const { message, details } = statusOf(new ThemisError('THEMIS_IO', '€😀'.repeat(10_000)));
+  assert.ok(encodeURIComponent(message).length + (4 / 3) * (details?.length ?? 0) < 6 * 1024);
+});
+
 test.run();
