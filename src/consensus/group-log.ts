@@ -81,6 +81,14 @@ export class GroupLog {
     return block.firstIndex <= index ? block.nameAt(index) : null;
   }
 
+  /** Whether this log has another entry in that slot. Ballots never fall, also within a hole. */
+  excludes({ index, ballot, chain }: EntryName): boolean {
+    const here = this.nameAt(index);
+    if (here !== null) return here.chain !== chain;
+    const hole = this.#holes.find(({ first, last }) => first <= index && index <= last);
+    return hole !== undefined && ballot > (this.nameAt(hole.last)?.ballot ?? ballot);
+  }
+
   /**
    * Entries from `first` on, up to `last`, a hole, or the bytes; at least one block if any exists.
    */

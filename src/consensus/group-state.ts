@@ -126,7 +126,8 @@ export class GroupState {
     this.highest = recovered.promised;
     this.#tailKnown = recovered.tailKnown;
     this.#isDamageNoted = recovered.tailKnown;
-    this.#commitIndex = Math.max(recovered.commitIndex, index);
+    // An unsafe recovery may have given up the entries behind a hole, although they were committed.
+    this.#commitIndex = Math.max(Math.min(recovered.commitIndex, this.log.wholeTo), index);
     this.#reportedCommit = index;
     this.#takenCommit = index;
     this.#sessions = recovered.sessions;
@@ -315,7 +316,7 @@ export class GroupState {
   #mergeHole(block: EntryBlock, hole: IndexRange): EntryBlock | null {
     const { log } = this;
     const start = block.part(block.firstIndex, Math.min(block.lastIndex, hole.last));
-    if (start.firstIndex > hole.first || !log.fillFront(hole, start)) {
+    if (start.firstIndex > hole.first || log.excludes(start.last) || !log.fillFront(hole, start)) {
       // The entries after the hole belong to another log.
       this.accept(block);
       return null;
@@ -425,10 +426,8 @@ export class GroupState {
   /** Continues the log after a snapshot. */
   install(base: EntryName, membership: Membership, sessions: Uint8Array): void {
     const { log } = this;
-    const here = log.nameAt(base.index);
-    const isOther = here !== null && here.chain !== base.chain;
     // Entries after a hole may belong to the same log and may have been chosen, so they stay.
-    const stays = base.index <= log.lastIndex && !isOther;
+    const stays = base.index <= log.lastIndex && !log.excludes(base);
     this.#journalBase = base;
     this.#sessions = sessions;
     const behind = this.#memberships.filter(({ index }) => stays && index > base.index);

@@ -199,7 +199,12 @@ export class JournalReplay {
     else this.#endIsOpen();
     // An entry is accepted under a ballot that is not lower than its own.
     this.#promised = Math.max(this.#promised, whole.lastBallot);
-    this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
+    this.#commit(commitIndex, previous.index);
+  }
+
+  /** A record replaced the entries after `keptIndex`; after an unsafe recovery, committed ones. */
+  #commit(commitIndex: number, keptIndex: number): void {
+    this.#commitIndex = Math.max(Math.min(this.#commitIndex, keptIndex), commitIndex);
   }
 
   /** A journal that frees old segments repeats its entries; this replay may have discarded all. */
@@ -224,7 +229,7 @@ export class JournalReplay {
   #rebase(record: BaseRecord): void {
     const { index, entryBallot: ballot, chain, commitIndex, replaces, endKnown } = record;
     this.#promise(record.promised);
-    this.#commitIndex = Math.max(this.#commitIndex, commitIndex);
+    this.#commit(commitIndex, replaces ? index : Number.POSITIVE_INFINITY);
     if (!endKnown) this.#tailKnown = false;
     const hasFallen = index < (this.#base?.index ?? 0);
     // The log has already discarded more than this base does.

@@ -300,7 +300,8 @@ export class PaxosGroup implements GroupReplica {
     if (this.#electionAtMs !== never) return;
     this.#waitForElection(this.#hasWaited ? 0 : state.timing.firstElectionMs);
     this.#hasWaited = true;
-    if (isAlone) this.#electionAtMs = nowMs;
+    // A sole voter that has yielded to a learner would otherwise stand again without end.
+    if (isAlone) this.#electionAtMs = Math.max(nowMs, this.#yieldedAtMs + state.timing.phaseOneMs);
   }
 
   #waitForElection(longerMs: number): void {

@@ -167,7 +167,7 @@ function forcedLog(options: VerdictOptions, group: number): NodeLog | null {
     // After an earlier recovery the node is the only voter, and what that one gave up stays lost.
     const voters = votersOf(newestMembership(best.recovered, options.backend.kernel.kernel));
     const isAlone = voters.length === 1 && options.missing.length > 0;
-    const note = `Damage at other nodes was healed: ${owner} has all entries of group ${group}.`;
+    const note = `Damage to the logs cost no write: ${owner} has all entries of group ${group}.`;
     if (!isAlone) notes.push(note);
     return best;
   }

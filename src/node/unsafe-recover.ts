@@ -54,13 +54,12 @@ export function repairedLog(
   const { baseIndex: index, baseBallot: ballot, baseChain: chain } = recovered;
   const log = new GroupLog({ index, ballot, chain }, recovered.blocks);
   const repairs: JournalRecord[] = [];
-  for (const other of others) {
-    // Backwards: each restored block identifies the one before it.
-    for (const block of [...other.blocks].reverse()) {
-      for (const hole of [...log.holes]) {
-        const part = log.fillBack(hole, block);
-        if (part !== null) repairs.push({ type: 'repair', block: part });
-      }
+  // Backwards, over all logs at once: each restored block identifies the one before it.
+  const blocks = others.flatMap((other) => other.blocks);
+  for (const block of blocks.sort((a, b) => b.firstIndex - a.firstIndex)) {
+    for (const hole of [...log.holes]) {
+      const part = log.fillBack(hole, block);
+      if (part !== null) repairs.push({ type: 'repair', block: part });
     }
   }
   return { recovered: { ...recovered, blocks: [...log.blocks()] }, repairs };

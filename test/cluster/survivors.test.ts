@@ -1,6 +1,6 @@
 /** The stopped nodes that are left after a majority was lost. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
-import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -39,6 +39,22 @@ function caughtUp(world: NodeWorld): Promise<void> {
       return held.every((other) => other.group !== group || other.committed <= applied);
     });
   });
+}
+
+/** Flips a bit in every record with that text, and deletes the states of the shards. */
+function damageAll(folder: string, text: string): void {
+  for (const name of readdirSync(join(folder, 'log')).filter((one) => one.endsWith('.wal'))) {
+    const path = join(folder, 'log', name);
+    const bytes = readFileSync(path);
+    if (!bytes.includes(text)) continue;
+    for (let at = bytes.indexOf(text); at >= 0; at = bytes.indexOf(text, at + 1)) {
+      bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
+    }
+    writeFileSync(path, bytes);
+  }
+  for (const name of readdirSync(join(folder, 'shards')).filter((one) => one !== 'group-0')) {
+    rmSync(join(folder, 'shards', name, 'state'), { recursive: true });
+  }
 }
 
 test('one node of three gives its data back, goes on alone, and fences the others', async () => {
@@ -173,6 +189,37 @@ test('two nodes of five go on when they have every shard between them', async ()
     assert.equal(await valuesIn(client), ['kept']);
     await world.until(() => node.status().groups.every(({ voters }) => voters.length === 2));
     await putAll(client, 'new');
+    await client.close();
+  } finally {
+    await world.close();
+  }
+});
+
+test('nodes that have all lost one record go on from the entry before it', async () => {
+  const world = new NodeWorld(3);
+  const folders = [1, 2, 3].map((node) => world.folder(node));
+  try {
+    await world.startAll([1, 2, 3]);
+    let client = await clientOf(world);
+    await putAll(client, 'kept');
+    await putAll(client, 'damaged');
+    for (const key of keys) await client.put(key, Buffer.from('behind it'));
+    await caughtUp(world);
+    await client.close();
+    for (const node of [1, 2, 3]) await world.stop(node);
+    for (const folder of folders) damageAll(folder, 'damaged');
+    await recoverCluster(world.machine, folders);
+    await world.startAll([1, 2, 3]);
+    client = await clientOf(world);
+    assert.equal(await valuesIn(client), ['kept']);
+    await putAll(client, 'later');
+    await world.until(() => {
+      const groups = [...world.running.values()].flatMap((node) => node.status().groups);
+      return groups.every(({ voters }) => voters.length === 3);
+    });
+    await caughtUp(world);
+    await world.stop(1);
+    assert.equal(await valuesIn(client), ['later']);
     await client.close();
   } finally {
     await world.close();

@@ -37,6 +37,16 @@ test('other entries are replaced with all behind them, but never what is committ
   assert.match(JSON.stringify(found), /another entry at index 3, which is committed/);
 });
 
+test('entries behind a hole that an unsafe recovery gave up go with its first entry', () => {
+  const holed = () => stateOf({ blocks: [blocks[0], blocks[2]], commitIndex: 6 }).state;
+  const [forced] = blocksBehind(blocks[0].last, 2, [1]) as [EntryBlock];
+  const [merging, installing] = [holed(), holed()];
+  assert.ok(merging.merge(forced));
+  assert.equal([merging.log.last, merging.commitIndex], [forced.last, 2]);
+  installing.install(forced.last, membership, new Uint8Array(0));
+  assert.equal([installing.log.last, installing.commitIndex], [forced.last, 3]);
+});
+
 test('holes are filled; what lies behind them stays if it continues the log', () => {
   const { state, effects } = stateOf({ blocks: [blocks[0], blocks[2]] });
   assert.ok(state.merge(blocks[1].part(3, 3)));

@@ -5,12 +5,13 @@ import {
   blockOf,
   decodeMembership,
   entryKinds,
+  JournalReplay,
   logStart,
   type RecoveredGroup,
 } from '../../src/consensus/index.js';
 import { portableKernel as kernel } from '../../src/kernel/index.js';
-import { bestLog, forceGroup, repairedLog } from '../../src/node/unsafe-recover.js';
-import { firstGroup, firstMembership } from '../../src/store/backend/first-group.js';
+import { bestLog, endOf, forceGroup, repairedLog } from '../../src/node/unsafe-recover.js';
+import { firstGroup, firstMembership, firstRecord } from '../../src/store/backend/first-group.js';
 import { command } from '../engine/replica-world.js';
 
 const names = [1, 2, 3, 4, 5].map((node) => ({ node, incarnation: 1 }));
@@ -80,6 +81,36 @@ test('what is behind a hole is kept when another log fills it', () => {
       types,
     );
   }
+});
+
+test('a hole is filled from several logs, in whatever order they come', () => {
+  const whole = logOf([70, 70, 70, 70]);
+  const only = (...at: number[]) => {
+    return { ...whole, blocks: whole.blocks.filter(({ firstIndex }) => at.includes(firstIndex)) };
+  };
+  assert.equal(repairedLog(only(1, 4), [only(2), only(3)]).recovered.blocks, whole.blocks);
+});
+
+test('entries in the place of committed ones that were given up are not committed', () => {
+  const whole = logOf([70, 70, 70, 70]);
+  const holed = { ...whole, blocks: whole.blocks.filter(({ firstIndex }) => firstIndex !== 2) };
+  const forced = forceGroup(
+    { recovered: holed, repairs: [] },
+    { node: 1, incarnation: 1 },
+    [],
+    kernel,
+  );
+  const { promised } = forced.recovered;
+  const block = blockOf(endOf(forced.recovered), promised, [command('later')], kernel);
+  const replay = new JournalReplay({ kernel, appliedIndex: 0 });
+  replay.add(1, firstRecord(whole));
+  for (const kept of holed.blocks) {
+    const commitIndex = kept.lastIndex;
+    replay.add(1 + commitIndex, { type: 'accept', block: kept, commitIndex, endKnown: true });
+  }
+  for (const [at, record] of forced.records.entries()) replay.add(6 + at, record);
+  replay.add(8, { type: 'accept', block, commitIndex: 2, endKnown: true });
+  assert.is(replay.finish({ lost: [], ballotCeiling: 0, snapshot: null })?.commitIndex, 2);
 });
 
 test.run();
