@@ -171,13 +171,15 @@ function membersOf(clusterId: string, { answers }: HandshakeState): NodeMembersh
   });
 }
 
+export const olderCopy = 'its files are an older copy';
+
 /** Why the folder is not the newest one of its node, or null. */
 export function staleness(self: NodeStart, peers: readonly NodeMembership[]): string | null {
   for (const { starts, nodes } of peers) {
     const start = starts.find(({ node }) => node === self.node);
     if (start !== undefined && isOlderStart(self, start)) {
       if (start.boot === fenceBoot) return 'the cluster gave it up and went on without it';
-      return `its files are an older copy, of ${nameOf(self)}, and it has made ${nameOf(start)}`;
+      return `${olderCopy}, of ${nameOf(self)}, and it has made ${nameOf(start)}`;
     }
     const record = nodes.find(({ node }) => node === self.node);
     if (record !== undefined && record.incarnation > self.incarnation) {

@@ -24,7 +24,7 @@ import {
   portsOf,
   readLogEnds,
 } from '../node/index.js';
-import { fenceBoot, newestStarts } from './handshake.js';
+import { fenceBoot, newestStarts, olderCopy } from './handshake.js';
 
 export interface NodeRecovery {
   readonly machine: NodeMachine;
@@ -84,9 +84,16 @@ export function majorityLost(
     ? "recovery: 'unsafe-recover' goes on from what is left, and may lose acknowledged writes."
     : 'No node is left to recover from.';
   const what = missing.map(({ node, why }) => `node ${node}: ${why}`).join('; ');
+  // Starts are only counted, so those of a copy that was opened more often look newer.
+  const warning =
+    missing.length < nodes && missing.some(({ why }) => why.startsWith(olderCopy))
+      ? 'First check the links and mounts of the other nodes: the folder of a copy of this store ' +
+        'that was opened separately makes the right folders look old, and a recovery would keep ' +
+        "that copy's data. "
+      : '';
   return new ThemisError(
     'THEMIS_UNAVAILABLE',
-    `${missing.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ` +
+    `${missing.length} of ${nodes} nodes are lost, and a majority is needed (${what}). ${warning}` +
       'Put their newest folders back, or an older copy of the whole cluster; no data changed. ' +
       advice,
   );

@@ -59,6 +59,8 @@ export const spareSegments = 2;
 export const batchBytesMax = 2 * MiB;
 /** A batch is cut after this many records. */
 export const batchRecordsMax = 8_192;
+/** The ballot of a plain store rises by chance, by at most this, so that its copies differ. */
+export const ballotStepMax = 2 ** 20;
 /** Space reserved for recovering from a full disk. */
 export const ballastBytes = 16 * MiB;
 /** Least space that a node keeps in a file, for its next start and for its journals. */

@@ -3,6 +3,7 @@
  * Invariants: a node sends no promise or acknowledgement before its log has synced it.
  */
 export { ClusterNode } from './cluster-node.js';
+export { refuseForks } from './forked-logs.js';
 export {
   canContinue,
   forcedGroups,

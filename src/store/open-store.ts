@@ -218,7 +218,8 @@ async function startBoth(
   if (!isNew) {
     const start = async () => {
       const first = await opener.prepare(0);
-      const indexes = { appliedIndex: first.meta.appliedIndex, snapshotIndex: opener.reach(first) };
+      const { appliedIndex, appliedBallot } = first.meta;
+      const indexes = { appliedIndex, appliedBallot, snapshotIndex: opener.reach(first) };
       return { first, ...(await startLog(opening, setting, indexes)) };
     };
     return withWholeReserve(opening.backend.fileSystem, setting.directory, start);
@@ -233,7 +234,7 @@ async function startBoth(
 async function startLog(
   opening: StoreOpening,
   setting: ComputeTarget,
-  indexes: Pick<LogStart, 'appliedIndex' | 'snapshotIndex'>,
+  indexes: Pick<LogStart, 'appliedIndex' | 'appliedBallot' | 'snapshotIndex'>,
 ): Promise<StartedLogClient> {
   const { backend, options, shared, undo } = opening;
   const started = await backend.startLog(
@@ -243,6 +244,7 @@ async function startLog(
       syncMode: syncModeOf(options),
       segmentBytes: options.segmentBytes,
       acceptLoss: options.recovery === 'accept-loss',
+      ballotStep: 1 + backend.random.stream('ballot').below(limits.ballotStepMax),
       ...indexes,
     },
     shared,

@@ -21,6 +21,7 @@ import {
   type NodeMachine,
   type NodeTelemetry,
   portsOf,
+  refuseForks,
   setAside,
 } from '../../node/index.js';
 import { type Backend, lostName, nodeFileName } from '../../store/index.js';
@@ -180,11 +181,13 @@ export class ClusterStart {
     return { links, admitted, nodes };
   }
 
+  /** Throws THEMIS_FOLDER_FOREIGN for logs that must not meet in an election or a recovery. */
   #canElect({ nodes }: StartAttempt): boolean {
-    const { backend, cluster } = this.#deps;
+    const { backend, cluster, options } = this.#deps;
     const opened = nodes.flatMap(
       ({ stage, storage }) => (stage.kind === 'opened' && storage) || [],
     );
+    refuseForks(opened, (node) => nodeFolder(options.location, node));
     if (2 * opened.length <= this.#manifest.nodes) return false;
     return cluster.numbers.every((group) => canContinue({ backend, nodes: opened }, group));
   }

@@ -46,6 +46,10 @@ export interface LogStart {
   readonly acceptLoss: boolean;
   /** Records after this index go into the backlog. */
   readonly appliedIndex: number;
+  /** Of the state's last record; a log that has another record there is refused. 0: unknown. */
+  readonly appliedBallot?: number;
+  /** By how much the ballot rises. Default 1; by chance, it tells copies of a folder apart. */
+  readonly ballotStep?: number;
   /** A snapshot can bring the state up to this index. Default 0. */
   readonly snapshotIndex?: number;
   /** Streams are journals of groups: they are folded, and there is no backlog. */
@@ -189,6 +193,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     reachedPosition: before.logPosition,
     onRecord: (record: LogRecord) => {
       if (reading.kind === 'commands') {
+        requireOwnState(start, record);
         const needed = record.stream === commandStream && record.index > start.appliedIndex;
         if (needed) replayFrom ??= placeOf(record.batchPosition, segmentBytes);
       }
@@ -218,6 +223,20 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
         : [],
   });
   return { before, options, recovered, reportOf, replayFrom };
+}
+
+/** Before the run begins, which would note the end of the wrong log in the superblock. */
+function requireOwnState(start: LogStart, { stream, index, ballot }: LogRecord): void {
+  const { directory, appliedIndex, appliedBallot = 0 } = start;
+  if (index !== appliedIndex || stream !== commandStream) return;
+  if (appliedBallot === 0 || ballot === appliedBallot) return;
+  throw new ThemisError(
+    'THEMIS_FOLDER_FOREIGN',
+    `The state and the log of ${directory} have different records ${index}: they are of copies ` +
+      "of one store that were written separately. Is a link or mount wrong? Put the store's own " +
+      'folders state, snapshots and log back. If log and snapshots are its own, move the state ' +
+      'away: it is then rebuilt from them.',
+  );
 }
 
 /** A node goes on after a loss, because others have its records. */
@@ -305,7 +324,7 @@ function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number | null)
   const next = {
     ...before,
     sequence: before.sequence + 1,
-    ballot: before.ballot + 1,
+    ballot: before.ballot + (start.ballotStep ?? 1),
     ballotCeiling: ceilingFor(before.ballotCeiling),
     logPosition: logPosition ?? before.logPosition,
   };

@@ -48,7 +48,9 @@ function requireSegments(fileSystem: FileSystem, directory: string): void {
   const folder = logDirectory(directory);
   const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
   if (names.some((name) => segmentSequence(name) !== null)) return;
-  const advice = "Put the missing files back, or open a copy with recovery: 'accept-loss'.";
+  const advice =
+    'Put the missing files back. Or copy the folder, and open the copy without readOnly and with ' +
+    "recovery: 'accept-loss': a new log must be written.";
   throw new ThemisError('THEMIS_LOG_CORRUPT', `${folder} has no log files. ${advice}`);
 }
 

@@ -209,7 +209,7 @@ function checkLog(check: Check, identity: Identity): Finding[] {
       return copiesFinding(
         'superblock',
         found.repaired,
-        `start ${countText(found.superblock.ballot)}`,
+        `start ${countText(found.superblock.sequence)}`,
       );
     }),
     attempt('log', () => logFinding(check, { ...identity, incarnation }, reachedPosition)),
