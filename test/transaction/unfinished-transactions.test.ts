@@ -209,6 +209,14 @@ test('under three-phase commit a majority ends it', async () => {
   assert.is(shards.values, 3);
 });
 
+test('resolve gives up while the shards wait for each other', async () => {
+  const clock = new ManualClock();
+  const waiting = { parts: async () => [], resolve: () => new Promise<null>(() => undefined) };
+  const resolved = unfinishedOver(() => new Map([[1, waiting]]), memoryTimers(clock)).resolve('a');
+  clock.advance(12_000);
+  assert.is(await resolved.catch(codeOf), 'THEMIS_UNAVAILABLE');
+});
+
 test('long lists come in pages, the oldest first', async () => {
   const shards = new Shards(1);
   const [home] = shards.participants;

@@ -54,17 +54,28 @@ async function ofResolve(id: string, target: ConsoleTarget): Promise<ActionForec
   const words = ['transaction', 'resolve', id];
   const named = { ...unhindered, title: `Resolve transaction ${id}`, words };
   if (transaction === undefined) return { ...named, refusal: 'This transaction has ended.' };
-  const { state, home, shards } = transaction;
+  const { state, protocol, home, shards } = transaction;
+  const isByMajority = protocol === 'three-phase';
+  const { groups } = await target.health();
+  const deciding = isByMajority ? shards : [home];
+  const stopped = deciding.filter((shard) =>
+    groups.some(({ group, isWritable }) => group === shard && !isWritable),
+  );
+  const isBlocked = state !== 'committed' && 2 * stopped.length >= deciding.length;
+  const decider = isByMajority ? 'A majority of its shards' : `Shard ${home}`;
   const outcome =
     state === 'committed'
       ? 'It is committed: the remaining shards apply its writes.'
-      : `Shard ${home} decides: unless it has committed by then, the transaction is aborted. A caller that still waits runs it again.`;
+      : `${decider} decides: unless it has committed by then, the transaction is aborted. A caller that still waits runs it again.`;
   return {
     ...named,
     effects: [
       outcome,
       `Its locks in ${numbered('shard', shards)} are freed; in a shard without a leader, once it has one.`,
     ],
+    warnings: isBlocked
+      ? [`Nothing is decided while ${numbered('shard', stopped)} cannot be written.`]
+      : [],
   };
 }
 

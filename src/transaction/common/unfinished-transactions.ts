@@ -4,7 +4,7 @@
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { RunDeadline, type Timers } from '../../io/index.js';
+import { RunDeadline, type Timers, within } from '../../io/index.js';
 import type { ProtocolName } from './cross-shard-commit.js';
 
 /** One shard's part of a transaction. */
@@ -127,7 +127,10 @@ export function unfinishedOver(
         const isCommitted = await shard.resolve(id);
         if (isCommitted !== null) answers.add(isCommitted);
       });
-      const failures = await failuresOf(calls, () => answers.size > 0, timers);
+      const ended = failuresOf(calls, () => answers.size > 0, timers);
+      // Each election of a three-phase commit waits for the missing shards anew.
+      const waitMs = limits.leaderWaitMs + limits.leaderChangeMs;
+      const failures = await (timers ? within(timers, waitMs, ended, tooFewAnswer) : ended);
       // All shards with a part give the same answer. The others may lack a leader.
       if (answers.size > 0) return answers.has(true) ? 'committed' : 'aborted';
       if (failures.length > 0) throw failures[0];
@@ -135,6 +138,11 @@ export function unfinishedOver(
       throw new ThemisError('THEMIS_TRANSACTION_ENDED', message);
     },
   };
+}
+
+export function tooFewAnswer(): never {
+  const message = 'Too few shards of the transaction answer to end it; it goes on when they do.';
+  throw new ThemisError('THEMIS_UNAVAILABLE', message);
 }
 
 /**

@@ -5,7 +5,7 @@
  * Normally the coordinator ends a transaction. This class ends abandoned ones: the transaction's
  * first shard tries first, so that elections rarely collide.
  */
-import { assert, inLanes, isThemisError, must, ThemisError } from '../../base/index.js';
+import { assert, inLanes, isThemisError, must } from '../../base/index.js';
 import { pause, type TimerHandle, type Timers } from '../../io/index.js';
 import type { CommandOperation } from '../common/command-operations.js';
 import { type KeyLocks, keysLocked, type Lock } from '../common/key-locks.js';
@@ -13,7 +13,7 @@ import { nameOf } from '../common/key-span.js';
 import type { Reads } from '../common/recent-writes.js';
 import { encodeRecord, recordKey, type VotingRecord, voteKey } from '../common/record.js';
 import type { TickWrite } from '../common/tick-writes.js';
-import type { TransactionPart } from '../common/unfinished-transactions.js';
+import { type TransactionPart, tooFewAnswer } from '../common/unfinished-transactions.js';
 import {
   type CommitVerdict,
   coordinatorNumber,
@@ -237,8 +237,7 @@ export class VotingParts {
       // Staggers competing shards; the first one retries at once.
       await pause(this.#deps.timers, part.position.place * electionPauseMs);
     }
-    const message = 'Too few shards of the transaction answer to end it; it goes on when they do.';
-    throw new ThemisError('THEMIS_UNAVAILABLE', message);
+    return tooFewAnswer();
   }
 
   #lockedOrAbsent(transaction: string): VotingState {

@@ -28,7 +28,10 @@ export function TransactionsView(): VNode {
           ['State', ({ state, waiting }) => badge(waiting > 0 ? 'warn' : 'info', state)],
           ['Protocol', ({ protocol }) => protocol],
           ['Shards', ({ shards }) => shards.join(', ')],
-          ['Decided by', ({ home }) => `shard ${home}`],
+          [
+            'Decided by',
+            ({ protocol, home }) => (protocol === 'three-phase' ? 'a majority' : `shard ${home}`),
+          ],
           ['Age', ({ ageMs }) => duration(ageMs), 'number'],
           ['Calls blocked', ({ waiting }) => amount(waiting), 'number'],
           ['Actions', ({ id }) => actionButton({ kind: 'resolve', id }, id), 'buttons'],
