@@ -154,7 +154,7 @@ function ofMove(
     'Clients go on meanwhile.',
   ];
   if (group.leader === from) effects.push(`Node ${from} leads the shard; another one takes over.`);
-  const sameZone = `Nodes ${neighbour?.node} and ${to} are both in zone ${target.zone}: its loss would take two replicas.`;
+  const sameZone = `Nodes ${neighbour?.node} and ${to} are both in zone ${target.zone}: its loss would take both their replicas.`;
   return { effects, warnings: neighbour === undefined ? [] : [sameZone] };
 }
 
