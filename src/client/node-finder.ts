@@ -35,6 +35,8 @@ export class NodeFinder {
   readonly #balancer: Balancer;
   readonly #discovery: Discovery;
   #given: readonly Endpoint[] = [];
+  /** The given addresses and those that the cluster lists. */
+  #addresses: readonly string[] = [];
   #cluster: ClusterDescription | null = null;
   #isClosed = false;
 
@@ -84,7 +86,7 @@ export class NodeFinder {
       },
     });
     try {
-      return await (this.#cluster === null ? this.#orAnyOther(usual, asked, deadline) : usual);
+      return await this.#orAnyOther(usual, asked, deadline);
     } catch (error) {
       if (isThemisError(error, 'THEMIS_UNAVAILABLE')) this.#discovery.refresh();
       throw error;
@@ -98,7 +100,8 @@ export class NodeFinder {
 
   /**
    * A new client has no record of the addresses that fail, and its retries reach only a few. When
-   * those fail or are late, all others are asked at once.
+   * those fail or are late, all others are asked at once. So they are for any client when a node
+   * refuses its certificate, since each node judges by its own files.
    */
   async #orAnyOther(
     usual: Promise<ClusterDescription>,
@@ -106,14 +109,14 @@ export class NodeFinder {
     deadline: Deadline,
   ): Promise<ClusterDescription> {
     const { timers } = this.#deps;
-    const early = await within(timers, 2 * limits.firstHedgeMs, usual, () => null).catch(
-      (error: unknown) => {
-        if (isThemisError(error, 'THEMIS_UNAVAILABLE')) return null;
-        throw error;
-      },
-    );
+    const isNew = this.#cluster === null;
+    const first = isNew ? within(timers, 2 * limits.firstHedgeMs, usual, () => null) : usual;
+    const early = await first.catch((error: unknown) => {
+      if (isRefusal(error) || (isNew && isThemisError(error, 'THEMIS_UNAVAILABLE'))) return null;
+      throw error;
+    });
     if (early !== null) return early;
-    const attempts = this.given
+    const attempts = this.#addresses
       .filter((one) => !asked.has(one))
       .map((one) => new CallAttempt(one, deadline));
     const others = attempts.map((one) =>
@@ -124,7 +127,8 @@ export class NodeFinder {
     } catch (error) {
       // The refusal of a node says more than the silence of another address.
       const { errors } = error as AggregateError;
-      throw errors.find((one) => !isThemisError(one, 'THEMIS_UNAVAILABLE')) ?? errors[0];
+      const other = errors.find((one) => !isThemisError(one, 'THEMIS_UNAVAILABLE'));
+      throw errors.find(isRefusal) ?? other ?? errors[0];
     } finally {
       for (const attempt of attempts) attempt.abort();
     }
@@ -133,9 +137,23 @@ export class NodeFinder {
   async #ask(address: string, signal: AbortSignal): Promise<ClusterDescription> {
     if (this.#isClosed) throw new ThemisError('THEMIS_CLOSED', 'The client was closed.');
     if (!this.#deps.isEncrypted) checkLoopback(address);
-    const found = await this.#deps.ask(address, signal);
+    const found = await this.#askUntilAccepted(address, signal);
     if (found.clusterId === (this.#cluster ?? found).clusterId) return found;
     throw new ThemisError('THEMIS_UNAVAILABLE', `${address} belongs to another cluster.`);
+  }
+
+  /** A given address may be a load balancer, which leads each new connection to another node. */
+  async #askUntilAccepted(address: string, signal: AbortSignal): Promise<ClusterDescription> {
+    const { given } = this;
+    for (let left = given.includes(address) ? limits.refusedTriesMax / given.length : 1; ; left--) {
+      try {
+        return await this.#deps.ask(address, signal);
+      } catch (error) {
+        if (!isRefusal(error)) throw error;
+        if (left > 1 && !signal.aborted && !this.#isClosed) continue;
+        throw new ThemisError(error.code, `${address}: ${error.message}`, error, error.hints);
+      }
+    }
   }
 
   /** Keeps the given nodes alongside those that the cluster listed, which may all be gone. */
@@ -144,8 +162,14 @@ export class NodeFinder {
       return this.#deps.isEncrypted || isLocal(address);
     });
     const all = [...this.#given, ...listed];
-    this.#balancer.update([...new Map(all.map((node) => [node.address, node])).values()]);
+    const byAddress = new Map(all.map((node) => [node.address, node]));
+    this.#addresses = [...byAddress.keys()];
+    this.#balancer.update([...byAddress.values()]);
   }
+}
+
+function isRefusal(error: unknown): error is ThemisError {
+  return isThemisError(error, 'THEMIS_UNAUTHENTICATED');
 }
 
 function isLocal(address: string): boolean {

@@ -117,8 +117,8 @@ async function openRetrying(
 }
 
 function unanswered(places: readonly string[], cause: unknown): ThemisError {
-  const message = `No node of ${places.join(', ')} knows its cluster`;
-  const advice = 'founding one takes all nodes of --peers';
+  const message = `No node of ${places.join(', ')} described its cluster in time`;
+  const advice = 'they are too busy, or have none yet: founding one takes all nodes of --peers';
   return new ThemisError('THEMIS_UNAVAILABLE', `${message}; ${advice}.`, cause);
 }
 

@@ -1,5 +1,6 @@
 /** The nodes of a client's cluster, the routes to them, and their shards. */
 import type { ThemisError } from '../base/index.js';
+import { limits } from '../config/index.js';
 import type { Clock, FramePort, Timers } from '../io/index.js';
 import { groupOf } from '../metadata/index.js';
 import {
@@ -211,7 +212,7 @@ export class RemoteNodes {
     const check = async (sent: NodeIdentity | null): Promise<void> => {
       checkCluster(address, (await this.#identityAt(address, sent)).clusterId, this.#clusterId);
     };
-    const routes = [{ open: () => openSession(address), check }];
+    const routes = [{ open: () => openSession(address), check, tries: limits.refusedTriesMax }];
     const connect = () => new CheckedPort({ timers, routes });
     return new RemoteNode({ number: 0, timers, hold, connect, lost: () => undefined });
   }

@@ -52,6 +52,8 @@ export const idempotencyKeyBytesMax = 128;
 export const idempotencyMs = 10 * 60_000;
 /** Failed calls that are reported in one second. */
 export const rpcFailuresReportedMax = 10;
+/** The same refusal of a certificate is reported once in so many milliseconds. */
+export const rpcRefusalReportMs = 60_000;
 /** Upper bound on the deadline of a unary call. */
 export const rpcTimeoutMs = 60_000;
 /** Interval at which calls are checked for expired deadlines. */
@@ -81,6 +83,8 @@ export const rpcIdleBeatMs = 30_000;
 export const rpcConnectMs = 4_000;
 /** Pause before a lost connection is made again, in milliseconds. */
 export const rpcReconnectMs = 100;
+/** That pause doubles up to this while one end refuses the other's certificate. */
+export const rpcRefusedPauseMsMax = 2_000;
 
 /** How often the files of certificates are read again, in milliseconds. */
 export const certificatePollMs = 5_000;

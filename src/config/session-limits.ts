@@ -27,6 +27,8 @@ export const probePauseDivisor = 8;
 export const probePauseMsMax = 60_000;
 /** Connections that a command tries to a sole address, which may be a load balancer. */
 export const balancedTriesMax = 3;
+/** The same for a client or a command whose certificate is refused, which takes little time. */
+export const refusedTriesMax = 9;
 /** Untried routes that one attempt to connect takes beside the node's own address. */
 export const detoursMax = 4;
 /** How long `connect` waits for the leaders of shards before it returns without some. */

@@ -72,10 +72,12 @@ function answerOf(
 
 async function statusError(url: URL, answer: IncomingMessage): Promise<ThemisError> {
   const status = `it answers with status ${answer.statusCode}`;
-  if (!refusals.has(answer.statusCode)) return unanswered(url, status);
   const { value: line = '' } = await linesOf(answer).next();
   const reason = /"message":\s*"([^"]*)"/.exec(line)?.[1] ?? line;
   const quoted = JSON.stringify(reason.slice(0, reasonCharactersMax));
+  if (!refusals.has(answer.statusCode)) {
+    return unanswered(url, reason === '' ? status : `${status}, ${quoted}`);
+  }
   const message = `${url.host}: ${status}, ${quoted}. Check the user, its rights and the certificate.`;
   return new ThemisError('THEMIS_CONFIG_INVALID', message);
 }

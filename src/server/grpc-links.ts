@@ -77,7 +77,7 @@ export class GrpcLinks implements NodeLinks {
       path === null
         ? null
         : await CertificateFolder.open({ path, kind: 'node', files, clock, timers });
-    const client = new RpcClient({ certificates, timers, dial });
+    const client = new RpcClient({ certificates, timers, dial, keepsRefused: true });
     return new GrpcLinks(options, certificates, client);
   }
 

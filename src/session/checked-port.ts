@@ -15,6 +15,8 @@ export interface NodeRoute {
   readonly open: () => FramePort;
   /** Throws or rejects for the wrong node. Null stands for a node that sends no identity. */
   readonly check: (found: NodeIdentity | null) => void | Promise<void>;
+  /** Connections to try while this end's certificate is refused, as behind a load balancer. */
+  readonly tries?: number;
 }
 
 export interface CheckedPortDeps<Route> {
@@ -90,7 +92,7 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
     }
   }
 
-  #try(at: number, route: Route, port: FramePort): void {
+  #try(at: number, route: Route, port: FramePort, tries = route.tries ?? 1): void {
     const frames: Buffer[] = [];
     const use = (): void => {
       if (this.#tried.delete(port)) this.#use(route, port, frames);
@@ -98,7 +100,9 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
     const fail = (error: unknown): void => {
       if (!this.#tried.delete(port)) return;
       port.end();
-      this.#failed(at, error);
+      const isRepeated = tries > 1 && isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+      if (isRepeated) this.#try(at, route, route.open(), tries - 1);
+      else this.#failed(at, error);
     };
     const check = async (hello: Buffer): Promise<void> => route.check(identityIn(hello));
     this.#tried.add(port);

@@ -16,18 +16,19 @@ type Answer = () => Promise<ClusterDescription>;
 const places = Array.from({ length: limits.endpointsMax }, (_, at) => `127.0.0.1:${at + 1}`);
 const described: Answer = async () => ({ revision: 1, clusterId: 'a', nodes: [], shards: [] });
 const refused: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE', 'refused'));
+const denied: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked'));
 const silent: Answer = () => new Promise(() => undefined);
 
 /** The cluster's id, or the code of the failure. */
-async function find(last: Answer, others: Answer): Promise<string | undefined> {
+async function find(last: Answer, others: Answer, given = places): Promise<string | undefined> {
   const time = new VirtualTime();
   const deps = { clock: time.clock, timers: time.timers, random: seededRandom(1) };
   const finder = new NodeFinder({
     ...thisMachine(),
     ...deps,
-    ...{ places, balancer: 'round-robin', zone: null, isEncrypted: false },
+    ...{ places: given, balancer: 'round-robin', zone: null, isEncrypted: false },
     peers: new PeerCalls(new CallPolicy({ ...deps, arena: new MetricsArena() }), () => () => null),
-    ask: (address) => (address === places.at(-1) ? last() : others()),
+    ask: (address) => (address === given.at(-1) ? last() : others()),
   });
   await finder.start();
   const found = finder.describe().then(({ clusterId }) => clusterId, codeOf);
@@ -41,8 +42,16 @@ test('one node is enough, whether the other addresses refuse or are silent', asy
 });
 
 test('the reason of the one node that answers is reported', async () => {
-  const denied = () => Promise.reject(new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked'));
   assert.is(await find(denied, refused), 'THEMIS_UNAUTHENTICATED');
+});
+
+test('one node that accepts the certificate is enough, also behind a load balancer', async () => {
+  assert.is(await find(described, denied), 'a');
+  assert.is(await find(denied, denied), 'THEMIS_UNAUTHENTICATED');
+  const behind = [denied, denied, described];
+  const balanced: Answer = () => (behind.shift() ?? denied)();
+  assert.is(await find(balanced, denied, places.slice(0, 1)), 'a');
+  assert.is(await find(balanced, denied, places.slice(0, 1)), 'THEMIS_UNAUTHENTICATED');
 });
 
 test.run();

@@ -5,6 +5,7 @@ import { codeOf, messageOf, must, ThemisError } from '../../src/base/index.js';
 import { RemoteNodes } from '../../src/client/remote-nodes.js';
 import { limits } from '../../src/config/index.js';
 import { type FramePort, noListener } from '../../src/io/index.js';
+import { CheckedPort } from '../../src/session/checked-port.js';
 import { type NamedRoute, NodeDialer } from '../../src/session/node-dialer.js';
 import { foreignCause } from '../../src/shard/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
@@ -80,6 +81,32 @@ const failures = [
   [[down, foreign, foreign], 'THEMIS_CLUSTER_FOREIGN', '<CLUSTER_FOREIGN>'],
   [[foreign, down, down], 'THEMIS_UNAVAILABLE', '<CLUSTER_FOREIGN>'],
 ] as const;
+
+test('a route through a load balancer is opened again after a refusal', async () => {
+  const time = new VirtualTime();
+  const errors = [revoked, revoked, down, revoked];
+  const open = (): FramePort => {
+    const error = errors.shift() ?? null;
+    const nothing = (): void => undefined;
+    const port = {
+      listener: noListener,
+      send: () => true,
+      pause: nothing,
+      resume: nothing,
+      end: nothing,
+    };
+    time.timers.after(1, () => port.listener.ended(error));
+    return port;
+  };
+  const routes = [{ open, check: () => undefined, tries: limits.refusedTriesMax }];
+  const port = new CheckedPort({ timers: time.timers, routes });
+  await time.until(
+    new Promise((ended) => {
+      port.listener = { ...noListener, ended };
+    }),
+  );
+  assert.is(errors.length, 1);
+});
 
 test('the silence of one route does not hide the refusal on another', async () => {
   for (const [errors, code, text] of failures) {

@@ -11,8 +11,11 @@ import * as assert from 'uvu/assert';
 import { bufferOf, codeOf, messageOf } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { nodeTimers } from '../../src/io/index.js';
+import { dial } from '../../src/rpc/client/dial.js';
 import { ShardingServiceDefinition } from '../../src/rpc/generated/themis/v1/sharding.js';
-import { type RpcChannel, RpcClient } from '../../src/rpc/index.js';
+import { clusterAt, metadataService, type RpcChannel, RpcClient } from '../../src/rpc/index.js';
+import { PeerStream } from '../../src/rpc/network/peer-stream.js';
+import { consensusService } from '../../src/rpc/services/consensus-service.js';
 import type { CertificateFolder, CertificateIdentity } from '../../src/security/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 import {
@@ -102,6 +105,72 @@ test('clients call what their roles allow, and nodes everything', async () => {
     await put(peer);
     await get(peer);
   });
+});
+
+/** The first pauses of a stream between nodes; each is ended at once. */
+async function pausesOf(channel: RpcChannel, count: number): Promise<number[]> {
+  const pauses: number[] = [];
+  const timers = memoryTimers(new ManualClock());
+  let paused = (_: () => void): void => undefined;
+  const after: typeof timers.after = (delayMs, run) => {
+    pauses.push(delayMs);
+    paused(run);
+    return timers.after(delayMs, run);
+  };
+  const nextPause = () =>
+    new Promise<() => void>((resolve) => {
+      paused = resolve;
+    });
+  const stream = new PeerStream(channel, { ...timers, after }, '');
+  for (let left = count; left > 1; left--) (await nextPause())();
+  await nextPause();
+  stream.certificatesChanged();
+  await nextPause();
+  stream.close();
+  return pauses;
+}
+
+test('a node backs off after a refusal by either end, until its certificates change', async () => {
+  const { rpcReconnectMs: first, rpcRefusedPauseMsMax: most } = limits;
+  const doubled = [0, 1, 2, 3, 4, 5].map((times) => Math.min(first * 2 ** times, most));
+  const strange = trusting(node(2), {}, stranger);
+  const wary = strange && {
+    ...strange,
+    material: { ...strange.material, ca: stranger.certificate },
+  };
+  let closed: RpcChannel | undefined;
+  const body: Parameters<typeof withServer>[1] = async (open) => {
+    for (const own of [trusting(node(2), { endMs: nowMs - 1000 }), strange, wary]) {
+      assert.equal(await pausesOf(await open(own), doubled.length), [...doubled, first]);
+    }
+    closed = await open(trusting(node(2)));
+  };
+  await withServer(serverFolder, body, { methods: consensusService(() => undefined) });
+  assert.equal(closed && (await pausesOf(closed, 3)), [first, first, first, first], 'no server');
+});
+
+test('a load balancer is tried again after a node has refused the client', async () => {
+  await withServer(
+    serverFolder,
+    async (_, { server }) => {
+      let dialled = 0;
+      const client = new RpcClient({
+        certificates: trusting(web, { endMs: nowMs - 1000 }),
+        timers: nodeTimers(),
+        dial: (address, tls) => {
+          dialled++;
+          return dial(address, tls);
+        },
+      });
+      const address = `127.0.0.1:${server.port}`;
+      await failure(get(client.shared(address)));
+      await failure(get(client.shared(address)));
+      assert.is(dialled, 2, 'a refused connection is not used again');
+      assert.match(await failure(clusterAt(client, address, true)), /^THEMIS_UNAUTHENTICATED/);
+      assert.is(dialled, 2 + limits.refusedTriesMax);
+    },
+    { methods: metadataService({} as Parameters<typeof metadataService>[0]) },
+  );
 });
 
 test('clients that a server refuses, and what they get', async () => {

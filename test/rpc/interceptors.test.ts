@@ -84,6 +84,12 @@ test('failures of the server are reported, a few in a second', async () => {
   const before = reports.length;
   await fail(1);
   assert.is(reports.length, before, 'clients deal with that by themselves');
+  error = new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked');
+  await fail(3);
+  assert.is(reports.length, before + 1, 'the same refusal is reported once');
+  clock.advance(limits.rpcRefusalReportMs);
+  await fail(1);
+  assert.is(reports.at(-1)?.skipped, 2);
   await close();
 });
 

@@ -6,6 +6,7 @@ import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
 import { RecordWriter } from '../bare/record-writer.js';
 import { checkLength, headersBody, malformed, recordKinds, statusOfBody } from '../bare/records.js';
 import { errorOf } from '../error-status.js';
+import { statusCodes } from '../status-codes.js';
 import {
   type ClientCall,
   type ClientConnection,
@@ -111,7 +112,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
       this.#call = null;
       this.#rest();
       call.finish(status.code === 0 ? null : errorOf(status));
-      if (!this.#isClosed) this.#owner.free(this);
+      if (!this.#isClosed) this.#owner.free(this, status.code === statusCodes.UNAUTHENTICATED);
     } else throw malformed(`A server sends no record of kind ${kind}.`);
   }
 

@@ -24,7 +24,7 @@ export interface ClientConnection {
 
 export interface ConnectionOwner {
   /** The connection is established, or its call has ended. */
-  free(connection: ClientConnection): void;
+  free(connection: ClientConnection, isRefused?: boolean): void;
   /** The last callback. `cause`: null when the server closed it. */
   closed(connection: ClientConnection, cause: unknown): void;
 }

@@ -39,11 +39,17 @@ export async function clusterAt(
   isSole: boolean,
 ): Promise<KnownCluster> {
   const channel = client.shared(address);
-  for (let left = isSole ? limits.balancedTriesMax - 1 : 0; ; left--) {
+  let [failures, refusals] = [0, 0];
+  for (;;) {
     try {
       return await clusterOf(channel);
     } catch (error) {
-      if (left === 0 || !isThemisError(error) || !errorCodes[error.code].retryable) throw error;
+      if (!isSole || !isThemisError(error)) throw error;
+      const isRepeated =
+        error.code === 'THEMIS_UNAUTHENTICATED'
+          ? ++refusals < limits.refusedTriesMax
+          : errorCodes[error.code].retryable && ++failures < limits.balancedTriesMax;
+      if (!isRepeated) throw error;
       channel.close();
     }
   }

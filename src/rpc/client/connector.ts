@@ -5,7 +5,7 @@
 import { once } from 'node:events';
 import { isIPv6, type Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
-import { codeOf, ThemisError } from '../../base/index.js';
+import { codeOf, isThemisError, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type ByteSocket, holdProcess, type TimerHandle, type Timers } from '../../io/index.js';
 import { readFirstBytes } from '../bare/first-bytes.js';
@@ -25,6 +25,14 @@ export interface ConnectorOptions {
 export interface ConnectorListener extends ConnectionOwner {
   /** Called in place of all else: there is no connection, and nothing was sent. */
   failed(error: ThemisError): void;
+}
+
+const refusedHandshakes = new WeakSet<Error>();
+
+/** Whether a call failed because one end does not accept the certificate of the other. */
+export function isCertificateRefused(error: Error | null): boolean {
+  if (error === null) return false;
+  return refusedHandshakes.has(error) || isThemisError(error, 'THEMIS_UNAUTHENTICATED');
 }
 
 export class Connector implements ConnectionOwner {
@@ -48,11 +56,18 @@ export class Connector implements ConnectionOwner {
     this.#timer = timers.after(limits.rpcConnectMs, () => {
       this.giveUp(silentFor(limits.rpcConnectMs));
     });
-    socket.on('error', (error) => this.#phase === 'asking' && this.giveUp(error));
-    socket.on('close', () => this.#phase === 'asking' && this.giveUp(null));
+    let isSecured = false;
+    const lost = (cause: Error | null): void => {
+      // A server closes the connection of a stranger after the handshake, without a reason.
+      const isRefused = isSecured || (socket instanceof TLSSocket && !!socket.authorizationError);
+      if (this.#phase === 'asking') this.giveUp(cause, isRefused);
+    };
+    socket.on('error', lost);
+    socket.on('close', () => lost(null));
     if (!(socket instanceof TLSSocket)) this.#greet();
     else {
       socket.once('secureConnect', () => {
+        isSecured = true;
         // A refused node: the error follows.
         if (socket.destroyed) return;
         if (socket.alpnProtocol === bareProtocol) this.#greet();
@@ -63,20 +78,20 @@ export class Connector implements ConnectionOwner {
   }
 
   /** Does nothing once there is a connection. */
-  giveUp(cause: unknown): void {
+  giveUp(cause: unknown, isRefused = false): void {
     if (!this.#settle('failed')) return;
     this.#socket.destroy();
     this.#connection?.close();
     const why = `${reasonOf(cause)}${adviceOn(cause)}`;
     const message = `There is no connection to ${this.#options.address}: ${why}.`;
-    this.#listener.failed(
-      new ThemisError('THEMIS_UNAVAILABLE', message, cause, { wasSent: false }),
-    );
+    const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, { wasSent: false });
+    if (isRefused) refusedHandshakes.add(error);
+    this.#listener.failed(error);
   }
 
-  free(connection: ClientConnection): void {
+  free(connection: ClientConnection, isRefused = false): void {
     this.#settle('connected');
-    this.#listener.free(connection);
+    this.#listener.free(connection, isRefused);
   }
 
   closed(connection: ClientConnection, cause: unknown): void {

@@ -145,7 +145,8 @@ export class GrpcClientConnection implements ClientConnection {
       const why = 'The server takes no more calls on this connection.';
       call.finish(new ThemisError('THEMIS_UNAVAILABLE', why, undefined, { wasSent: false }));
     } else call.lose(this.#options.address, this.#cause ?? message);
-    if (this.#phase === 'ready') this.#options.owner.free(this);
+    if (this.#phase !== 'ready') return;
+    this.#options.owner.free(this, code === statusCodes.UNAUTHENTICATED);
   }
 }
 

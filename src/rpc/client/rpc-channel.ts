@@ -18,6 +18,7 @@ import { Connector, type ConnectorOptions } from './connector.js';
 export interface RpcChannelOptions extends ConnectorOptions {
   /** Another object after certificates or revocations changed; null for plaintext. */
   readonly tls: () => ClientTls | null;
+  readonly keepsRefused: boolean;
 }
 
 export interface CallOptions {
@@ -159,7 +160,8 @@ export class RpcChannel {
       return;
     }
     const connector = new Connector(this.#options, tls, {
-      free: (connection) => {
+      free: (connection, isRefused) => {
+        if (isRefused && !this.#options.keepsRefused) return connection.close();
         if (call.beginOn(connection)) return;
         if (this.#current === current && idle.size < limits.rpcIdleMax) idle.add(connection);
         else connection.close();

@@ -8,6 +8,11 @@ export interface RpcClientOptions {
   /** Null: plaintext. */
   readonly certificates: Certificates | null;
   readonly timers: Timers;
+  /**
+   * Further calls take a connection whose server has refused the certificate, which saves their
+   * handshakes. Not for those who may call a load balancer: its next node may accept them.
+   */
+  readonly keepsRefused?: boolean;
   /** Default: sockets of this machine. */
   readonly dial?: Dial | undefined;
 }
@@ -25,6 +30,11 @@ export class RpcClient {
     });
   }
 
+  /** Calls `listener` after certificates or revocations changed. Returns its undo. */
+  onCertificatesChange(listener: () => void): () => void {
+    return this.#options.certificates?.onChange(listener) ?? (() => undefined);
+  }
+
   /** One channel, shared by all callers of this node. */
   shared(address: string): RpcChannel {
     const channel = this.#shared.get(address) ?? this.channel(address);
@@ -39,11 +49,11 @@ export class RpcClient {
 
   /** A channel to the node at `host:port`; nothing is sent before the first call. */
   channel(address: string): RpcChannel {
-    const { timers, certificates, dial: dialled = dial } = this.#options;
+    const { timers, certificates, dial: dialled = dial, keepsRefused = false } = this.#options;
     const tls = (): ClientTls | null => {
       if (certificates !== null) this.#tls ??= new ClientTls(certificates);
       return this.#tls;
     };
-    return new RpcChannel({ address, timers, tls, dial: dialled });
+    return new RpcChannel({ address, timers, tls, dial: dialled, keepsRefused });
   }
 }

@@ -56,6 +56,7 @@ class GrpcTransport implements Transport {
   readonly #options: GrpcNetworkOptions;
   readonly #places: NodePlaces;
   readonly #onClose: () => void;
+  readonly #unsubscribe: () => void;
   readonly #peers = new Map<number, PeerStreams>();
   #isClosed = false;
   receiver: Transport['receiver'] = () => undefined;
@@ -64,6 +65,12 @@ class GrpcTransport implements Transport {
     this.#options = options;
     this.#places = options.places();
     this.#onClose = onClose;
+    this.#unsubscribe = options.client.onCertificatesChange(() => {
+      for (const { urgent, others } of this.#peers.values()) {
+        urgent.certificatesChanged();
+        others.certificatesChanged();
+      }
+    });
   }
 
   receive(packets: readonly Uint8Array[], sender: NodeStart | null): void {
@@ -87,6 +94,7 @@ class GrpcTransport implements Transport {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#unsubscribe();
     for (const [node, peer] of this.#peers) this.#disconnect(node, peer);
     this.#onClose();
   }

@@ -5,6 +5,7 @@
 import { limits } from '../../config/index.js';
 import { type FramePort, queueMicrotask, type TimerHandle, type Timers } from '../../io/index.js';
 import { encodeBytesMessage } from '../bytes-message.js';
+import { isCertificateRefused } from '../client/connector.js';
 import type { RpcChannel } from '../client/rpc-channel.js';
 import { ConsensusServiceDefinition } from '../generated/themis/v1/consensus.js';
 
@@ -21,6 +22,8 @@ export class PeerStream {
   #state: PeerStreamState = { kind: 'closed' };
   #packets: Uint8Array[] = [];
   #packetBytes = 0;
+  /** After the next refusal of a certificate. */
+  #refusedPauseMs: number = limits.rpcReconnectMs;
 
   /** `start`: of this node, as text. */
   constructor(channel: RpcChannel, timers: Timers, start: string) {
@@ -41,6 +44,14 @@ export class PeerStream {
     this.#packetBytes = bytes;
     // The packets of one tick go as one message.
     if (this.#packets.length === 1) queueMicrotask(() => this.#flush());
+  }
+
+  /** Ends the pause before the next connection, whose handshake may now succeed. */
+  certificatesChanged(): void {
+    this.#refusedPauseMs = limits.rpcReconnectMs;
+    if (this.#state.kind !== 'waiting') return;
+    this.#state.timer.cancel();
+    this.#connect();
   }
 
   close(): void {
@@ -68,14 +79,17 @@ export class PeerStream {
         this.#state.isFull = false;
         this.#flush();
       },
-      ended: () => this.#lost(),
+      ended: (error) => this.#lost(isCertificateRefused(error)),
     };
   }
 
-  #lost(): void {
+  #lost(isRefused: boolean): void {
     if (this.#state.kind === 'closed') return;
     this.#drop();
-    const timer = this.#timers.after(limits.rpcReconnectMs, () => this.#connect());
+    // A node that restarts must be found at once; a refusal lasts until files change.
+    const pauseMs = isRefused ? this.#refusedPauseMs : limits.rpcReconnectMs;
+    this.#refusedPauseMs = isRefused ? Math.min(2 * pauseMs, limits.rpcRefusedPauseMsMax) : pauseMs;
+    const timer = this.#timers.after(pauseMs, () => this.#connect());
     this.#state = { kind: 'waiting', timer };
   }
 

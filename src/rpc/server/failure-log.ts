@@ -20,21 +20,30 @@ export function failureLog(clock: Clock, report: (failure: CallFailure) => void)
   let second = 0;
   let count = 0;
   let skipped = 0;
+  let period = 0;
+  /** Those reported in this period; a refused peer keeps calling. */
+  const refusals = new Set<string>();
   return {
     end: ({ path, peer, tookMs, traceparent }, { code }, error) => {
       if (!reported.has(code)) return;
-      const now = Math.floor(clock.monotonicMs() / 1000);
+      const nowMs = clock.monotonicMs();
+      const now = Math.floor(nowMs / 1000);
       if (now !== second) count = 0;
       second = now;
-      if (++count > limits.rpcFailuresReportedMax) {
+      const newPeriod = Math.floor(nowMs / limits.rpcRefusalReportMs);
+      if (newPeriod !== period) refusals.clear();
+      period = newPeriod;
+      const message = messageOf(error);
+      if (refusals.has(message) || ++count > limits.rpcFailuresReportedMax) {
         skipped++;
         return;
       }
+      if (code === statusCodes.UNAUTHENTICATED) refusals.add(message);
       report({
         method: path,
         peer: peerText(peer),
         code: isThemisError(error) ? error.code : 'THEMIS_ASSERTION',
-        message: messageOf(error),
+        message,
         tookMs,
         traceparent,
         skipped,

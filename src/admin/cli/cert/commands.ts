@@ -64,7 +64,8 @@ const issue: Command = {
   about:
     'Issues a certificate with the CA of --certs (ca.crt and ca.key, of any key type) and writes ' +
     'it with its key to --out. The CAs and revocations of --certs are added to those that --out ' +
-    'has. Running nodes and clients take up replaced files within seconds, without a restart.',
+    'has, and "identities" is copied if --out has none. Running nodes and clients take up ' +
+    'replaced files within seconds, without a restart.',
   arguments: [
     { name: 'kind', description: 'node or client', isOptional: false, choices: ['node', 'client'] },
     {

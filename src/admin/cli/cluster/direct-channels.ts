@@ -101,6 +101,7 @@ class ChannelSearch {
         await this.#ask(client.channel(address));
       } catch (error) {
         failure = error;
+        if (isThemisError(error, 'THEMIS_UNAUTHENTICATED')) continue;
         if (++failures === limits.balancedTriesMax) break;
       }
     }
