@@ -7,9 +7,9 @@
  *       12     4  checksum         algorithm: 1 = CRC32C
  *       16    16  clusterId
  *       32    16  nodeId
- *       48     8  incarnation      grows at every start of the node
+ *       48     8  incarnation      grows by one at every start of the node
  *       56     8  sequence         grows by one at every write of the superblock
- *       64     8  ballot           of the run; grows by one at every start
+ *       64     8  ballot           of the run; grows at every start
  *       72     8  membershipEpoch
  *       80     8  ballotCeiling    no replica of this node promised a ballot that is not lower
  *       88     8  logPosition      the log reached at least this position; 0: not known
