@@ -78,9 +78,7 @@ export class ReplicaNode {
       durable: (stream, index, position) => this.#durable(stream, index, position),
       failed: (error) => this.#fail(error),
     };
-    this.#inbox = new Inbox(options, (envelope) => {
-      if (this.#hasRoomFor(envelope)) this.#step({ type: 'receive', envelope });
-    });
+    this.#inbox = new Inbox(options, (envelope) => this.#receive(envelope));
     this.#pinnedCheck = watchPinnedSegments(options, {
       hosted: (group) => (this.isRunning ? this.#hosted.get(group) : undefined),
       rebase: (group, bytesMax) => this.#stepGroup(group, { type: 'rebase', bytesMax }),
@@ -369,6 +367,21 @@ export class ReplicaNode {
       if (this.isRunning) this.#journal.flush();
     });
     this.#updateFitness();
+  }
+
+  #receive(envelope: Envelope): void {
+    const { message } = envelope;
+    if (this.#hasRoomFor(envelope)) this.#step({ type: 'receive', envelope });
+    else if (message.type === 'accept' && this.#isNewLeader(message)) {
+      // A replica that has lost its state takes no entries, but must know whom to ask for one.
+      const announcement = { ...envelope, message: { ...message, block: null } };
+      this.#step({ type: 'receive', envelope: announcement });
+    }
+  }
+
+  #isNewLeader({ group, ballot }: { readonly group: number; readonly ballot: number }): boolean {
+    const replica = this.replica(group);
+    return replica !== undefined && (replica.leader === null || replica.followedBallot < ballot);
   }
 
   /** Drops entries for which there is no room; the leader sends them again. */

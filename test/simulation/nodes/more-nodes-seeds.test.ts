@@ -9,4 +9,11 @@ testSeeds(test, 'clusters of nodes lose nothing, and recover', {
   batch: 10,
   twiceEvery: 1_033,
 });
+testSeeds(test, 'a replica without a state learns of a new leader whose entries it drops', {
+  profile: 'nodes',
+  from: 1_660,
+  seeds: 1,
+  batch: 1,
+  twiceEvery: 1_033,
+});
 test.run();
