@@ -173,8 +173,8 @@ const state: readonly SimulatedBug[] = [
             table.#read(bytes, kernel);`,
   ]),
   bug('entries of another log stay behind a snapshot', 'consensus/group-state.js', [
-    `const stays = base.index <= log.lastIndex && !isOther;`,
-    `const stays = base.index <= log.lastIndex && (isOther || here !== null || base.index > 0);`,
+    `const stays = base.index <= log.lastIndex && !log.excludes(base);`,
+    `const stays = base.index <= log.lastIndex;`,
   ]),
 ];
 
