@@ -12,7 +12,7 @@ import type { Themis } from '../../src/engine/index.js';
 import { nodeClock, nodeTimers } from '../../src/io/index.js';
 import { type Role, roles } from '../../src/security/index.js';
 import type { GroupHealth, Health, NodeHealth } from '../../src/shard/index.js';
-import { listingOf } from '../../src/transaction/index.js';
+import { listingOf, type TransactionStatus } from '../../src/transaction/index.js';
 import { Machine } from '../admin/cli/in-process.js';
 import { PageClient, type Sent } from './page-client.js';
 
@@ -25,6 +25,7 @@ interface Served {
   readonly changes: readonly ConsoleAction[];
   /** The nodes that do not answer. */
   readonly silent: Set<number>;
+  readonly transactions: Map<string, TransactionStatus>;
   /** Those of the console's certificate. */
   readonly held: Set<Role>;
 }
@@ -70,9 +71,10 @@ const blocked = {
 
 function served(work: (served: Served) => Promise<void>): Promise<void> {
   const machine = new Machine();
+  const transactions = new Map<string, TransactionStatus>([[blocked.id, blocked]]);
   machine.transactions = {
     list: async () => listingOf([blocked], [3]),
-    get: async (id) => (id === blocked.id ? blocked : undefined),
+    get: async (id) => transactions.get(id),
     resolve: async () => 'aborted',
   };
   return machine.use(async (store) => {
@@ -108,6 +110,7 @@ function served(work: (served: Served) => Promise<void>): Promise<void> {
         urls,
         changes,
         silent,
+        transactions,
         held,
       });
     } finally {
@@ -339,6 +342,23 @@ test('a transaction is resolved as its plan says', () => {
     assert.equal(await page.view('transactions'), { listed: [blocked], missingShards: [3] });
     assert.match((await page.plan(action)).effects.join(' '), /Shard 2 decides.*shards 2 and 5/);
     assert.is((await page.perform(action)).text, 'It is aborted in all shards.');
+  });
+});
+
+test('the plan to resolve warns while the shards that decide cannot be written', () => {
+  return served(async ({ page, silent, transactions }) => {
+    for (const node of [2, 3]) silent.add(node);
+    for (const [protocol, home, shards, warnings] of [
+      ['two-phase', 1, [1, 2], 1],
+      ['two-phase', 2, [1, 2], 0],
+      ['three-phase', 2, [1, 2], 1],
+      ['three-phase', 1, [1, 2, 3], 0],
+    ] as const) {
+      transactions.set(blocked.id, { ...blocked, protocol, home, shards });
+      const plan = await page.plan({ kind: 'resolve', id: blocked.id });
+      const warning = 'Nothing is decided while shard 1 cannot be written.';
+      assert.equal(plan.warnings, warnings === 0 ? [] : [warning], `${protocol} ${shards}`);
+    }
   });
 });
 

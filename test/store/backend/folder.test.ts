@@ -247,4 +247,12 @@ test('on the real file system, a folder is created, reopened, and refused below 
   );
 });
 
+test('a store without its identity is not taken for a stranger because of its other files', () => {
+  const fs = created();
+  fs.unlink(`${location}/identity`);
+  for (const name of ['objectives', 'superblock'])
+    write(fs, `${location}/${name}`, Buffer.from('x'));
+  assert.match(attempt(fs), 'the file identity is missing');
+});
+
 test.run();
