@@ -252,6 +252,28 @@ export const watch: Topic = {
     await beside([() => db.put(a, 'later')], check);
   },
 
+  'a watch has all of a batch over shards that follows its call': async (trial) => {
+    const { db, keys, range } = trial;
+    const late = await trial.late();
+    for (const key of keys) {
+      await fill(late.db, keys, 'before');
+      // One leader gets the question for the start late; another one may commit the batch.
+      const release = late.hold(key);
+      const watch = late.db.watch(range);
+      const written = fill(late.db, keys, 'first');
+      for (let trips = 0; trips < 10; trips++) await db.del(`other ${key}`);
+      release();
+      await written;
+      await all(keys.map((one) => db.put(one, 'second')));
+      const values: unknown[] = [];
+      for await (const { changes } of watch) {
+        values.push(...changes.map((change) => (change.type === 'put' ? change.value : null)));
+        if (values.filter((value) => value === 'second').length === keys.length) break;
+      }
+      assert.is(values.length, 2 * keys.length, key);
+    }
+  },
+
   'a watch has a position from its start': async ({ db, keys: [a, b], range, own }) => {
     await db.put(a, 'before');
     const feed = own(db.watch(range));
