@@ -43,10 +43,13 @@ async function tablesAfterGets(kernel: string | undefined): Promise<number> {
     await store.close();
   }
   const store = await stores.open(place);
-  // LevelDB allows 100 such gets.
-  for (let i = 0; i < 300; i++) assert.is(`${await store.get(Buffer.from('m'))}`, 'amz');
-  // Compacting a range without keys waits for LevelDB's thread.
-  for (let i = 0; i < 3; i++) await store.compact(Buffer.from('0'), Buffer.from('1'));
+  // LevelDB allows 100 such gets. It forgets a compaction that has not begun when another is asked
+  // for, and the next get brings it back.
+  for (let round = 0; round < 20; round++) {
+    for (let i = 0; i < 110; i++) assert.is(`${await store.get(Buffer.from('m'))}`, 'amz');
+    // Compacting a range without keys waits for LevelDB's thread.
+    await store.compact(Buffer.from('0'), Buffer.from('1'));
+  }
   await store.close();
   return fs.readdirSync(place).filter((name) => name.endsWith('.ldb')).length;
 }

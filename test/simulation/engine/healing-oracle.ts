@@ -64,11 +64,11 @@ export class HealingOracle {
     this.#fail(new Error(`healing: no fault explains what ${this.#name} mends: ${what}`));
   }
 
-  /** The incarnation that it has now; returns whether that is another one. */
+  /** Returns whether the incarnation is a new one. An old copy of a folder tells an earlier one. */
   lives(incarnation: number): boolean {
     const before = this.#incarnation ?? incarnation;
-    this.#incarnation = incarnation;
-    if (incarnation === before) return false;
+    this.#incarnation = Math.max(before, incarnation);
+    if (incarnation <= before) return false;
     this.repaired({ needs: 'files', what: `incarnation ${before} is now ${incarnation}` });
     return true;
   }
