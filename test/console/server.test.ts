@@ -348,13 +348,17 @@ test('a transaction is resolved as its plan says', () => {
 test('the plan to resolve warns while the shards that decide cannot be written', () => {
   return served(async ({ page, silent, transactions }) => {
     for (const node of [2, 3]) silent.add(node);
-    for (const [protocol, home, shards, warnings] of [
+    for (const [protocol, home, shards, warnings, state = 'preparing'] of [
       ['two-phase', 1, [1, 2], 1],
       ['two-phase', 2, [1, 2], 0],
       ['three-phase', 2, [1, 2], 1],
       ['three-phase', 1, [1, 2, 3], 0],
+      ['percolator', 2, [1, 2, 3], 1],
+      ['percolator', 2, [2, 3], 0],
+      ['percolator', 2, [1, 2], 0, 'prepared'],
+      ['percolator', 2, [1, 2], 0, 'committed'],
     ] as const) {
-      transactions.set(blocked.id, { ...blocked, protocol, home, shards });
+      transactions.set(blocked.id, { ...blocked, protocol, home, shards, state });
       const plan = await page.plan({ kind: 'resolve', id: blocked.id });
       const warning = 'Nothing is decided while shard 1 cannot be written.';
       assert.equal(plan.warnings, warnings === 0 ? [] : [warning], `${protocol} ${shards}`);

@@ -56,17 +56,21 @@ async function ofResolve(id: string, target: ConsoleTarget): Promise<ActionForec
   if (transaction === undefined) return { ...named, refusal: 'This transaction has ended.' };
   const { state, protocol, home, shards } = transaction;
   const isByMajority = protocol === 'three-phase';
+  // Home asks every shard whether it has logged its part.
+  const isByAll = protocol === 'percolator' && state === 'preparing';
   const { groups } = await target.health();
-  const deciding = isByMajority ? shards : [home];
+  const deciding = isByMajority || isByAll ? shards : [home];
   const stopped = deciding.filter((shard) =>
     groups.some(({ group, isWritable }) => group === shard && !isWritable),
   );
-  const isBlocked = state !== 'committed' && 2 * stopped.length >= deciding.length;
+  const blocking = isByMajority ? deciding.length / 2 : 1;
+  const isBlocked = state !== 'committed' && stopped.length >= blocking;
   const decider = isByMajority ? 'A majority of its shards' : `Shard ${home}`;
+  const condition = isByAll ? 'every shard has logged its part' : 'it has committed by then';
   const outcome =
     state === 'committed'
       ? 'It is committed: the remaining shards apply its writes.'
-      : `${decider} decides: unless it has committed by then, the transaction is aborted. A caller that still waits runs it again.`;
+      : `${decider} decides: unless ${condition}, the transaction is aborted. A caller that still waits runs it again.`;
   return {
     ...named,
     effects: [
