@@ -1,5 +1,6 @@
 /** A node's health checks, as a pure function of its state. */
 
+import { limits } from '../config/index.js';
 import type { NodeRecord } from '../metadata/index.js';
 import type { ReplicaSummary } from '../node/index.js';
 import type { Health } from '../shard/index.js';
@@ -111,11 +112,19 @@ export function whyCatchingUp(self: number, health: Health | null): string {
   );
 }
 
-/** If no node stores, none falls behind, and all stay in service for reads and deletes. */
+/**
+ * A replica learns of commits that it can neither log nor apply, so its problem need not be
+ * `behind`. If no node stores, none falls behind, and all stay in service for reads and deletes.
+ */
 export function whyNotStoring(self: number, health: Health | null): string {
   const own = health?.nodes.find(({ node }) => node === self);
-  const isBehind = health?.groups.some(({ replicas }) => {
-    return replicas.some(({ node, problem }) => node === self && problem === 'behind');
+  const isBehind = health?.groups.some(({ replicas, isWritable }) => {
+    const replica = replicas.find(({ node }) => node === self);
+    if (replica === undefined) return false;
+    const isPassed = replicas.some(({ counts, applied }) => {
+      return counts && applied - replica.applied > limits.lagEntriesIgnored;
+    });
+    return isWritable || isPassed || replica.problem === 'behind';
   });
   return own?.condition === 'not storing' && isBehind === true ? own.why : '';
 }

@@ -35,6 +35,7 @@ function healthOf(count: number, changes: Changes = {}, placed?: number[], votin
 
 const full = { notStoring: 'its drive is full' };
 const behind = { replica: { commit: 100, applied: 100, isCaughtUp: false } };
+const stalled = { ...full, replica: { applied: 100 } };
 const learner = { replica: { role: 'learner', commit: 50, applied: 50 } } as const;
 const draining = { phase: 'draining' } as const;
 const values = (documentsDegraded: number, redundancyLeft: number, lost = 0): Change => {
@@ -225,7 +226,7 @@ test('a leave says when large values need more nodes than would remain', () => {
   assert.match(waitOf(4), /have 4 fragments, and 3 nodes would remain\. Add .* cluster stay 4$/);
 });
 
-test('a node is ready once it has caught up, and with a full disk only if all have one', () => {
+test('a node is ready once it has caught up, and not while it falls behind on a full disk', () => {
   const cases: [ReturnType<typeof judge>, isCaughtUp: boolean, isStoring: boolean][] = [
     [healthOf(3), true, true],
     [healthOf(3, { 2: null }), true, true],
@@ -234,6 +235,12 @@ test('a node is ready once it has caught up, and with a full disk only if all ha
     [healthOf(3, { 3: learner }, [1, 2, 3], [1, 2]), false, true],
     [healthOf(3, { 3: { ...behind, ...full } }), false, false],
     [healthOf(3, { 1: full, 2: full, 3: full }), true, true],
+    // A replica learns of commits that it can neither log nor apply.
+    [healthOf(3, { 3: full }), true, false],
+    [healthOf(3, { 2: full, 3: stalled }), true, false],
+    [healthOf(3, { 2: full, 3: full }), true, true],
+    [healthOf(3, { 1: stalled, 2: stalled, 3: stalled }), true, true],
+    [healthOf(3, { 3: { replica: stalled.replica } }), true, true],
   ];
   for (const [at, [health, ...wanted]] of cases.entries()) {
     assert.equal(
