@@ -5,7 +5,7 @@
  * - A number stands for one device forever; a device that replaces another has a new one.
  * - The last table written records for every device whether it holds all of its fragments.
  */
-import { bufferOf, must, ThemisError } from '../base/index.js';
+import { bufferOf, must, SerialQueue, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { RandomStream } from '../io/index.js';
 import { Device, type DeviceListener } from './device.js';
@@ -18,7 +18,7 @@ import {
   recognizeDevices,
 } from './device-recognition.js';
 import type { DeviceSetDeps } from './device-set-deps.js';
-import { healthy } from './device-state.js';
+import { healthy, isFull } from './device-state.js';
 import type { DeviceRole, DeviceRow, DeviceTable } from './device-table.js';
 import type { ProbeResult } from './device-tasks.js';
 import { DeviceView } from './device-view.js';
@@ -37,6 +37,7 @@ export class DeviceRegister {
   #table: DeviceTable;
   /** Rows of replaced devices that no longer belong to the store. */
   #replaced: readonly DeviceRow[];
+  readonly #initializing = new SerialQueue();
   /** Serializes writes of the table. */
   #tableWrite: Promise<void> = Promise.resolve();
 
@@ -108,12 +109,14 @@ export class DeviceRegister {
   }
 
   /** Initializes the folders that are not devices yet. */
-  async initialize(): Promise<void> {
-    const fresh = [...this.#devices.values()].filter(
-      ({ identity, state }) => identity === null && state.kind !== 'failed',
-    );
-    // One after the other, so that two paths to one folder are noticed.
-    for (const device of fresh) await this.#make(device);
+  initialize(): Promise<void> {
+    return this.#initializing.take(async () => {
+      const fresh = [...this.#devices.values()].filter(
+        ({ identity, state }) => identity === null && state.kind !== 'failed',
+      );
+      // One after the other, so that two paths to one folder are noticed.
+      for (const device of fresh) await this.#make(device);
+    });
   }
 
   randomBytes(length: number): Uint8Array {
@@ -214,6 +217,10 @@ export class DeviceRegister {
     }
     if (await device.initialize(this.#newIdentity(number))) return null;
     await this.#locks.release(number);
+    if (isFull(device.state)) {
+      const message = `${path} was not made a device: its drive is full. Free some space.`;
+      return new ThemisError('THEMIS_DEVICE_FULL', message);
+    }
     const problem = device.state.kind === 'failed' ? device.state.why : 'it takes no writes';
     return new ThemisError('THEMIS_DEVICE_FAILED', `${path} was not made a device: ${problem}.`);
   }
@@ -279,8 +286,11 @@ export class DeviceRegister {
       await threads.run('write-table', { setting, table: this.#table });
       return null;
     } catch (error) {
-      const message = `The table of devices in ${path} cannot be written: ${faultOf(error).why}`;
-      return new ThemisError('THEMIS_DEVICE_FAILED', `${message}; check the disk.`, error);
+      const { kind, why } = faultOf(error);
+      const message = `The table of devices in ${path} cannot be written: ${why}`;
+      return kind === 'full'
+        ? new ThemisError('THEMIS_DISK_FULL', `${message}; free space, then try again.`, error)
+        : new ThemisError('THEMIS_DEVICE_FAILED', `${message}; check the disk.`, error);
     }
   }
 

@@ -127,8 +127,8 @@ export class DeviceSet {
   /**
    * Begins to write blobs: their ids are session x 2^32 + counter. Initializes folders that are not
    * devices yet. `knownBlobMax` is the highest blob that the state names, 0 for none. The same
-   * session is returned at every call. Throws THEMIS_DEVICE_FAILED when the table cannot be
-   * written.
+   * session is returned at every call. Throws THEMIS_DISK_FULL or THEMIS_DEVICE_FAILED when the
+   * table cannot be written.
    */
   startSession(knownBlobMax: number): Promise<DeviceSession> {
     this.#session ??= this.#awaited(this.#startSession(knownBlobMax));
@@ -251,7 +251,7 @@ export class DeviceSet {
   /**
    * Makes an empty folder a device of this store while it is open. Throws THEMIS_FOLDER_INVALID
    * when it is not empty, THEMIS_DEVICE_DUPLICATE when it is a device already, LEVEL_LOCKED when
-   * another engine has it, THEMIS_DEVICE_FAILED.
+   * another engine has it, THEMIS_DEVICE_FULL, THEMIS_DEVICE_FAILED.
    */
   async addDevice(path: string, role: DeviceRole): Promise<DeviceView> {
     return this.#notifyChanged(await this.#awaited(this.#register.addEmpty(path, role, null)));

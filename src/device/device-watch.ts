@@ -5,12 +5,15 @@
  *   folder                its own device           anything else
  *   state was working     room is noted            vanished
  *   state was vanished    loaded, rebuilding       stays; also when another engine has it
+ *
+ * A folder whose drive was too full to make it a device is tried again at each probe.
  */
 import { must } from '../base/index.js';
 import type { Device } from './device.js';
 import { faultOf } from './device-fault.js';
 import type { DeviceIdentity } from './device-identity.js';
 import type { DeviceRegister } from './device-register.js';
+import { isFull } from './device-state.js';
 import type { ProbeResult } from './device-tasks.js';
 import { whyNotOwn } from './recognition.js';
 
@@ -48,11 +51,12 @@ export class DeviceWatch {
   }
 
   async #probe(device: Device): Promise<void> {
-    if (device.id === null) return;
+    if (device.id === null && !isFull(device.state)) return;
     const probe = await device.call.run('probe', {});
     if (this.#isClosed || this.#register.view(device) === undefined) return;
     try {
       if (probe.kind === 'fault') device.faulted(probe.fault);
+      else if (device.id === null) await this.#register.initialize();
       else await this.#judge(device, probe.value);
     } catch (error) {
       // No caller awaits the timer's probes, so their errors become faults of the device.

@@ -177,6 +177,8 @@ export class Device {
     }
     this.#identity = identity;
     this.#restart();
+    // An earlier attempt may have found the drive full.
+    this.apply({ kind: 'room' });
     return true;
   }
 

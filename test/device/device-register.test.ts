@@ -139,8 +139,28 @@ test('a session whose table cannot be written is none; the next has a higher num
   const faulty = new FaultyFileSystem(fs);
   const { set } = await openSet(faulty);
   faulty.inject({ operation: 'write', path: '/data/devices', error: 'ENOSPC' });
+  assert.is(await codeOfFailure(set.startSession(0)), 'THEMIS_DISK_FULL');
+  faulty.inject({ operation: 'write', path: '/data/devices', error: 'EIO' });
   assert.is(await codeOfFailure(set.startSession(0)), 'THEMIS_DEVICE_FAILED');
-  assert.is((await set.startSession(0)).session, 2);
+  assert.is((await set.startSession(0)).session, 3);
+  await set.close();
+});
+
+test('a folder on a full drive becomes a device once there is space', async () => {
+  const fs = disk();
+  const faulty = new FaultyFileSystem(fs);
+  const { set } = await openSet(faulty);
+  faulty.inject({ operation: 'write', path: '/dev/b', error: 'ENOSPC' });
+  await set.startSession(0);
+  assert.ok(set.devices[1]?.isFull);
+  await set.probe();
+  await set.idle();
+  assert.ok(set.devices.every(({ state, isWritable }) => state === 'healthy' && isWritable));
+  const table = readTable(fs, directory, kernel);
+  assert.is(table.kind === 'valid' && table.value.rows.length, 2);
+  faulty.inject({ operation: 'write', path: '/dev/c', error: 'ENOSPC' });
+  assert.is(await codeOfFailure(set.addDevice('/dev/c', 'active')), 'THEMIS_DEVICE_FULL');
+  await set.addDevice('/dev/c', 'active');
   await set.close();
 });
 
