@@ -49,9 +49,8 @@ export function timedCommit(
   commit: () => Promise<ThemisError | null>,
 ): Promise<ThemisError | null> {
   if (calls === undefined) return commit();
-  const ended = calls.end(kinds.transaction, calls.begin(kinds.transaction), commit());
-  ended.then(calls.failed, () => undefined); // The caller gets the rejection.
-  return ended;
+  const beganMs = calls.beginAttempt(kinds.transaction);
+  return calls.endAttempt(kinds.transaction, beganMs, commit(), (refusal) => refusal);
 }
 
 /**

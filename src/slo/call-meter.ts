@@ -26,6 +26,35 @@ const faults: ReadonlySet<string | undefined> = new Set([
   'THEMIS_UNAVAILABLE',
 ]);
 
+/** A router tries again after these. */
+const repeated: ReadonlySet<string | undefined> = new Set([
+  'THEMIS_NOT_LEADER',
+  'THEMIS_SESSION_EXPIRED',
+  'THEMIS_SESSION_GAP',
+  'THEMIS_SLOT_MOVED',
+  'THEMIS_TRANSACTION_CONFLICT',
+]);
+
+/** A router tries again after these, or counts the call itself. */
+const unanswered: ReadonlySet<string | undefined> = new Set([
+  'THEMIS_DEADLINE_EXCEEDED',
+  'THEMIS_OUTCOME_UNKNOWN',
+  'THEMIS_OVERLOADED',
+  'THEMIS_UNAVAILABLE',
+]);
+
+export function isGivenUp(kind: number, error: unknown): boolean {
+  const code = codeOf(error);
+  // The time of a transaction includes its callback.
+  if (kind === kinds.transaction && code === 'THEMIS_DEADLINE_EXCEEDED') return false;
+  return unanswered.has(code);
+}
+
+/** Whether a node counts the attempt that it has refused with this error. */
+export function endsCall(kind: number, error: unknown): boolean {
+  return !repeated.has(codeOf(error)) && !isGivenUp(kind, error);
+}
+
 /** Odd, like all strides, so that samples do not fall in step with batches of 2^n calls. */
 const strideMax = 255;
 const sampleGapMs = 1;
@@ -88,6 +117,43 @@ export class CallMeter {
   count<T>(kind: KindNumber, call: Promise<T>): Promise<T> {
     this.#tally.add(kind, 1);
     return this.end(kind, untimed, call);
+  }
+
+  /** `begin` for one attempt of a router. It counts nothing: `endAttempt` does. */
+  beginAttempt(kind: KindNumber): number {
+    this.#tally.add(kind, -1);
+    return this.begin(kind);
+  }
+
+  /**
+   * Counts an attempt when it has ended, if that ends its call. `refusalOf` finds the error of an
+   * attempt that resolves with it. Returns the attempt.
+   */
+  endAttempt<T>(
+    kind: KindNumber,
+    beganMs: number,
+    attempt: Promise<T>,
+    refusalOf?: (result: T) => unknown,
+  ): Promise<T> {
+    const weight = this.#weights[kind] as number;
+    const answered = (result: T): void => {
+      const refusal = refusalOf?.(result) ?? null;
+      if (refusal !== null) {
+        this.refusedAttempt(kind, refusal);
+        return;
+      }
+      this.#tally.add(kind, 1);
+      if (beganMs !== untimed) this.#observe(kind, this.#clock.monotonicMs() - beganMs, weight);
+    };
+    attempt.then(answered, (error: unknown) => this.refusedAttempt(kind, error));
+    return attempt;
+  }
+
+  /** Counts the attempt, if its error ends the call. */
+  refusedAttempt(kind: KindNumber, error: unknown): void {
+    if (!endsCall(kind, error)) return;
+    this.#tally.add(kind, 1);
+    this.failed(error);
   }
 
   /** Adds calls that failed at their router, which no replica answered. */

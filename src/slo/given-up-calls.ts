@@ -2,27 +2,13 @@
  * Calls that a client gave up. No replica has answered them, so the client counts them and tells a
  * node. The counts wait while no node answers, and are sent once at most.
  */
-import { codeOf, ThemisError } from '../base/index.js';
+import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
-import { type CallTimer, untimed } from './call-meter.js';
-import { callKinds, type KindNumber, kinds } from './tally.js';
+import { type CallTimer, isGivenUp, untimed } from './call-meter.js';
+import { callKinds, type KindNumber } from './tally.js';
 
 type SendCounts = (counts: readonly number[]) => Promise<void>;
-
-const unanswered: ReadonlySet<string | undefined> = new Set([
-  'THEMIS_DEADLINE_EXCEEDED',
-  'THEMIS_OUTCOME_UNKNOWN',
-  'THEMIS_OVERLOADED',
-  'THEMIS_UNAVAILABLE',
-]);
-
-export function isGivenUp(kind: number, error: unknown): boolean {
-  const code = codeOf(error);
-  // The time of a transaction includes its callback.
-  if (kind === kinds.transaction && code === 'THEMIS_DEADLINE_EXCEEDED') return false;
-  return unanswered.has(code);
-}
 
 export class GivenUpCalls implements CallTimer {
   readonly #timers: Timers;

@@ -8,11 +8,18 @@
  *
  * May import: base, config, io, telemetry.
  */
-export { CallMeter, type CallTimer, unmeasured } from './call-meter.js';
+export {
+  CallMeter,
+  type CallTimer,
+  endsCall,
+  isGivenUp,
+  unmeasured,
+  untimed,
+} from './call-meter.js';
 export type { CapacityReport, StatedLoad } from './capacity.js';
 export { DiskGauge } from './disk-gauge.js';
 export { diskFamilies, monitorFamilies } from './families.js';
-export { checkedGivenUp, GivenUpCalls, isGivenUp } from './given-up-calls.js';
+export { checkedGivenUp, GivenUpCalls } from './given-up-calls.js';
 export { historyName } from './history-file.js';
 export {
   type MonitoredStore,

@@ -2,12 +2,14 @@
 import { must, ThemisError } from '../base/index.js';
 import type { StoreCursor } from '../state/index.js';
 import { nameOf } from '../transaction/index.js';
+import type { EngineMetrics } from './backend/metric-catalog.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
 
 interface ClearedStore {
   readonly committer: Committer;
   readonly reader: StateReader;
+  readonly metrics: Pick<EngineMetrics, 'countFailure'>;
 }
 
 /** Keys that one round deletes. */
@@ -52,7 +54,7 @@ export async function deleteOlder(
 
 /** Returns null, and deletes nothing, if one of the keys was written concurrently. */
 async function tryToDelete(
-  { committer, reader }: ClearedStore,
+  { committer, reader, metrics }: ClearedStore,
   keys: readonly Uint8Array[],
   upTo: number,
 ): Promise<number | null> {
@@ -69,8 +71,17 @@ async function tryToDelete(
       throw new ThemisError('THEMIS_TRANSACTION_CONFLICT', 'A key was written meanwhile.');
     };
     const operations = old.map((key) => ({ type: 'del', key }) as const);
-    // Bypasses the ValueWriter, which would queue it after writes called later than the clear.
-    if (old.length > 0) await committer.writeChecked(operations, { check });
+    if (old.length === 0) return 0;
+    let written: Promise<void>;
+    try {
+      // Bypasses the ValueWriter, which would queue it after writes called later than the clear.
+      written = committer.writeChecked(operations, { check });
+    } catch (error) {
+      // The committer counts only the errors of its promises.
+      if (isUnchanged) metrics.countFailure(error);
+      throw error;
+    }
+    await written;
     return old.length;
   } catch (error) {
     if (isUnchanged) throw error;

@@ -52,7 +52,7 @@ interface StoreShardDeps {
   readonly state: StateClient;
   readonly confirm: () => Promise<unknown>;
   readonly backend: Pick<Backend, 'timers' | 'clock'>;
-  readonly metrics: Pick<EngineMetrics, 'operations' | 'transactions'>;
+  readonly metrics: Pick<EngineMetrics, 'operations' | 'transactions' | 'countFailure'>;
 }
 
 export class StoreShard implements TransactionShard {
@@ -189,7 +189,7 @@ export class StoreShard implements TransactionShard {
     const { state, reader, log } = this.#deps;
     await this.locks.whenReleased([nameOf(key)]);
     // The state and the pending index have versions; the backlog of a start has none.
-    if (!(await state.tryToApply(this.#openedIndex))) throw noSpaceForState();
+    if (!(await state.tryToApply(this.#openedIndex))) throw this.#counted(noSpaceForState());
     if ((await reader.get(key, log.proposedIndex, hasExpired)) === undefined) return 0;
     const [index = 0] = await reader.newestVersions([key], hasExpired);
     return index === 0 ? 0 : index + (await this.#versionFloor());
@@ -229,6 +229,17 @@ export class StoreShard implements TransactionShard {
   }
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
-    return this.#deps.writer.writeChecked(operations, check);
+    try {
+      return this.#deps.writer.writeChecked(operations, check);
+    } catch (error) {
+      throw this.#counted(error);
+    }
+  }
+
+  /** Counts an error in the metrics and returns it. A transaction runs again after a conflict. */
+  #counted(error: unknown): unknown {
+    const isConflict = isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT');
+    if (!isConflict) this.#deps.metrics.countFailure(error);
+    return error;
   }
 }

@@ -222,10 +222,16 @@ export class Store {
   /** Writes an empty command; its index separates earlier writes from later ones. */
   async mark(): Promise<number> {
     let markedAt = 0;
-    await this.#committer.writeAt((index) => {
-      markedAt = index;
-      return [];
-    });
+    let written: Promise<void>;
+    try {
+      written = this.#committer.writeAt((index) => {
+        markedAt = index;
+        return [];
+      });
+    } catch (error) {
+      throw this.#counted(error);
+    }
+    await written;
     return markedAt;
   }
 

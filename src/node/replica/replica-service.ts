@@ -90,7 +90,7 @@ export class ReplicaService implements ShardService {
       if (isUpkeepKey(write.operations[0]?.key)) return replica.write(write);
       return this.#calls.end(kinds.write, this.#calls.begin(kinds.write), replica.write(write));
     } catch (error) {
-      if (!isUpkeepKey(write.operations[0]?.key)) this.#calls.failed(error);
+      if (!isUpkeepKey(write.operations[0]?.key)) this.#calls.refused(kinds.write, error);
       return Promise.reject(error);
     }
   }

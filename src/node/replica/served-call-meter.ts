@@ -1,6 +1,6 @@
 /** Counts the calls that a replica serves, and times them unless an embedded database does. */
 import { compareBytes } from '../../base/index.js';
-import { type CallMeter, type KindNumber, kinds } from '../../slo/index.js';
+import { type CallMeter, endsCall, type KindNumber, kinds, untimed } from '../../slo/index.js';
 import {
   isReserved,
   type KeyRange,
@@ -32,30 +32,31 @@ export class ServedCallMeter {
     this.#counter?.countShard(this.#group);
   }
 
-  /** See CallMeter. */
+  /** See CallMeter. A router may send one call several times. */
   begin(kind: KindNumber): number {
-    this.count();
-    return this.#timer?.begin(kind) ?? 0;
+    return this.#timer?.beginAttempt(kind) ?? untimed;
   }
 
   end<T>(kind: KindNumber, beganMs: number, call: Promise<T>): Promise<T> {
-    return this.#timer?.end(kind, beganMs, call) ?? call;
+    this.count();
+    return this.#timer?.endAttempt(kind, beganMs, call) ?? call;
   }
 
   /** A read of a transaction, which counts as load of the shard by itself. */
   tracked<T>([key]: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
     if (this.#timer === undefined || key === undefined || isReserved(key)) return read();
-    return this.#timer.end(kinds.read, this.#timer.begin(kinds.read), read());
+    return this.#timer.endAttempt(kinds.read, this.begin(kinds.read), read());
   }
 
   /** Its time depends on its range. */
   cleared<T>(call: Promise<T>): Promise<T> {
-    this.count();
-    return this.#timer?.count(kinds.write, call) ?? call;
+    return this.end(kinds.write, untimed, call);
   }
 
-  failed(error: unknown): void {
-    this.#timer?.failed(error);
+  /** In the place of `end`, for a call that has thrown. */
+  refused(kind: KindNumber, error: unknown): void {
+    if (endsCall(kind, error)) this.count();
+    this.#timer?.refusedAttempt(kind, error);
   }
 
   /** Each page is a call; a stream reads its key by a cursor. Scans of Themis' own records are left out. */

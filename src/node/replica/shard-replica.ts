@@ -274,18 +274,17 @@ export class ShardReplica {
 
   /** See ShardService. */
   write(write: SessionWrite): Promise<void> {
-    const { metrics } = this.#deps;
-    if (!isUpkeepKey(write.operations[0]?.key)) metrics.operations[kindOf(write.operations)].inc();
     try {
       return this.#sessions.write(write, () => this.#propose(write));
     } catch (error) {
-      metrics.countFailure(error);
+      this.#deps.metrics.countFailure(error);
       throw error;
     }
   }
 
   #propose(write: SessionWrite): Promise<void> {
     const { operations } = write;
+    if (!isUpkeepKey(operations[0]?.key)) this.#deps.metrics.operations[kindOf(operations)].inc();
     if (!operations.some(({ type }) => type === 'blob')) {
       return this.#committer.write(operations, write);
     }
