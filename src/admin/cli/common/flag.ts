@@ -153,5 +153,9 @@ function parseSize(raw: unknown, min: number, max: number): ReturnType<typeof pa
   const bytes = Number(digits ?? Number.NaN) * must(unitBytes[unit], 'the pattern knows the units');
   if (typeof raw !== 'boolean' && bytes >= min && bytes <= max) return { value: bytes };
   const example = min > 64 * MiB ? '1GiB' : '64MiB';
-  return { expected: `a size from ${bytesText(min)} to ${bytesText(max)}, such as ${example}` };
+  const expected =
+    digits === undefined
+      ? 'a whole number of bytes, KiB, MiB or GiB'
+      : `a size from ${bytesText(min)} to ${bytesText(max)}`;
+  return { expected: `${expected}, such as ${example}` };
 }
