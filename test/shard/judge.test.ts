@@ -65,6 +65,14 @@ test('a replica that is behind on a full disk does not make its shard writable',
   assert.ok(groups.every(({ isReadable, isWritable }) => isReadable && !isWritable));
 });
 
+test('a finding that nodes share is one part of the sentence', () => {
+  const fenced = (node: number) => `Node ${node}: The archive is fenced.`;
+  const findings = (node: number, ...others: string[]) => ({ findings: [fenced(node), ...others] });
+  const health = healthOf(3, { 1: findings(1), 2: findings(2), 3: findings(3, 'Node 3: Other.') });
+  assert.match(health.sentence, /^Nodes 1, 2 and 3: The archive is fenced\. Node 3: Other\. All/);
+  assert.is(health.findings.length, 4);
+});
+
 const rows: Row[] = [
   [healthOf(3), 'healthy', 1, [1, 2, 3], /^Healthy: 3 nodes, 1 shard; 1 node may fail\.$/],
   [healthOf(5), 'healthy', 2, [1, 2, 3, 4, 5], /; 2 nodes may fail\.$/],

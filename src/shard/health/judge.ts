@@ -5,6 +5,7 @@
  *   degraded   all data is available, and there is a finding
  *   healthy    otherwise
  */
+import { groupBy } from '../../base/index.js';
 import { sumOfReports } from '../../blob/index.js';
 import { limits } from '../../config/index.js';
 import { caveatsOf } from '../caveats.js';
@@ -79,7 +80,7 @@ function judgeCluster(cluster: ClusterReport): Health {
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
   const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
   const silence = numbers.length === 0 ? [] : [`${named('Node', numbers)} ${verb}.`];
-  const causes = [...new Set([...silence, ...problems, ...ofValues, ...notes])];
+  const causes = joined([...new Set([...silence, ...problems, ...ofValues, ...notes])]);
   const lost = sum.status === 'FAILED' ? [...ofValues.slice(0, 1), whichKeys] : [];
   const spare = `${mayFail || 'no'} ${numbers.length > 0 ? 'further ' : ''}node${mayFail > 1 ? 's' : ''} may fail`;
   const size = `${counted(nodes.length, 'node')}, ${counted(used.filter(({ group }) => group > 0).length, 'shard')}`;
@@ -133,6 +134,21 @@ function missingReplicas(groups: readonly GroupHealth[], { nodes }: ClusterRepor
     .map(({ group }) => group);
   if (short.length === 0) return [];
   return [`Not all replicas of ${groupsName(short)} are in place yet.`];
+}
+
+/**
+ * Joins the findings that differ only in their node, so that one cause hides no other. Those about
+ * a node's own parts ("its drive") have a cause each.
+ */
+function joined(findings: readonly string[]): string[] {
+  const parts = findings.map((finding) => {
+    const [, node, text = finding] = /^Node (\d+)(: (?!its ).*)$/s.exec(finding) ?? [];
+    return { node, text };
+  });
+  return [...groupBy(parts, ({ text }) => text)].map(([text, same]) => {
+    const nodes = same.flatMap(({ node }) => (node === undefined ? [] : Number(node)));
+    return nodes.length === 0 ? text : named('Node', nodes) + text;
+  });
 }
 
 function firstOf(problems: readonly string[]): string {
