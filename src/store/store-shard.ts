@@ -8,6 +8,7 @@ import {
   far,
   floorOf,
   type HasExpired,
+  isReserved,
   type KeyRange,
   type PendingIndex,
   type StoreCursor,
@@ -232,7 +233,8 @@ export class StoreShard implements TransactionShard {
     try {
       return this.#deps.writer.writeChecked(operations, check);
     } catch (error) {
-      throw this.#counted(error);
+      // Leases and sagas write records of their own, which are no calls.
+      throw operations.every(({ key }) => isReserved(key)) ? error : this.#counted(error);
     }
   }
 

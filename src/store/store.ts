@@ -6,7 +6,7 @@
  * writes committed when it was created; the ring is freed only up to the applied position.
  */
 
-import { inLanes, must, type ThemisError } from '../base/index.js';
+import { codeOf, inLanes, must, type ThemisError } from '../base/index.js';
 import { type ByteRange, namingKey } from '../blob/index.js';
 import { limits } from '../config/index.js';
 import { type EventQuery, selectEvents, type ThemisEvent } from '../events/index.js';
@@ -377,7 +377,9 @@ export class Store {
   async takeSnapshot(): Promise<void> {
     const { state, checkpoint } = this.#deps;
     await state.unlessStalled(checkpoint.take()).catch((error: unknown) => {
-      throw this.#counted(error);
+      // It is no call of the objectives.
+      this.#deps.metrics.countError(codeOf(error) ?? 'other');
+      throw error;
     });
   }
 

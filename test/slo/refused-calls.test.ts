@@ -85,6 +85,12 @@ test('a plain store on a full disk refuses and counts every write, and then goes
   } while ((await ended(db.put('b', 'b'.repeat(KiB)))) === 'ok');
   fill(files);
   await assertRefused(growing, 'THEMIS_DISK_FULL');
+  const failed = async () => (await db.slo()).failed_calls;
+  const before = await failed();
+  for (const other of [() => db.lease('l', { ttlMs: 5_000 }), () => db.takeSnapshot()]) {
+    assert.is(await ended(other()), 'THEMIS_DISK_FULL');
+  }
+  assert.is(await failed(), before, 'they are not calls');
   files.unlink('/other');
   while ((await ended(db.put('b', 'b'))) !== 'ok') tick();
   assert.is(await ended(db.put('a', large)), 'ok');
