@@ -31,6 +31,7 @@ export class Balancer implements PeerChoice {
   readonly #strategy: Strategy;
   #peers: readonly PeerView[] = [];
   #byAddress: ReadonlyMap<string, PeerView> = new Map();
+  #calls = 0;
 
   constructor({ name, zone, clock, random }: BalancerOptions) {
     this.#clock = clock;
@@ -55,7 +56,9 @@ export class Balancer implements PeerChoice {
 
   began(peer: string): void {
     const view = this.#byAddress.get(peer);
-    if (view !== undefined) view.inFlight++;
+    if (view === undefined) return;
+    view.inFlight++;
+    view.lastCall = ++this.#calls;
   }
 
   ended(peer: string, tookMs: number, outcome: CallOutcome): void {

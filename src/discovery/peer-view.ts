@@ -10,6 +10,8 @@ export class PeerView {
   readonly address: string;
   readonly zone: string | null;
   inFlight = 0;
+  /** The number of its newest call among those of its balancer; 0 before the first. */
+  lastCall = 0;
   readonly #clock: Clock;
   readonly #latencies = new LatencyWindow(slowest, 0);
   #latencyMs = 0;

@@ -1,8 +1,7 @@
 /** Round robin. For peers of equal capacity and calls of equal cost. */
-import type { PeerView } from './peer-view.js';
 import type { Strategy } from './strategy.js';
 
+/** Takes the peer whose last call is the oldest, so a choice that is passed over costs no turn. */
 export function roundRobin(): Strategy {
-  let next = 0;
-  return (peers) => peers[next++ % peers.length] as PeerView;
+  return (peers) => peers.reduce((next, peer) => (peer.lastCall < next.lastCall ? peer : next));
 }

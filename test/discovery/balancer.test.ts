@@ -41,6 +41,21 @@ test('round robin takes each in its turn', () => {
   assert.equal(new World('round-robin').run(300, { a: 500 }), { a: 100, b: 100, c: 100 });
 });
 
+test('round robin stays even among the rest while one peer is passed over', () => {
+  for (const zone of [null, 'west']) {
+    const { balancer } = new World('round-robin', zone);
+    let taken = '';
+    for (let i = 0; i < 6; i++) {
+      // As PeerCalls does when the breaker of the chosen peer is open.
+      const first = balancer.choose(none);
+      const peer = (first === 'c' ? balancer.choose(new Set(first)) : first) ?? 'nobody';
+      balancer.began(peer);
+      taken += peer;
+    }
+    assert.is(taken, 'ababab');
+  }
+});
+
 test('power of two leaves slow peers alone, and tries them again from time to time', () => {
   const { a = 0, b = 0, c = 0 } = new World('power-of-two').run(30_000, { a: 200 });
   assert.ok(a > 0 && a < 300, `${a} calls to the slow peer`);
