@@ -112,16 +112,29 @@ test('reflection lists the services, and has the definition of each', async () =
   };
   const list = await ask({ $case: 'listServices', value: '' });
   assert.is(list?.$case, 'listServicesResponse');
-  const names = ['grpc.reflection.v1.ServerReflection', 'themis.v1.ShardingService'];
+  const names = [
+    'grpc.reflection.v1.ServerReflection',
+    'grpc.reflection.v1alpha.ServerReflection',
+    'themis.v1.ShardingService',
+  ];
   const found = list?.$case === 'listServicesResponse' ? list.value.service : [];
   assert.equal(
     found.map(({ name }) => name),
     names,
   );
-  for (const symbol of [...names, 'themis.v1.ShardingService.Put', 'themis.v1.PutRequest']) {
+  const inner = [
+    'ShardingService.Put',
+    'PutRequest',
+    'PutRequest.key',
+    'Node.State',
+    'Node.STATE_JOINING',
+  ];
+  for (const symbol of [...names, ...inner.map((name) => `themis.v1.${name}`)]) {
     const file = await ask({ $case: 'fileContainingSymbol', value: symbol });
     assert.is(file?.$case, 'fileDescriptorResponse', symbol);
   }
+  const numbers = await ask({ $case: 'allExtensionNumbersOfType', value: 'themis.v1.PutRequest' });
+  assert.equal(numbers?.value, { baseTypeName: 'themis.v1.PutRequest', extensionNumber: [] });
   const none = await ask({ $case: 'fileContainingSymbol', value: 'themis.v1.Nothing' });
   assert.is(none?.$case, 'errorResponse');
   port.end();

@@ -9,6 +9,7 @@ import { decoded, type Method, port, serviceOf } from '../server/method.js';
 import { statusCodes } from '../status-codes.js';
 
 type ReflectionAnswer = NonNullable<ServerReflectionResponse['messageResponse']>;
+type FileTest = (file: (typeof descriptors)[number]) => boolean;
 
 const notFound: ReflectionAnswer = {
   $case: 'errorResponse',
@@ -18,7 +19,9 @@ const notFound: ReflectionAnswer = {
 /** Lists the services of `methods` and its own. */
 export function reflectionService(methods: readonly Method[]): Method[] {
   const own = ServerReflectionDefinition;
-  const names = [own.fullName, ...methods.map(serviceOf)];
+  // v1alpha has the same messages under another name. Python's client speaks no other.
+  const versions = [own, { fullName: own.fullName.replace('.v1.', '.v1alpha.') }];
+  const names = [...versions.map(({ fullName }) => fullName), ...methods.map(serviceOf)];
   const service = [...new Set(names)].sort().map((name) => ({ name }));
   const answer = ({ messageRequest: request }: ServerReflectionRequest): ReflectionAnswer => {
     switch (request?.$case) {
@@ -27,13 +30,17 @@ export function reflectionService(methods: readonly Method[]): Method[] {
       case 'fileByFilename':
         return fileWith(({ name }) => name === request.value);
       case 'fileContainingSymbol':
-        return fileWith(({ symbols }) => symbols.some((symbol) => symbol === request.value));
+        return fileWith(defines(request.value));
+      case 'allExtensionNumbersOfType': {
+        const value = { baseTypeName: request.value, extensionNumber: [] };
+        const isKnown = descriptors.some(defines(request.value));
+        return isKnown ? { $case: 'allExtensionNumbersResponse', value } : notFound;
+      }
       default:
         return notFound;
     }
   };
-  // v1alpha has the same messages under another name. Python's client speaks no other.
-  return [own, { fullName: own.fullName.replace('.v1.', '.v1alpha.') }].map((version) =>
+  return versions.map((version) =>
     port(version, own.methods.serverReflectionInfo, (messages) => {
       messages.listener = {
         received: (message) => {
@@ -49,7 +56,11 @@ export function reflectionService(methods: readonly Method[]): Method[] {
   );
 }
 
-function fileWith(isWanted: (file: (typeof descriptors)[number]) => boolean): ReflectionAnswer {
+function defines(symbol: string): FileTest {
+  return ({ symbols }) => symbols.some((one) => one === symbol);
+}
+
+function fileWith(isWanted: FileTest): ReflectionAnswer {
   const file = descriptors.find(isWanted);
   if (file === undefined) return notFound;
   const bytes = Buffer.from(file.bytes, 'base64');
