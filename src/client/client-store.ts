@@ -207,7 +207,8 @@ export class ClientStore extends RoutedStore {
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {
     await this.#deps.view.update();
-    return (await askEvents(this.#nodes.all(), { query, timers: this.#deps.timers })).events;
+    const ask = () => askEvents(this.#nodes.all(), { query, timers: this.#deps.timers });
+    return (await this.#nodes.round(ask)).events;
   }
 
   metrics(): Promise<string> {
@@ -222,7 +223,7 @@ export class ClientStore extends RoutedStore {
 
   async observe(question: SloQuestion): Promise<Measurements> {
     await within(this.#deps.timers, limits.sloGivenUpWaitMs, this.calls.flush());
-    return askNodes(this.#nodes.all(), question);
+    return this.#nodes.round(() => askNodes(this.#nodes.all(), question));
   }
 
   async takeSnapshot(): Promise<void> {
@@ -266,7 +267,8 @@ export class ClientStore extends RoutedStore {
   }
 
   #reports(): Promise<NodeAnswer[]> {
-    return simultaneous(this.#firstReports(), this.#deps.timers, (number) => {
+    const first = this.#nodes.round(() => this.#firstReports());
+    return simultaneous(first, this.#deps.timers, (number) => {
       const node = this.#nodes.all().find((one) => one.number === number);
       return node && askReport(node);
     });

@@ -41,15 +41,17 @@ export class ClusterObserver {
 
   async report(): Promise<ClusterReport> {
     const { cluster, timers } = this.#deps;
-    return reportOf(cluster(), await askReports(await this.#dialled(), timers));
+    const nodes = await this.#dialled();
+    return reportOf(cluster(), await this.#nodes.round(() => askReports(nodes, timers)));
   }
 
   async events(query: EventQuery): Promise<GatheredEvents> {
-    return askEvents(await this.#dialled(), { query, timers: this.#deps.timers });
+    const nodes = await this.#dialled();
+    return this.#nodes.round(() => askEvents(nodes, { query, timers: this.#deps.timers }));
   }
 
   observe(question: SloQuestion): Promise<Measurements> {
-    return askNodes(this.#nodes.all(), question);
+    return this.#nodes.round(() => askNodes(this.#nodes.all(), question));
   }
 
   close(): void {

@@ -15,4 +15,5 @@
 export { ClusterObserver } from './cluster-observer.js';
 export { connect, connectWithin } from './connect.js';
 export { type ConnectOptions, isSourceOfNodes } from './connect-options.js';
+export { noAnswer } from './no-answer.js';
 export { observeCluster } from './observe-cluster.js';

@@ -30,6 +30,9 @@ export interface NodeFinderDeps extends ResolverDeps {
   readonly ask: (address: string, signal: AbortSignal) => Promise<ClusterDescription>;
 }
 
+/** The last failure of each address; null while it is silent. */
+type AskedAddresses = Map<string, unknown>;
+
 export class NodeFinder {
   readonly #deps: NodeFinderDeps;
   readonly #balancer: Balancer;
@@ -75,15 +78,12 @@ export class NodeFinder {
   /** Rejects as PeerCalls does. */
   async describe(): Promise<ClusterDescription> {
     const { peers, clock } = this.#deps;
-    const asked = new Set<string>();
+    const asked: AskedAddresses = new Map();
     const deadline = Deadline.after(clock, limits.clientDescribeMs);
     const usual = peers.run({
       deadline,
       peers: this.#balancer,
-      send: ({ peer, signal }) => {
-        asked.add(peer);
-        return this.#ask(peer, signal);
-      },
+      send: (attempt) => this.#askNoting(attempt, asked),
     });
     try {
       return await this.#orAnyOther(usual, asked, deadline);
@@ -105,7 +105,7 @@ export class NodeFinder {
    */
   async #orAnyOther(
     usual: Promise<ClusterDescription>,
-    asked: ReadonlySet<string>,
+    asked: AskedAddresses,
     deadline: Deadline,
   ): Promise<ClusterDescription> {
     const { timers } = this.#deps;
@@ -119,18 +119,28 @@ export class NodeFinder {
     const attempts = this.#addresses
       .filter((one) => !asked.has(one))
       .map((one) => new CallAttempt(one, deadline));
-    const others = attempts.map((one) =>
-      one.run(timers, ({ peer, signal }) => this.#ask(peer, signal)),
-    );
+    const others = attempts.map((one) => one.run(timers, () => this.#askNoting(one, asked)));
     try {
       return await Promise.any([usual, ...others]);
     } catch (error) {
-      // The refusal of a node says more than the silence of another address.
       const { errors } = error as AggregateError;
       const other = errors.find((one) => !isThemisError(one, 'THEMIS_UNAVAILABLE'));
-      throw errors.find(isRefusal) ?? other ?? errors[0];
+      throw refusalAmong(asked) ?? other ?? errors[0];
     } finally {
       for (const attempt of attempts) attempt.abort();
+    }
+  }
+
+  async #askNoting(
+    { peer, signal }: CallAttempt,
+    asked: AskedAddresses,
+  ): Promise<ClusterDescription> {
+    asked.set(peer, null);
+    try {
+      return await this.#ask(peer, signal);
+    } catch (error) {
+      if (!signal.aborted && !isSilence(error)) asked.set(peer, error);
+      throw error;
     }
   }
 
@@ -170,6 +180,21 @@ export class NodeFinder {
 
 function isRefusal(error: unknown): error is ThemisError {
   return isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+}
+
+/** Another attempt may succeed: a node is slow, or has no cluster yet. */
+export function isSilence(error: unknown): boolean {
+  if (!isThemisError(error)) return false;
+  return error.code === 'THEMIS_DEADLINE_EXCEEDED' || error.hints.wasSilent === true;
+}
+
+/** A refusal says more than other failures. It is not final while a silent node may accept. */
+function refusalAmong(asked: AskedAddresses): ThemisError | undefined {
+  const refusal = [...asked.values()].find(isRefusal);
+  const silent = [...asked.keys()].filter((address) => asked.get(address) === null);
+  if (refusal === undefined || silent.length === 0) return refusal;
+  const message = `${refusal.message} No answer came from ${silent.join(', ')}.`;
+  return new ThemisError(refusal.code, message, refusal, { wasSilent: true });
 }
 
 function isLocal(address: string): boolean {

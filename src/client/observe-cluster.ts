@@ -1,6 +1,5 @@
 /** Follows the health and the events of a cluster without a store, so without any leader. */
 
-import { messageOf, ThemisError } from '../base/index.js';
 import type { EventQuery, ThemisEvent } from '../events/index.js';
 import { nodeBackgroundFiles, nodeClock, nodeTimers } from '../io/index.js';
 import type { KnownCluster } from '../rpc/index.js';
@@ -9,6 +8,7 @@ import { type Health, judge } from '../shard/index.js';
 import type { Observable } from '../slo/index.js';
 import { ClusterObserver } from './cluster-observer.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
+import { noAnswer } from './no-answer.js';
 
 export interface ObservedCluster extends Observable {
   /** The addresses that the endpoints stood for at the start. */
@@ -19,7 +19,7 @@ export interface ObservedCluster extends Observable {
   close(): Promise<void>;
 }
 
-/** `endpoints`: as for `connect`. Throws THEMIS_UNAVAILABLE when none answers. */
+/** `endpoints`: as for `connect`. Throws as `noAnswer` when none answers. */
 export async function observeCluster(
   endpoints: string | readonly string[],
   options: Pick<ConnectOptions, 'certificates' | 'insecure'>,
@@ -50,8 +50,7 @@ export async function observeCluster(
     });
     return Promise.any(asked).catch(({ errors }: AggregateError) => {
       if (known !== null) return known;
-      const message = `No node could answer. ${errors.map(messageOf).join(' ')}`;
-      throw new ThemisError('THEMIS_UNAVAILABLE', message, errors[0]);
+      throw noAnswer(new Map([...addresses].map((address, at) => [address, errors[at]])));
     });
   };
   let cluster = await describe(null).catch((error: unknown) => {

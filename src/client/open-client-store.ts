@@ -24,7 +24,7 @@ import { MetricsArena } from '../telemetry/index.js';
 import { ClientStore } from './client-store.js';
 import { ClusterTracker } from './cluster-tracker.js';
 import type { ConnectOptions } from './connect-options.js';
-import { checkLoopback, NodeFinder } from './node-finder.js';
+import { checkLoopback, isSilence, NodeFinder } from './node-finder.js';
 
 /** The clock, files and names that a client uses. */
 export interface ClientMachine extends ResolverDeps {
@@ -66,7 +66,9 @@ export async function openClientStore(
   const stop = new AbortController();
   const release = hold();
   let advice = 'Check that a majority of its nodes runs and can be reached, and connect again.';
+  let isRefused = false;
   const failed = (error: unknown): void => {
+    isRefused = isThemisError(error, 'THEMIS_UNAUTHENTICATED');
     advice = `The last attempt ended with: ${messageOf(error)}`;
   };
   const opening = openRetrying(places, options, waitMs, {
@@ -76,7 +78,9 @@ export async function openClientStore(
   });
   return within(timers, deadlineMs, opening, () => {
     const message = `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. ${advice}`;
-    stop.abort(new ThemisError('THEMIS_UNAVAILABLE', message));
+    stop.abort(
+      new ThemisError(isRefused ? 'THEMIS_UNAUTHENTICATED' : 'THEMIS_UNAVAILABLE', message),
+    );
     // The caller has its error, and cannot close a store that opens late.
     opening.then((store) => store.close()).catch(() => undefined);
     throw stop.signal.reason;
@@ -103,12 +107,11 @@ async function openRetrying(
     try {
       return await openOnce(places, options, machine);
     } catch (error) {
-      // A node that has no cluster yet accepts the request, and does not answer.
-      const isSilent = isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED');
+      const isSilent = isSilence(error);
       if (!isSilent && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
       const passedMs = clock.monotonicMs() - startMs;
       if (passedMs >= (isSilent ? Math.max(waitMs, limits.clientOpenMs) : waitMs)) {
-        throw isSilent ? unanswered(places, error) : error;
+        throw isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED') ? unanswered(places, error) : error;
       }
       machine.failed(error);
     }

@@ -54,6 +54,7 @@ export class RemoteNodes {
   readonly #nodes = new Map<number, KnownNode>();
   readonly #shards = new Map<string, RemoteShard>();
   readonly #entrances = new Map<string, Entrance>();
+  #refusals = 0;
 
   constructor(deps: RemoteNodesDeps) {
     this.#deps = deps;
@@ -75,6 +76,16 @@ export class RemoteNodes {
 
   all(): RemoteNode[] {
     return this.#listed().map(({ node }) => node);
+  }
+
+  /**
+   * Runs `ask`, which calls all nodes, and once more if one has refused the certificate meanwhile:
+   * by then the nodes that accept it can relay.
+   */
+  async round<T>(ask: () => Promise<T>): Promise<T> {
+    const before = this.#refusals;
+    const answers = await ask();
+    return this.#refusals === before ? answers : ask();
   }
 
   /** Never relayed: calls fail with THEMIS_UNAVAILABLE while no address leads to the node. */
@@ -132,6 +143,7 @@ export class RemoteNodes {
       relays: () => this.#relaysTo(number),
     });
     const lost = (error: ThemisError): void => {
+      if (error.code === 'THEMIS_UNAUTHENTICATED') this.#refusals++;
       view.refresh();
       this.#deps.metrics?.lost(error);
     };

@@ -5,11 +5,12 @@
 
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
-import { type Introduction, isTakingPart, type MetadataCalls } from '../metadata/index.js';
+import { type Introduction, isTakingPart } from '../metadata/index.js';
+import type { NodeLinks } from './node-links.js';
 
 export interface GossipDeps {
   readonly clock: Clock;
-  readonly callsOf: (address: string) => MetadataCalls;
+  readonly links: Pick<NodeLinks, 'callsOf' | 'refusalOf'>;
   readonly introduction: () => Introduction;
   /** Addresses of all other known nodes. */
   readonly addresses: () => readonly string[];
@@ -22,6 +23,8 @@ export class Gossip {
   readonly fullNodes = new Set<number>();
   /** Those of them whose log had room for elections only. */
   readonly exhaustedNodes = new Set<number>();
+  /** A sentence by address, where the last query failed because of a certificate. */
+  readonly refusals = new Map<string, string>();
   /** Rises when a node misses a round, or answers with news. */
   changes = 0;
   readonly #deps: GossipDeps;
@@ -45,6 +48,7 @@ export class Gossip {
     const before = this.#answers.get(other.address);
     if (before === undefined || newsOf(before) !== newsOf(other)) this.changes++;
     this.#answers.set(other.address, other);
+    this.refusals.delete(other.address);
     this.#seenMs.set(other.address, this.#deps.clock.monotonicMs());
     const { membership, vitals } = other;
     if (membership === null || !isTakingPart(other)) return;
@@ -58,8 +62,8 @@ export class Gossip {
   /** Queries `count` nodes in rotation, or all; none that has a query in flight. */
   async round(count = Number.POSITIVE_INFINITY): Promise<void> {
     const addresses = this.#deps.addresses();
-    for (const address of this.#answers.keys()) {
-      if (!addresses.includes(address)) this.#answers.delete(address);
+    for (const known of [this.#answers, this.refusals]) {
+      for (const address of known.keys()) if (!addresses.includes(address)) known.delete(address);
     }
     const asked = addresses.length <= count ? addresses : this.#next(addresses, count);
     await Promise.all(asked.map((address) => this.#ask(address)));
@@ -92,13 +96,17 @@ export class Gossip {
   }
 
   async #exchange(address: string): Promise<void> {
-    const { callsOf, introduction, learn } = this.#deps;
+    const { links, introduction, learn } = this.#deps;
     try {
-      const answer = await callsOf(address).introduce(introduction());
+      const answer = await links.callsOf(address).introduce(introduction());
+      this.refusals.delete(address);
       if (this.#isClosed) return;
       await learn(answer);
       this.receive(answer);
-    } catch {
+    } catch (error) {
+      const refusal = links.refusalOf?.(address, error) ?? null;
+      if (refusal === null) this.refusals.delete(address);
+      else this.refusals.set(address, refusal);
       // The health check `peers` reports unreachable nodes.
       this.#missed(address);
     } finally {

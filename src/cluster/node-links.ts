@@ -42,6 +42,8 @@ export interface NodeLinks {
   requireNumber(node: number): void;
   /** Problems with certificates and the audit log that need an operator, as sentences. */
   findings(): readonly string[];
+  /** A sentence, if the call failed because one end refuses the other's certificate. */
+  refusalOf?(address: string, error: unknown): string | null;
   /** Writes an action of this node to its audit log, if it has one. */
   audit(entry: AuditEntry): void;
   /** Whether this node's certificate has expired. Absent: it has none. */

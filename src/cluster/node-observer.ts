@@ -113,11 +113,11 @@ export class NodeObserver {
 
   /** See NodeRounds. */
   signs(): string {
-    const { gossip, environment } = this.#deps;
+    const { gossip } = this.#deps;
     const { engine } = this.#state;
     const disk = [engine?.logState, engine?.isDiskFull, engine?.largeValues.fragments.count];
     const peers = [engine?.node.replicaNode?.viewVersion, gossip.changes];
-    return [...disk, ...peers, ...environment.links.findings()].join();
+    return [...disk, ...peers, ...this.#security()].join();
   }
 
   start(): void {
@@ -185,7 +185,7 @@ export class NodeObserver {
       waitsFor,
       groups: this.#openGroups(),
       findings: [...(engine?.findings() ?? []), ...slots.findings()],
-      security: environment.links.findings(),
+      security: this.#security(),
       isExpired: environment.links.isExpired?.() === true,
       catchingUp: this.#catchingUp(),
       notStoring: whyNotStoring(this.#self, this.latest),
@@ -219,7 +219,7 @@ export class NodeObserver {
             ...(engine?.findings() ?? []),
             ...slots.findings(),
             ...this.#restore.findings,
-            ...links.findings().map((one) => `${subject}: ${one}`),
+            ...this.#security().map((one) => `${subject}: ${one}`),
             ...(archive?.problem ? [`${subject}: ${archive.problem}`] : []),
           ],
       groups: this.#replicaReports(groups),
@@ -292,7 +292,7 @@ export class NodeObserver {
     if (environment.isObserved)
       void this.#restore.poll(this.#state.engine, record.current?.slots ?? null);
     this.#events.peers(awayNodes(peers), peers.nodes);
-    this.#events.security(environment.links.findings());
+    this.#events.security(this.#security());
   }
 
   /** Call it in place of `poll`. */
@@ -388,6 +388,11 @@ export class NodeObserver {
         hasLeftLeader: nowMs - leftMs < limits.leaderChangeMs,
       };
     });
+  }
+
+  #security(): readonly string[] {
+    const { environment, gossip } = this.#deps;
+    return [...environment.links.findings(), ...gossip.refusals.values()];
   }
 
   #peers() {

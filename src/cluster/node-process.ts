@@ -128,7 +128,7 @@ export class NodeProcess implements RunningNode {
     });
     this.#gossip = new Gossip({
       clock,
-      callsOf: (address) => links.callsOf(address),
+      links,
       introduction: () => this.#introduction(),
       addresses: () => this.#others(),
       learn: (other) => this.#learn(other),

@@ -22,6 +22,7 @@ export {
   type KnownCluster,
   statusOf,
 } from './client/cluster-questions.js';
+export { refusalOf } from './client/connector.js';
 export type { Dial } from './client/dial.js';
 export { MetadataClient } from './client/metadata-client.js';
 export type { RpcChannel } from './client/rpc-channel.js';

@@ -26,6 +26,7 @@ import {
   RpcClient,
   RpcServer,
   reflectionService,
+  refusalOf,
   ServingStatus,
   sessionGuard,
   shardingService,
@@ -179,6 +180,10 @@ export class GrpcLinks implements NodeLinks {
 
   findings(): string[] {
     return [...(this.#certificates?.findings() ?? []), ...this.#audit.findings()];
+  }
+
+  refusalOf(address: string, error: unknown): string | null {
+    return refusalOf(address, error);
   }
 
   isExpired(): boolean {

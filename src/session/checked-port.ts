@@ -22,7 +22,10 @@ export interface NodeRoute {
 export interface CheckedPortDeps<Route> {
   readonly timers: Timers;
   readonly routes: readonly Route[];
-  /** If the first route fails before the second is due, the others are not tried. */
+  /**
+   * If the first route fails before the second is due, the others are not tried, unless it has
+   * refused the certificate.
+   */
   readonly isFirstFinal?: boolean;
   /** Called with the route that is used, or with null when all have failed. */
   readonly settled?: (route: Route | null) => void;
@@ -132,7 +135,8 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
     if (this.#isSettled) return;
     const { routes, isFirstFinal = false, settled } = this.#deps;
     this.#failures[at] = error;
-    const isLast = this.#begun === routes.length || (isFirstFinal && this.#begun === 1);
+    const isFinal = isFirstFinal && !isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+    const isLast = this.#begun === routes.length || (isFinal && this.#begun === 1);
     if (!isLast) this.#tryNext();
     else if (Object.keys(this.#failures).length === this.#begun) {
       this.#settle();

@@ -1,7 +1,7 @@
 /** A new client finds the one address that answers among many, in virtual time. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, ThemisError } from '../../src/base/index.js';
+import { codeOf, messageOf, ThemisError } from '../../src/base/index.js';
 import type { ClusterDescription } from '../../src/client/cluster-tracker.js';
 import { NodeFinder } from '../../src/client/node-finder.js';
 import { thisMachine } from '../../src/client/open-client-store.js';
@@ -19,8 +19,13 @@ const refused: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAVAILABLE
 const denied: Answer = () => Promise.reject(new ThemisError('THEMIS_UNAUTHENTICATED', 'revoked'));
 const silent: Answer = () => new Promise(() => undefined);
 
-/** The cluster's id, or the code of the failure. */
-async function find(last: Answer, others: Answer, given = places): Promise<string | undefined> {
+/** The cluster's id, or the `part` of the failure. */
+async function find(
+  last: Answer,
+  others: Answer,
+  given = places,
+  part: (error: unknown) => string | undefined = codeOf,
+): Promise<string | undefined> {
   const time = new VirtualTime();
   const deps = { clock: time.clock, timers: time.timers, random: seededRandom(1) };
   const finder = new NodeFinder({
@@ -31,7 +36,7 @@ async function find(last: Answer, others: Answer, given = places): Promise<strin
     ask: (address) => (address === given.at(-1) ? last() : others()),
   });
   await finder.start();
-  const found = finder.describe().then(({ clusterId }) => clusterId, codeOf);
+  const found = finder.describe().then(({ clusterId }) => clusterId, part);
   return time.until(found).finally(() => finder.close());
 }
 
@@ -52,6 +57,14 @@ test('one node that accepts the certificate is enough, also behind a load balanc
   const balanced: Answer = () => (behind.shift() ?? denied)();
   assert.is(await find(balanced, denied, places.slice(0, 1)), 'a');
   assert.is(await find(balanced, denied, places.slice(0, 1)), 'THEMIS_UNAUTHENTICATED');
+});
+
+test('a refusal names the addresses that were silent, whichever is asked first', async () => {
+  const two = places.slice(0, 2);
+  assert.is(await find(silent, denied, two), 'THEMIS_UNAUTHENTICATED');
+  assert.match(String(await find(silent, denied, two, messageOf)), /:1: revoked.+from \S+:2\.$/);
+  assert.match(String(await find(denied, silent, two, messageOf)), /:2: revoked.+from \S+:1\.$/);
+  assert.is(await find(refused, denied, two, messageOf), `${two[0]}: revoked`);
 });
 
 test.run();

@@ -27,12 +27,26 @@ export interface ConnectorListener extends ConnectionOwner {
   failed(error: ThemisError): void;
 }
 
-const refusedHandshakes = new WeakSet<Error>();
+type RefusingEnd = 'server' | 'client';
+
+const refusedHandshakes = new WeakMap<Error, RefusingEnd>();
 
 /** Whether a call failed because one end does not accept the certificate of the other. */
 export function isCertificateRefused(error: Error | null): boolean {
   if (error === null) return false;
   return refusedHandshakes.has(error) || isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+}
+
+/** For a node's operator. The same refusal gives the same sentence, so it is logged once. */
+export function refusalOf(address: string, error: unknown): string | null {
+  if (!isThemisError(error) || !isCertificateRefused(error)) return null;
+  const end = refusedHandshakes.get(error);
+  if (end === undefined) return `${address} refuses this node's certificate: ${error.message}`;
+  if (end === 'server') {
+    return `${address} closes connections after the TLS handshake; its ca.crt may lack this node's CA.`;
+  }
+  const why = `${reasonOf(error.cause)}${adviceOn(error.cause)}`;
+  return `This node refuses the certificate of ${address}: ${why}.`;
 }
 
 export class Connector implements ConnectionOwner {
@@ -58,9 +72,11 @@ export class Connector implements ConnectionOwner {
     });
     let isSecured = false;
     const lost = (cause: Error | null): void => {
+      if (this.#phase !== 'asking') return;
+      const isUnverified = socket instanceof TLSSocket && !!socket.authorizationError;
+      if (isUnverified || isCertificateRefused(cause)) this.giveUp(cause, 'client');
       // A server closes the connection of a stranger after the handshake, without a reason.
-      const isRefused = isSecured || (socket instanceof TLSSocket && !!socket.authorizationError);
-      if (this.#phase === 'asking') this.giveUp(cause, isRefused);
+      else this.giveUp(cause, isSecured ? 'server' : null);
     };
     socket.on('error', lost);
     socket.on('close', () => lost(null));
@@ -78,14 +94,14 @@ export class Connector implements ConnectionOwner {
   }
 
   /** Does nothing once there is a connection. */
-  giveUp(cause: unknown, isRefused = false): void {
+  giveUp(cause: unknown, refusing: RefusingEnd | null = null): void {
     if (!this.#settle('failed')) return;
     this.#socket.destroy();
     this.#connection?.close();
     const why = `${reasonOf(cause)}${adviceOn(cause)}`;
     const message = `There is no connection to ${this.#options.address}: ${why}.`;
     const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, { wasSent: false });
-    if (isRefused) refusedHandshakes.add(error);
+    if (refusing !== null) refusedHandshakes.set(error, refusing);
     this.#listener.failed(error);
   }
 

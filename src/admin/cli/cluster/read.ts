@@ -6,11 +6,10 @@ import {
   hostPortOf,
   isLoopback,
   isThemisError,
-  messageOf,
   ThemisError,
   untilAborted,
 } from '../../../base/index.js';
-import { ClusterObserver, isSourceOfNodes } from '../../../client/index.js';
+import { ClusterObserver, isSourceOfNodes, noAnswer } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
 import { addressesAt } from '../../../discovery/index.js';
 import { backgroundFilesOver, pause } from '../../../io/index.js';
@@ -34,7 +33,7 @@ interface ReachedCluster extends GivenCluster {
   readonly observer: ClusterObserver;
 }
 
-/** Throws THEMIS_UNAVAILABLE when none of the endpoints answers. */
+/** Throws as `noAnswer` when none of the endpoints answers. */
 async function withCluster<T>(
   context: CommandContext,
   use: (reached: ReachedCluster) => Promise<T>,
@@ -136,7 +135,9 @@ async function changeAt(
         return firstAnswer(addresses, ask, isRefusal);
       });
     } catch (error) {
-      if (!isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
+      // The next leader may be a node that accepts the certificate.
+      const isRefused = isThemisError(error, 'THEMIS_UNAUTHENTICATED');
+      if (!isRefused && !isThemisError(error, 'THEMIS_UNAVAILABLE')) throw error;
       await checkLeaderReached(reached);
       if (deadline.isPassed) throw error;
     }
@@ -203,7 +204,7 @@ async function firstAnswer<T>(
   question: (address: string) => Promise<T>,
   explains?: (error: ThemisError) => boolean,
 ): Promise<T> {
-  const failures: string[] = [];
+  const failures = new Map<string, unknown>();
   let reason: ThemisError | null = null;
   for (const address of endpoints) {
     try {
@@ -211,12 +212,10 @@ async function firstAnswer<T>(
     } catch (error) {
       if (isThemisError(error) && finalCodes.has(error.code)) throw error;
       if (isThemisError(error) && explains?.(error) === true) reason ??= error;
-      failures.push(`${address}: ${messageOf(error)}`);
+      failures.set(address, error);
     }
   }
-  throw (
-    reason ?? new ThemisError('THEMIS_UNAVAILABLE', `No node could answer. ${failures.join(' ')}`)
-  );
+  throw reason ?? noAnswer(failures);
 }
 
 async function endpointsOf({ settings, environment }: CommandContext): Promise<string[]> {
