@@ -70,6 +70,20 @@ tests:
       - expr: count by (job) (ALERTS{alertname="ThemisBudgetBurnsSlowly",alertstate="firing"})
         eval_time: 75m
         exp_samples: [{ labels: '{job="bad"}', value: 1 }]
+  - name: 'ThemisCallsFail: a twentieth of the calls of all nodes, for longer than a burst'
+    interval: 1m
+    input_series:
+      - { series: 'themis_calls_total{kind="read",job="bad",instance="a"}', values: 0+100x90 }
+      - { series: 'themis_calls_total{kind="write",job="bad",instance="b"}', values: 0+100x90 }
+      - { series: 'themis_call_failures_total{job="bad",instance="a"}', values: 0+12x90 }
+      - { series: 'themis_calls_total{kind="read",job="ok",instance="c"}', values: 0+100x90 }
+      - { series: 'themis_calls_total{kind="write",job="ok",instance="d"}', values: 0+100x90 }
+      - { series: 'themis_call_failures_total{job="ok",instance="c"}', values: 0+8x90 }
+      - { series: 'themis_call_failures_total{job="ok",instance="d"}', values: 0x71 100x20 }
+    promql_expr_test:
+      - expr: count by (job) (ALERTS{alertname="ThemisCallsFail",alertstate="firing"})
+        eval_time: 75m
+        exp_samples: [{ labels: '{job="bad"}', value: 1 }]
   - name: 'ThemisReplicaLags: ten seconds'
     interval: 1m
     input_series:

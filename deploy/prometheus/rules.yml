@@ -64,6 +64,16 @@ groups:
         annotations:
           summary: '{{ $labels.job }} misses its objective of {{ $labels.slo }}.'
           runbook: docs/RUNBOOKS.md#themisbudgetburnsslowly
+      - alert: ThemisCallsFail
+        # Calls that are refused for overload burn no error budget.
+        expr: |
+          sum by (job) (rate(themis_call_failures_total[5m]))
+          / sum by (job) (rate(themis_calls_total[5m])) > 0.05
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanizePercentage }} of the calls to {{ $labels.job }} fail.'
+          runbook: docs/RUNBOOKS.md#themiscallsfail
       - alert: ThemisReplicaLags
         expr: max by (job, node) (themis_replica_lag_seconds) > 10
         for: 5m

@@ -108,6 +108,14 @@ function parkedSaga(): Incident {
   return { cause, mend: () => mend() };
 }
 
+async function failCalls(): Promise<void> {
+  const { endpoints, certificates } = site.demo;
+  const db = await connect(endpoints, { certificates, timeoutMs: 2_000 });
+  await outage.cause();
+  await Promise.allSettled(Array.from({ length: 1_000 }, (_, at) => db.put(`key-${at}`, '')));
+  await db.close();
+}
+
 const incidents: Record<string, Incident> = {
   ThemisBudgetBurnsFast: burn,
   ThemisBudgetBurnsSlowly: burn,
@@ -156,6 +164,7 @@ const incidents: Record<string, Incident> = {
     },
   },
   ThemisSagaParked: parkedSaga(),
+  ThemisCallsFail: { cause: failCalls, mend: outage.restart },
 };
 
 for (const [name, incident] of Object.entries(incidents)) {
@@ -174,7 +183,7 @@ for (const [name, incident] of Object.entries(incidents)) {
       if (at === 0) await incident.mend?.();
     }
     await site.whenHealthy();
-    const looksBack = /Budget|Damaged|PowerOff|Parked/.test(name);
+    const looksBack = /Budget|Calls|Damaged|PowerOff|Parked/.test(name);
     if (!looksBack) await eventually(async () => assert.equal(await firing(), [], 'it ends'));
   });
 }
