@@ -22,6 +22,8 @@ interface AcquireDeps {
   readonly timers: Timers;
   /** The caller may repeat the id after an error: a late withdrawal would end its lease. */
   readonly keepsPlace?: boolean;
+  /** Gets each withdrawal, which outlasts the call. */
+  readonly givingBack?: (request: Promise<unknown>) => void;
 }
 
 /** How long a holder relies on a grant or a renewal. */
@@ -68,11 +70,13 @@ export async function acquire(
 
 /** A request that failed may be granted when the leader is back. After `ttlMs` that expires. */
 function withdrawThroughOutage(
-  { arbitration, clock, timers }: AcquireDeps,
+  { arbitration, clock, timers, givingBack }: AcquireDeps,
   { name, id, ttlMs }: AcquireRequest,
 ): void {
   const endMs = clock.monotonicMs() + ttlMs;
   const withdraw = () => arbitration.ask({ kind: 'withdraw', name, id });
+  const withdrawn = throughOutages(timers, () => clock.monotonicMs() < endMs, withdraw);
   // The caller has the error of its request already.
-  throughOutages(timers, () => clock.monotonicMs() < endMs, withdraw).catch(() => undefined);
+  withdrawn.catch(() => undefined);
+  givingBack?.(withdrawn);
 }

@@ -19,8 +19,8 @@ export interface HeldLeaseDeps {
   readonly arbitration: LeaseArbitration;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Called once, when the signal aborts. */
-  readonly ended: (lease: HeldLease) => void;
+  /** Called once, when the signal aborts, with the request that gives the lease back. */
+  readonly ended: (lease: HeldLease, release: Promise<unknown>) => void;
 }
 
 export class HeldLease implements Lease {
@@ -68,10 +68,8 @@ export class HeldLease implements Lease {
 
   release(): Promise<void> {
     // Listeners of the signal may call this again.
-    this.#released ??= Promise.resolve().then(async () => {
-      await this.#deps.arbitration.ask({ kind: 'release', name: this.name, token: this.token });
-    });
-    this.#end(fenced(this, 'was released'));
+    this.#released ??= this.#giveBack();
+    this.#end(fenced(this, 'was released'), this.#released);
     return this.#released;
   }
 
@@ -100,21 +98,26 @@ export class HeldLease implements Lease {
   /** The arbiter may still count it as held, so it is released, too. */
   #expire(): void {
     if (this.#isEnded) return;
-    const { arbitration } = this.#deps;
     const reason = fenced(this, 'was not renewed in time');
     if (this.#failure !== undefined) reason.cause = this.#failure;
     this.#released = Promise.resolve();
-    this.#end(reason);
     // The lease expires if the release fails.
-    arbitration.ask({ kind: 'release', name: this.name, token: this.token }).catch(() => null);
+    const release = this.#giveBack().catch(() => null);
+    this.#end(reason, release);
   }
 
-  #end(reason: ThemisError): void {
+  /** Asks only after the signal has aborted. */
+  async #giveBack(): Promise<void> {
+    await Promise.resolve();
+    await this.#deps.arbitration.ask({ kind: 'release', name: this.name, token: this.token });
+  }
+
+  #end(reason: ThemisError, release: Promise<unknown>): void {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#renewals.cancel();
     this.#expiry?.cancel();
-    this.#deps.ended(this);
+    this.#deps.ended(this, release);
     this.#abort.abort(reason);
   }
 }

@@ -15,19 +15,26 @@ export interface HeldLeasesDeps extends Omit<HeldLeaseDeps, 'ended'> {
 export class HeldLeases {
   readonly #deps: HeldLeasesDeps;
   readonly #held = new Map<string, HeldLease>();
-  readonly #waiting = new Map<AbortController, Promise<unknown>>();
+  readonly #waiting = new Set<AbortController>();
+  /** Waits, withdrawals and releases: the store must stay open for them. */
+  readonly #unfinished = new Set<Promise<unknown>>();
 
   constructor(deps: HeldLeasesDeps) {
     this.#deps = deps;
   }
 
   /** `wait` ends the wait; `close` aborts it, too. */
-  async take(request: AcquireRequest, wait: AbortController): Promise<Lease> {
+  take(request: AcquireRequest, wait: AbortController): Promise<Lease> {
+    const taken = this.#take(request, wait);
+    this.#track(taken);
+    return taken;
+  }
+
+  async #take(request: AcquireRequest, wait: AbortController): Promise<Lease> {
     const release = this.#deps.hold();
-    const granted = acquire(this.#deps, request, wait.signal);
-    this.#waiting.set(wait, granted);
+    this.#waiting.add(wait);
     try {
-      const grant = await granted;
+      const grant = await acquire({ ...this.#deps, givingBack: this.#track }, request, wait.signal);
       const { name, ttlMs } = request;
       this.#held.get(name)?.expireIfDue();
       const lease = new HeldLease({ ...this.#deps, ended: this.#ended }, { ...grant, name, ttlMs });
@@ -45,18 +52,27 @@ export class HeldLeases {
   async close(): Promise<void> {
     const { timers, hold } = this.#deps;
     const message = 'The database was closed during the wait for a lease.';
-    const ends = Array.from(this.#waiting, ([wait, granted]) => {
-      wait.abort(new ThemisError('THEMIS_CLOSED', message));
-      return granted;
-    });
-    for (const lease of [...this.#held.values()]) ends.push(lease.release());
-    if (ends.length === 0) return;
+    for (const wait of this.#waiting) wait.abort(new ThemisError('THEMIS_CLOSED', message));
+    for (const lease of [...this.#held.values()]) this.#track(lease.release());
+    if (this.#unfinished.size === 0) return;
     const release = hold();
-    await within(timers, limits.leaseReleaseMs, Promise.allSettled(ends));
+    await within(timers, limits.leaseReleaseMs, this.#finished());
     release();
   }
 
-  readonly #ended = (lease: HeldLease): void => {
+  /** A wait that ends with a grant begins a withdrawal. */
+  async #finished(): Promise<void> {
+    while (this.#unfinished.size > 0) await Promise.allSettled(this.#unfinished);
+  }
+
+  readonly #track = (work: Promise<unknown>): void => {
+    const forget = () => this.#unfinished.delete(work);
+    this.#unfinished.add(work);
+    work.then(forget, forget);
+  };
+
+  readonly #ended = (lease: HeldLease, release: Promise<unknown>): void => {
+    this.#track(release);
     if (this.#held.get(lease.name) === lease) this.#held.delete(lease.name);
   };
 }

@@ -202,6 +202,41 @@ export const leases: Topic = {
     await next.release();
   },
 
+  'close leaves no lease to a call that it rejects, nor one whose release has begun': async ({
+    site,
+    prefix,
+  }) => {
+    const take = (db: Themis, name: string, signal?: AbortSignal) =>
+      db.lease(name, { ...lasting, signal }).catch(codeOf);
+    const lastCalls: Record<string, (db: Themis, name: string) => Promise<Promise<unknown>[]>> = {
+      'beside an update': async (db, name) => [db.update(name, () => 'v'), take(db, name)],
+      'after a release': async (db, name) => {
+        const lease = await db.lease(name, lasting);
+        const wait = take(db, name);
+        await waiters(db, name, 1);
+        return [lease.release(), wait];
+      },
+      aborted: async (db, name) => {
+        const lease = await db.lease(name, lasting);
+        const stop = new AbortController();
+        const wait = take(db, name, stop.signal);
+        await waiters(db, name, 1);
+        await lease.release();
+        stop.abort();
+        return [wait];
+      },
+      released: async (db, name) => [(await db.lease(name, lasting)).release()],
+    };
+    const left: string[] = [];
+    for (const [what, call] of Object.entries(lastCalls)) {
+      const ended = Promise.allSettled(await call(site.db, prefix + what));
+      const again = await site.reopen();
+      const isRejected = (await ended).some(({ status }) => status === 'rejected');
+      if (isRejected || (await again.leases.get(prefix + what)) !== undefined) left.push(what);
+    }
+    assert.equal(left, []);
+  },
+
   'names and options that are none are refused': async ({ db, prefix }) => {
     const invalid = 'THEMIS_CONFIG_INVALID';
     for (const name of ['', 'x'.repeat(257), '\ud800', 5, undefined]) {
