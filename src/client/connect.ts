@@ -41,7 +41,7 @@ export async function connectWithin<K, V>(
   waitMs: number,
 ): Promise<Themis<K, V>> {
   const addresses = validateConnectOptions(endpoints, options);
-  return opened(clientOf<K, V>(addresses, options, waitMs));
+  return opened(clientOf<K, V>([...addresses], { ...options }, waitMs));
 }
 
 const firstKey = new Uint8Array(0);
@@ -60,7 +60,8 @@ function clientOf<K, V>(
     }
 
     /** `diskBytes` is that of the entries at one replica each. */
-    override async contents(call?: SignalOptions): Promise<StoreContents> {
+    override async contents(options?: SignalOptions): Promise<StoreContents> {
+      const call = { ...options };
       const totals = await super.contents(call);
       return { ...totals, diskBytes: await this.approximateSize(firstKey, afterAllKeys, call) };
     }

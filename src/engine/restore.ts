@@ -44,9 +44,10 @@ export interface RestoreReport extends BackupReport {
 export async function restore<K, V>(
   backup: string,
   target: string | Themis<K, V>,
-  options: RestoreOptions = {},
+  given: RestoreOptions = {},
 ): Promise<RestoreReport> {
-  checkTarget(target, options);
+  checkTarget(target, given);
+  const options = given.store ? { ...given, store: ownStoreOptions(given.store) } : { ...given };
   refuseArchive(backup);
   const location = wholePath(backup);
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
@@ -58,6 +59,12 @@ export async function restore<K, V>(
   } finally {
     await store.close();
   }
+}
+
+/** The new store is opened long after the call. The options must be valid. */
+function ownStoreOptions(store: ThemisOptions): ThemisOptions {
+  const { devices, spares, redundancy, redundancyByPrefix, slo } = store;
+  return { ...store, ...structuredClone({ devices, spares, redundancy, redundancyByPrefix, slo }) };
 }
 
 function refuseArchive(backup: string): void {

@@ -8,7 +8,9 @@ import type { Clock } from '../io/index.js';
 import {
   abortable,
   clearGateOf,
+  keptKey,
   optionNames,
+  ownOptions,
   refuseSnapshot,
   runOwnTransaction,
   sendCommit,
@@ -126,12 +128,14 @@ export function readEntry<K, V>(
   { db, clock }: Pick<TransactionCall<K, V, never>, 'db' | 'clock'>,
   { transactions, arbitration }: TransactionStore,
   key: K,
-  options: EntryOptions,
+  given: EntryOptions,
 ): Promise<ValueEntry<V> | undefined> {
+  const options = ownOptions(given);
+  const kept = keptKey(db, key, options);
   const run = (attempt: Attempt) => {
     const scope = new CallbackScope(transactions, attempt, null);
     const writes = new CallbackWrites(attempt, clock, arbitration);
-    return new Transaction(db, { scope, writes }).getEntry(key, options);
+    return new Transaction(db, { scope, writes }).getEntry(kept(), options);
   };
   const commit = (attempt: Attempt): Promise<void> => attempt.commit([]);
   return runOwnTransaction(transactions, { run, commit });

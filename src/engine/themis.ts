@@ -23,6 +23,7 @@ import {
   expiryClock,
   heldLeases,
   type KeyOptions,
+  keptKey,
   levelIn,
   levelManifest,
   type OpenFlags,
@@ -32,6 +33,7 @@ import {
   optionsOf,
   orderedWrites,
   ownLevel,
+  ownOptions,
   type PutStreamOptions,
   prefixed,
   ReportingLevel,
@@ -164,7 +166,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   getStream(key: K | Uint8Array, options: StreamOptions = {}): Readable {
     optionNames.getStream.warnOf(checkedRange(options));
     // An invalid key fails the stream, not this call.
-    const own = key instanceof Uint8Array ? Uint8Array.from(key) : key;
+    const own = keptKey(this, key, options);
     return abortableStream(this.#chunks(own, { ...options }), options.signal);
   }
 
@@ -183,7 +185,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options?: KeyOptions,
   ): Promise<number> {
     refuseSnapshot('approximateSize', options);
-    const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
+    const [from, to] = this.#bounds(start, end, options);
     return this[callStore](
       options,
       ({ space }) => space.approximateSize(from, to),
@@ -200,7 +202,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options?: KeyOptions,
   ): Promise<void> {
     refuseSnapshot('compactRange', options);
-    const [from, to] = [this.#encoded(start, options), this.#encoded(end, options)];
+    const [from, to] = this.#bounds(start, end, options);
     await this[callStore](options, ({ space }) => space.compact(from, to), optionNames.read);
   }
 
@@ -223,13 +225,14 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     options: TransactionOptions = {},
   ): Promise<T> {
     const store = () => this[openedStore]();
+    const own = ownOptions(options);
     const run = () =>
       timedTransaction(this[currentStore], {
         db: this,
         clock: this.#clock,
         store,
         callback,
-        options,
+        options: own,
       });
     return this[runningCalls].begin(() => {
       if (this.status !== 'opening') return run();
@@ -383,7 +386,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * earlier backup there is replaced when the new one is complete; only differences are written.
    */
   async backup(folder: string, options: BackupOptions = {}): Promise<BackupReport> {
-    optionNames.other.warnOf(options);
+    const own = ownOptions(options);
+    optionNames.other.warnOf(own);
     refuseUrl(folder);
     await abortable(options.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
@@ -399,7 +403,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
         folder: wholePath(folder),
         options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
       },
-      options,
+      own,
     );
   }
 
@@ -451,12 +455,12 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   }
 
   async *#chunks(
-    key: K | Uint8Array,
+    key: () => K | Uint8Array,
     options: StreamOptions,
   ): AsyncGenerator<Buffer, void, undefined> {
     const { start, end, snapshot } = options;
     const store = await this.#ready();
-    const own = ownKey(this.#encoded(key, options));
+    const own = ownKey(this.#encoded(key(), options));
     checkStreamEncoding(levelIn(this, options), options);
     const version = openVersion(snapshot, store);
     const chunks = streamedRead(store, store.getStream(own, { start, end }, version));
@@ -471,6 +475,10 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   async #ready(): Promise<PublicStore> {
     await this.#deferred();
     return this[openedStore]();
+  }
+
+  #bounds(start: K | Uint8Array, end: K | Uint8Array, options?: KeyOptions): [Buffer, Buffer] {
+    return [Buffer.from(this.#encoded(start, options)), Buffer.from(this.#encoded(end, options))];
   }
 
   /** Bytes count as encoded already. */

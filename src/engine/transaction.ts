@@ -18,10 +18,12 @@ import type {
 import { ThemisError } from '../base/index.js';
 import {
   type AnyLevel,
+  keptKey,
   levelIn,
   optionNames,
   optionsOf,
   ownLevel,
+  ownOptions,
   refuseSnapshot,
   type SignalOptions,
   type Sublevel,
@@ -88,22 +90,23 @@ export class Transaction<K = string, V = string> {
   }
 
   get(key: K, options?: AbstractGetOptions<K, V>): Promise<V | undefined> {
-    return this.#read([key], options, () => this.#get(key, options));
+    return this.#read([key], options, (keys, own) => this.#get(keys[0] as K, own));
   }
 
   getMany(keys: K[], options?: AbstractGetManyOptions<K, V>): Promise<(V | undefined)[]> {
     if (!Array.isArray(keys)) return this.#level.getMany(keys);
-    const own = [...keys];
-    return this.#read(own, options, () => this.#getMany(own, options));
+    return this.#read([...keys], options, (all, own) => this.#getMany(all, own));
   }
 
   has(key: K, options?: AbstractHasOptions<K>): Promise<boolean> {
-    return this.#read([key], options, () => this.#level.has(key, this.#with(options)));
+    return this.#read([key], options, (keys, own) =>
+      this.#level.has(keys[0] as K, this.#with(own)),
+    );
   }
 
   /** A value with its version and the time when it expires; undefined for no value. */
   getEntry(key: K, options?: EntryOptions): Promise<ValueEntry<V> | undefined> {
-    return this.#read([key], options, () => this.#entryOf(key, optionsOf(options)));
+    return this.#read([key], options, (keys, own) => this.#entryOf(keys[0] as K, optionsOf(own)));
   }
 
   /** Replaces a value by the result of `change`: see `Themis.update`. */
@@ -113,16 +116,17 @@ export class Transaction<K = string, V = string> {
     given?: UpdateOptions,
   ): Promise<T> {
     const { writes } = this.#run;
-    const options = optionsOf(given);
+    const options = ownOptions(optionsOf(given));
+    const kept = keptKey(this.#level, key, options);
     const updated = writes.order.run('write', this.#namesOf([key], options), (call) =>
-      this.#update(key, change, options, call),
+      this.#update(kept, change, options, call),
     );
     return this.#resuming(writes.awaited(updated));
   }
 
   /** An update that is the only call of its transaction, and so needs no order. */
   [soleUpdate]<T extends V | undefined>(
-    key: K,
+    key: () => K,
     change: (value: V | undefined) => Promise<T> | T,
     options: UpdateOptions,
   ): Promise<T> {
@@ -165,17 +169,29 @@ export class Transaction<K = string, V = string> {
   }
 
   /** Reads after the earlier calls of these keys. */
-  #read<T>(keys: readonly K[], given: NearOptions | undefined, read: () => Promise<T>): Promise<T> {
-    const options = optionsOf(given);
+  #read<T, Options extends NearOptions>(
+    keys: K[],
+    given: Options | undefined,
+    read: (keys: K[], options: Options | undefined) => Promise<T>,
+  ): Promise<T> {
+    const options = optionsOf<NearOptions>(given);
     try {
       refuseSnapshot('A transaction or getEntry', options);
     } catch (error) {
       return this.#resuming(Promise.reject(error));
     }
     const { order } = this.#run.writes;
-    if (order.isIdle) return this.#resuming(read());
+    if (order.isIdle) return this.#resuming(read(keys, given));
     const names = this.#namesOf(keys, options);
-    return this.#resuming(order.holds(names) ? order.run('read', names, read) : read());
+    if (!order.holds(names)) return this.#resuming(read(keys, given));
+    const kept = keys.map((key) => keptKey(this.#level, key, options));
+    const own = ownOptions(given);
+    const later = () =>
+      read(
+        kept.map((key) => key()),
+        own,
+      );
+    return this.#resuming(order.run('read', names, later));
   }
 
   /** None if a key is invalid: the call itself reports that. */
@@ -203,15 +219,15 @@ export class Transaction<K = string, V = string> {
   }
 
   async #entryOf(key: K, options: EntryOptions): Promise<ValueEntry<V> | undefined> {
+    const stored = Buffer.from(this.#storedKey(key, options));
     const value = await this.#get(key, options);
     if (value === undefined) return undefined;
-    const stored = this.#storedKey(key, options);
     const version = await this.#attempt.versionOf(stored);
     return { value, version, expiresMs: this.#attempt.expiryOf(stored) };
   }
 
   async #update<T extends V | undefined>(
-    key: K,
+    key: () => K,
     change: (value: V | undefined) => Promise<T> | T,
     options: UpdateOptions,
     call?: PendingCall,
@@ -223,18 +239,18 @@ export class Transaction<K = string, V = string> {
     }
     optionNames.write.warnOf(options);
     this.#run.writes.requireLease(options);
-    const old = await this.#resuming(this.#get(key, options));
+    const old = await this.#resuming(this.#get(key(), options));
     const value = await (call === undefined ? change(old) : runChange(call, () => change(old)));
     if (value === undefined) {
-      await this.#run.writes.check(this.#storedKey(key, options), options);
+      await this.#run.writes.check(this.#storedKey(key(), options), options);
       return value;
     }
     const isNew = options.ttlMs !== undefined || options.expiresMs !== undefined;
-    const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key, options));
+    const kept = isNew ? undefined : this.#attempt.expiryOf(this.#storedKey(key(), options));
     const timed = kept === undefined ? options : { ...options, expiresMs: kept };
     await this.#run.writes.write(
       this.#level as AnyLevel,
-      [{ type: 'put', key, value }],
+      [{ type: 'put', key: key(), value }],
       timed,
       call,
     );
@@ -294,10 +310,12 @@ export function updating<K, V, T extends V | undefined>(
   level: Sublevel<K, V>,
   key: K,
   change: (value: V | undefined) => Promise<T> | T,
-  options: UpdateOptions,
+  given: UpdateOptions,
 ): (tx: Pick<Transaction<unknown, unknown>, 'in'>) => Promise<T> {
+  const options = ownOptions(given);
+  const kept = keptKey(level, key, options);
   const update = (tx: Pick<Transaction<unknown, unknown>, 'in'>): Promise<T> =>
-    tx.in(level)[soleUpdate](key, change, options);
+    tx.in(level)[soleUpdate](kept, change, options);
   update[soleUpdate] = true;
   return update;
 }

@@ -1,6 +1,6 @@
 /** `db.sagas` and `db.transactions`: the lists of unfinished work, whose calls take a signal. */
 
-import { abortable, type SignalOptions } from '../level/index.js';
+import { abortable, ownOptions, type SignalOptions } from '../level/index.js';
 import type { SagaStatus, Sagas } from '../saga/index.js';
 import type {
   TransactionListing,
@@ -32,7 +32,7 @@ export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
 
 export function transactionList(unfinished: UnfinishedTransactions): TransactionList {
   return {
-    list: (options) => abortable(options?.signal, () => unfinished.list(options)),
+    list: (options) => abortable(options?.signal, () => unfinished.list(ownOptions(options))),
     get: (id, options) => abortable(options?.signal, () => unfinished.get(id)),
     resolve: (id, options) => abortable(options?.signal, () => unfinished.resolve(id)),
   };

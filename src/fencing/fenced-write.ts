@@ -27,6 +27,13 @@ export function checkUnexpired(fence: Fence): void {
   if (fence instanceof HeldLease) fence.signal.throwIfAborted();
 }
 
+/** A copy of a caller's `{ name, token }`. A lease, or anything invalid, stays as it is. */
+export function ownFence<T>(fence: T): T | Fence {
+  if (fence instanceof HeldLease) return fence;
+  const { name, token } = Object(fence) as Fence;
+  return name === undefined ? fence : { name, token };
+}
+
 /** Snapshot isolation validates only written keys, so such a transaction writes the fence back. */
 export function fenceWrite({ name, token }: Fence) {
   return { type: 'put', key: fenceKeyOf(name), value: fenceValueOf(token) } as const;

@@ -1,6 +1,6 @@
 /** Leases: tokens, queues of waiters, and the check inside a write. */
 export { acquire } from './acquire.js';
-export { checkUnexpired, fenceWrite, readFence } from './fenced-write.js';
+export { checkUnexpired, fenceWrite, ownFence, readFence } from './fenced-write.js';
 export type { Lease } from './held-lease.js';
 export { HeldLeases } from './held-leases.js';
 export { LeaseArbiter, uniqueId } from './lease-arbiter.js';

@@ -8,6 +8,7 @@ import { coded } from './coded-errors.js';
 import type { WriteConditions } from './conditional-writes.js';
 import { type AnyLevel, isWithin, levelIn, optionsOf } from './levels.js';
 import { optionNames } from './near-misses.js';
+import { ownOptions } from './own-arguments.js';
 
 interface ChainedOptions extends Lifetime, WriteConditions {
   readonly keyEncoding?: string;
@@ -65,9 +66,9 @@ class ChainedBatch extends Batch {
   _add(operation: EncodedOperation): void {
     // The caller may reuse its buffers before the write.
     const key = Buffer.from(operation.key);
-    const isPut = operation.type === 'put';
+    const own = operation.lease === undefined ? operation : ownOptions(operation);
     this.#operations.push(
-      isPut ? { ...operation, key, value: Buffer.from(operation.value) } : { ...operation, key },
+      own.type === 'put' ? { ...own, key, value: Buffer.from(own.value) } : { ...own, key },
     );
   }
 

@@ -1,6 +1,6 @@
 /** The one validation of writes: of every method, in and outside of transactions, and of gRPC. */
 import { ThemisError } from '../base/index.js';
-import { checkFence, type Fence } from '../fencing/index.js';
+import { checkFence, type Fence, ownFence } from '../fencing/index.js';
 import type { Clock } from '../io/index.js';
 import { checkKey, expiryOf, type Lifetime } from '../shard/index.js';
 import { checkUserKey } from '../state/index.js';
@@ -62,7 +62,7 @@ export function withFence(fences: readonly Fence[], lease: unknown): readonly Fe
   if (lease === undefined || fences.includes(lease as Fence)) return fences;
   checkFence(lease);
   const isKnown = fences.some(({ name, token }) => name === lease.name && token === lease.token);
-  return isKnown ? fences : [...fences, lease];
+  return isKnown ? fences : [...fences, ownFence(lease)];
 }
 
 function withSignal(

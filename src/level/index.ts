@@ -42,6 +42,7 @@ export {
   storedKey,
 } from './levels.js';
 export { type OptionNames, optionNames } from './near-misses.js';
+export { keptKey, ownOptions } from './own-arguments.js';
 export { runOwnTransaction } from './own-transaction.js';
 export { callStore, ReportingLevel } from './reporting-level.js';
 export type { RunningCalls } from './running-calls.js';

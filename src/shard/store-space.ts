@@ -2,7 +2,7 @@
 
 /** Counts of a store's keys and values. */
 export interface KeyTotals {
-  /** Keys that have a value. */
+  /** Keys that have a value, including expired ones until they are deleted. */
   readonly keys: number;
   /** False when `keys` was computed from a part of them. */
   readonly isExact: boolean;

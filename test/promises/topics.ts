@@ -1,4 +1,5 @@
 /** All promises by their full names, in the order in which they run. */
+import { ownArguments } from './arguments.js';
 import { backup } from './backup.js';
 import { badInput } from './bad-input.js';
 import { callOrder } from './call-order.js';
@@ -25,6 +26,7 @@ import { watch } from './watch.js';
 const topics = {
   counted,
   backup,
+  arguments: ownArguments,
   sagas,
   watch,
   differences,
