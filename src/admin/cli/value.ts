@@ -16,7 +16,7 @@ export async function put(context: CommandContext): Promise<Answer> {
   const ttlMs = context.settings.number('ttlMs') ?? undefined;
   const store = async (opened: Themis): Promise<number> => {
     if (value instanceof Uint8Array) {
-      await opened.put(key, value, { ...asBytes, ttlMs });
+      await opened.put(key, value, { ...asBytes, ttlMs, signal: context.signal });
       return value.length;
     }
     const counted = countedChunks(value.chunks);
@@ -108,7 +108,7 @@ export async function remove(context: CommandContext): Promise<Answer> {
   const { word, key } = namedKey(context);
   const wasThere = await withStore(context, async (store) => {
     const found = (await store.stat(key)) !== undefined;
-    if (found) await store.del(key, asBytes);
+    if (found) await store.del(key, { ...asBytes, signal: context.signal });
     return found;
   });
   const text = `${wasThere ? 'deleted' : 'was not there:'} ${word}`;

@@ -200,4 +200,17 @@ test('scan names large values with their size, and reads them when asked', async
   assert.is((await machine.run([...last, '--large'])).out, `video\t${largeValue}\n`);
 });
 
+test('put and delete change nothing after Ctrl-C', async () => {
+  const machine = await machineWith({ a: '1' });
+  for (const words of [
+    ['put', 'a', '2'],
+    ['delete', 'a'],
+  ]) {
+    const interruption = new AbortController();
+    const options = { signal: interruption.signal, onOpen: () => interruption.abort() };
+    assert.is((await machine.run([...words, ...inStore], options)).exit, 130);
+  }
+  assert.is(await machine.use((store) => store.get('a')), '1');
+});
+
 test.run();

@@ -1,11 +1,11 @@
 /** themis cluster leave and stay, themis node drain and fence, themis shard move and split: the nodes carry them out. */
-import { isThemisError, ThemisError, untilAborted } from '../../../base/index.js';
+import { isThemisError, ThemisError } from '../../../base/index.js';
 import { judge } from '../../../shard/index.js';
 import type { Answer, CommandContext } from '../common/command.js';
 import { changeCluster, drainNode, fenceNode, readReport } from './read.js';
 
 export async function run(context: CommandContext): Promise<Answer> {
-  const { command, words, signal } = context;
+  const { command, words } = context;
   const [first = 0, from = 0, to = 0] = words.map((word, i) => {
     const number = /^\d{1,5}$/.test(word) ? Number(word) : 0;
     if (number > 0) return number;
@@ -22,7 +22,7 @@ export async function run(context: CommandContext): Promise<Answer> {
   } as const;
   const verb = command.path.at(-1) as keyof typeof change;
   const wanted = change[verb];
-  await untilAborted(signal, changeCluster(context, wanted));
+  await changeCluster(context, wanted);
   const text = {
     leave: `Node ${first} hands its replicas over; stop it when it is not listed any more.`,
     stay: `Node ${first} stays.`,
@@ -46,8 +46,12 @@ async function splitWarning(context: CommandContext): Promise<string> {
 }
 
 async function drain(context: CommandContext, node: number): Promise<Answer> {
-  await untilAborted(context.signal, drainNode(context, node));
-  const { nodes, groups } = judge((await readReport(context)).report);
+  await drainNode(context, node);
+  const { report } = await readReport(context).catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_ABORTED')) throw error;
+    throw new ThemisError(error.code, `Interrupted after node ${node} was drained.`);
+  });
+  const { nodes, groups } = judge(report);
   const whyNotStop = nodes.find((one) => one.node === node)?.whyNotStop ?? null;
   const state = groups.some(({ leader }) => leader === node)
     ? `Node ${node} still leads, because no other node could take over.`
@@ -58,7 +62,7 @@ async function drain(context: CommandContext, node: number): Promise<Answer> {
 
 async function fence(context: CommandContext, node: number): Promise<Answer> {
   const isDryRun = context.settings.isOn('dryRun');
-  const incarnation = await untilAborted(context.signal, fenceNode(context, node, isDryRun));
+  const incarnation = await fenceNode(context, node, isDryRun);
   const text = isDryRun
     ? `Node ${node} can be fenced: the others have a majority and all data. Nothing was changed.`
     : `Incarnation ${incarnation} of node ${node} is fenced. See themis cluster status.`;

@@ -27,6 +27,8 @@ import { CertificateFolder } from '../../../security/index.js';
 import { type ClusterReport, judge, type ReportedNode } from '../../../shard/index.js';
 import { certificatesOf } from '../common/certificates-of.js';
 import type { CommandContext } from '../common/command.js';
+import { throwIfAborted } from '../common/with-store.js';
+import { ChangeRequests } from './change-requests.js';
 import { callNode, type GivenCluster, unlistedOf, withDirectChannels } from './direct-channels.js';
 
 interface ReachedCluster extends GivenCluster {
@@ -93,7 +95,15 @@ async function withVersion(node: ReportedNode, channel: RpcChannel): Promise<Rep
  * while there is no leader, as after a restart.
  */
 export function changeCluster(context: CommandContext, change: ClusterChange): Promise<void> {
-  return withCluster(context, (reached) => changeAt(context, reached, change));
+  return withChange(context, (reached, requests) => changeAt(context, reached, change, requests));
+}
+
+function withChange<T>(
+  context: CommandContext,
+  use: (reached: ReachedCluster, requests: ChangeRequests) => Promise<T>,
+): Promise<T> {
+  const requests = new ChangeRequests(context.signal);
+  return requests.during(withCluster(context, (reached) => use(reached, requests)));
 }
 
 /** Returns the incarnation that has ended. */
@@ -102,7 +112,7 @@ export function fenceNode(
   node: number,
   isDryRun: boolean,
 ): Promise<number> {
-  return withCluster(context, async (reached) => {
+  return withChange(context, async (reached, requests) => {
     const record = reached.cluster.nodes.find((one) => one.node === node);
     if (record === undefined) {
       throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
@@ -111,27 +121,27 @@ export function fenceNode(
     // The node itself is asked last: it may hang.
     const nodes = [...reached.cluster.nodes.filter((one) => one !== record), record];
     const cluster = { ...reached.cluster, nodes };
-    await changeAt(
-      context,
-      { ...reached, cluster },
-      { kind: 'fence', node, incarnation, isDryRun },
-    );
+    const change = { kind: 'fence', node, incarnation, isDryRun } as const;
+    await changeAt(context, { ...reached, cluster }, change, requests);
     return incarnation;
   });
 }
 
 async function changeAt(
-  { environment: { clock, timers } }: CommandContext,
+  { environment: { clock, timers }, signal }: CommandContext,
   reached: ReachedCluster,
   change: ClusterChange,
+  requests: ChangeRequests,
 ): Promise<void> {
   const { nodes } = reached.cluster;
   const addresses = nodes.map(({ address }) => address);
   const deadline = Deadline.after(clock, limits.leaderWaitMs);
   for (;;) {
+    throwIfAborted(signal);
     try {
       return await withDirectChannels(reached, nodes, (channelTo) => {
-        const ask = async (address: string) => changeOnce(await channelTo(address), change);
+        const ask = async (address: string) =>
+          changeOnce(await channelTo(address), change, requests);
         return firstAnswer(addresses, ask, isRefusal);
       });
     } catch (error) {
@@ -162,9 +172,14 @@ async function checkLeaderReached(reached: ReachedCluster): Promise<void> {
 /**
  * Throws THEMIS_OUTCOME_UNKNOWN if the change may have started: a retry could split a shard twice.
  */
-async function changeOnce(channel: RpcChannel, change: ClusterChange): Promise<void> {
+async function changeOnce(
+  channel: RpcChannel,
+  change: ClusterChange,
+  requests: ChangeRequests,
+): Promise<void> {
+  const request = () => new MetadataClient(channel).change(change);
   try {
-    await new MetadataClient(channel).change(change);
+    await (change.kind === 'fence' && change.isDryRun ? request() : requests.send(request));
   } catch (error) {
     if (!isThemisError(error) || errorCodes[error.code].outcome !== 'unknown') throw error;
     // A fence names its incarnation, so it is safe to repeat.
@@ -181,17 +196,20 @@ function isRefusal({ code, cause, hints }: ThemisError): boolean {
 
 /** The node answers when it has transferred all its leaderships. */
 export function drainNode(context: CommandContext, node: number): Promise<void> {
-  return withCluster(context, async (reached) => {
+  return withChange(context, async (reached, requests) => {
     const record = reached.cluster.nodes.find((one) => one.node === node);
     if (record === undefined) {
       throw new ThemisError('THEMIS_CONFIG_INVALID', `The cluster has no node ${node}.`);
     }
-    await callNode(reached, record, (channel) => new MetadataClient(channel).drain());
+    await callNode(reached, record, (channel) => {
+      return requests.send(() => new MetadataClient(channel).drain());
+    });
   });
 }
 
 /** Errors that are not retried: every node would return them, or a retry is unsafe. */
 const finalCodes: ReadonlySet<ErrorCode> = new Set([
+  'THEMIS_ABORTED',
   'THEMIS_CONFIG_INVALID',
   'THEMIS_FENCE_REFUSED',
   'THEMIS_OUTCOME_UNKNOWN',

@@ -26,9 +26,14 @@ export function storeFolder(context: CommandContext): string {
  */
 export async function withStore<T>(
   context: CommandContext,
-  use: (store: Themis) => Promise<T>,
+  work: (store: Themis) => Promise<T>,
   { createIfMissing = false, isReading = false, restoring = false } = {},
 ): Promise<T> {
+  const use = (store: Themis): Promise<T> => {
+    // Opening may have waited for seconds.
+    if (!isReading) throwIfAborted(context.signal);
+    return work(store);
+  };
   const endpoints = endpointsOf(context);
   if (endpoints !== null) return useOpened(connected(context, endpoints, restoring), use);
   const folder = storeFolder(context);

@@ -26,6 +26,8 @@ const changes: ClusterChange[] = [];
 const refusals: ThemisError[] = [];
 
 const drained: number[] = [];
+/** Called when a node is asked for a change, before it answers. */
+let onAsked: (node: number) => unknown = () => undefined;
 
 async function refuse(): Promise<never> {
   throw new ThemisError('THEMIS_NOT_LEADER', 'Nobody asks for that here.');
@@ -66,6 +68,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
           introduce: refuse,
           join: refuse,
           change: async (change) => {
+            await onAsked(node);
             if (node !== 2) await refuse();
             if (change.kind === 'remove' && change.node > count) {
               throw new ThemisError(
@@ -78,6 +81,7 @@ async function startServers(count: number): Promise<{ nodes: NodeRecord[]; serve
             if (refusal !== undefined) throw refusal;
           },
           drain: async () => {
+            await onAsked(node);
             drained.push(node);
           },
           watch: async function* (signal) {
@@ -207,6 +211,31 @@ test("a change that the leader refuses until the end prints the leader's reason"
   const clock = { ...nodeClock(), monotonicMs: () => (refusals.length > 0 ? 0 : 1e6) };
   const { exit, err } = await new Machine().run(words, { clock });
   assert.equal([exit, err], [1, 'themis: THEMIS_UNAVAILABLE: A split needs all nodes.\n']);
+  for (const server of servers) await server.stop();
+});
+
+test('an interrupted change is sent no more, and says so if it was sent', async () => {
+  const { nodes, servers } = await startServers(3);
+  const flags = ['--insecure', '--endpoints', nodes[0]?.address ?? ''];
+  const commands = ['shard split 1', 'shard move 1 1 3', 'cluster leave 3', 'node fence 3'];
+  for (const command of [...commands, 'cluster stay 3', 'node drain 1']) {
+    const words = [...command.split(' '), ...flags];
+    const interruption = new AbortController();
+    const asked: number[] = [];
+    onAsked = (node) => {
+      asked.push(node);
+      interruption.abort();
+    };
+    const early = await new Machine().run(words, { signal: AbortSignal.abort() });
+    assert.equal([early.exit, early.err], [130, 'themis: THEMIS_ABORTED: interrupted\n']);
+    const late = await new Machine().run(words, { signal: interruption.signal });
+    // This takes more calls than the two commands would have needed to go on.
+    await new Machine().run(['cluster', 'status', ...flags]);
+    assert.equal(asked, [1], command);
+    assert.match(late.err, /THEMIS_OUTCOME_UNKNOWN: Interrupted after the request was sent\./);
+  }
+  onAsked = () => undefined;
+  drained.length = 0;
   for (const server of servers) await server.stop();
 });
 
