@@ -389,7 +389,8 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const own = ownOptions(options);
     optionNames.other.warnOf(own);
     refuseUrl(folder);
-    await abortable(options.signal, () => this.#deferred());
+    // An open store takes the backup's snapshot during this call.
+    if (this.status === 'opening') await abortable(options.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
     return backUp(
       {

@@ -18,3 +18,8 @@ export function scanLost(cause: unknown): ThemisError {
   const message = 'A node that this scan reads cannot continue it. Start the scan again.';
   return new ThemisError('THEMIS_UNAVAILABLE', message, cause);
 }
+
+export function snapshotClosed(): ThemisError {
+  const message = 'The snapshot is closed; close it after the call that it is given to.';
+  return new ThemisError('THEMIS_CONFIG_INVALID', message);
+}

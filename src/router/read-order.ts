@@ -1,13 +1,17 @@
 /**
  * Keeps a caller's later writes out of a read that has no moment yet. They wait for it, but for
  * `limits.readOrderMs` at most, and much less while cuts take that long: a lost shard must not stop
- * the writes to others. A cut that they have overtaken is refused.
+ * the writes to others. A read of several shards that they have overtaken is refused.
+ *
+ * A cut holds back writes from its call on. Reads of keys are many, and few meet a write: they are
+ * only noted, and the first write of such a key holds itself back.
  */
 import { limits } from '../config/index.js';
 import { RunDeadline, type Timers } from '../io/index.js';
 import type { KeyRange } from '../state/index.js';
-import type { Attempt, TransactionWork } from '../transaction/index.js';
+import { type Attempt, keyOf, nameOf, type TransactionWork } from '../transaction/index.js';
 import { cutOvertaken } from './cut-errors.js';
+import { KeyReads, type ReadsOfKey } from './key-reads.js';
 
 type Keys = KeyRange | readonly Uint8Array[];
 
@@ -20,33 +24,73 @@ export interface ReadOrderDeps {
   readonly holdWrites: ((keys: Keys) => () => void) | null;
 }
 
+interface Hold {
+  readonly keys: Keys;
+  /** Whether a transaction that writes these keys has to wait. */
+  readonly concerns: (written: readonly Uint8Array[]) => boolean;
+  /** The count of transactions when its first read was called. */
+  readonly since: number;
+  readonly limitMs: number;
+  readonly expired: () => void;
+}
+
 export class ReadOrder {
-  /** Writes that were called; the owner counts them. */
-  writes = 0;
   readonly #deps: ReadOrderDeps;
-  /** Each resolves when a read stops holding back writes. */
-  readonly #holding = new Set<Promise<void>>();
+  readonly #reads = new KeyReads();
+  /** Each resolves when its hold has ended. */
+  readonly #holding = new Map<Hold, Promise<void>>();
+  #writes = 0;
+  #transactions = 0;
   #isFailing = false;
 
   constructor(deps: ReadOrderDeps) {
     this.#deps = deps;
   }
 
+  /** Call it before a write of these keys is queued. */
+  write(keys: Keys): void {
+    this.#writes++;
+    if (!this.#reads.isEmpty) this.#holdFor(this.#reads.of(keys));
+  }
+
   /** The result tells whether a write was called since. */
   watch(): () => boolean {
-    const { writes } = this;
-    return () => this.#deps.holdWrites !== null && writes !== this.writes;
+    const writes = this.#writes;
+    return () => this.#deps.holdWrites !== null && writes !== this.#writes;
   }
 
   /** The same transaction, which commits after the reads that were called before it. */
   afterReads<T>(work: TransactionWork<T>): TransactionWork<T> {
-    const reads = this.#holding.size === 0 ? null : Promise.all(this.#holding);
-    const commit = (attempt: Attempt): Promise<void> => {
-      this.writes++;
+    const number = ++this.#transactions;
+    const isEarlier = ({ since }: { readonly since: number }): boolean => since < number;
+    const commitNow = (attempt: Attempt): Promise<void> => {
+      this.#writes++;
       return work.commit(attempt);
     };
-    if (reads === null) return { ...work, commit };
-    return { ...work, commit: (attempt) => reads.then(() => commit(attempt)) };
+    if (this.#reads.isEmpty && this.#holding.size === 0) return { ...work, commit: commitNow };
+    const commit = (attempt: Attempt): Promise<void> => {
+      const keys = attempt.operations.map(({ key }) => key);
+      this.#holdFor(this.#reads.of(keys).filter(isEarlier));
+      const held = [...this.#holding].flatMap(([hold, ended]) => {
+        return isEarlier(hold) && hold.concerns(keys) ? [ended] : [];
+      });
+      if (held.length === 0) return commitNow(attempt);
+      return Promise.all(held).then(() => commitNow(attempt));
+    };
+    return { ...work, commit };
+  }
+
+  /** The same read, which later writes of its keys wait for. */
+  async forKeys<T>(keys: readonly Uint8Array[], isOfShards: boolean, read: Promise<T>): Promise<T> {
+    if (this.#deps.holdWrites === null) return read;
+    const all = keys.map((key) => this.#reads.begin(key, this.#transactions));
+    try {
+      const values = await read;
+      if (isOfShards && all.some(({ isOvertaken }) => isOvertaken)) throw cutOvertaken();
+      return values;
+    } finally {
+      for (const reads of all) this.#reads.end(reads);
+    }
   }
 
   /**
@@ -56,9 +100,15 @@ export class ReadOrder {
   forCut(range: KeyRange): (isTaken: boolean) => void {
     const wasWritten = this.watch();
     let hasExpired = false;
-    const release = this.forRead(range, this.#isFailing ? failingMs : limits.readOrderMs, () => {
-      this.#isFailing = true;
-      hasExpired = true;
+    const release = this.#hold({
+      keys: range,
+      concerns: () => true,
+      since: this.#transactions,
+      limitMs: this.#isFailing ? failingMs : limits.readOrderMs,
+      expired: () => {
+        this.#isFailing = true;
+        hasExpired = true;
+      },
     });
     return (isTaken) => {
       release();
@@ -68,31 +118,41 @@ export class ReadOrder {
     };
   }
 
-  /** Holds back writes until the result is called, or for `limitMs`. */
-  forRead(keys: Keys, limitMs: number = limits.readOrderMs, expired?: () => void): () => void {
-    const { timers, holdWrites } = this.#deps;
-    if (holdWrites === null) return () => undefined;
-    const release = this.#hold(holdWrites(keys));
-    const deadline = new RunDeadline(timers, limitMs, () => {
-      expired?.();
-      release();
+  #holdFor(all: readonly ReadsOfKey[]): void {
+    if (all.length === 0) return;
+    const names = new Set(all.map(({ name }) => name));
+    const release = this.#hold({
+      keys: Array.from(names, keyOf),
+      concerns: (written) => written.some((key) => names.has(nameOf(key))),
+      since: all.reduce((first, { since }) => Math.min(first, since), this.#transactions),
+      limitMs: limits.readOrderMs,
+      expired: () => {
+        for (const reads of all) reads.isOvertaken = true;
+      },
     });
-    return () => {
-      deadline.cancel();
-      release();
-    };
+    this.#reads.take(all, release);
   }
 
-  #hold(releaseWrites: () => void): () => void {
+  /** Holds back writes until the result is called, or the time has passed. */
+  #hold(hold: Hold): () => void {
+    const { timers, holdWrites } = this.#deps;
+    if (holdWrites === null) return () => undefined;
+    const releaseWrites = holdWrites(hold.keys);
     let resolve: () => void = () => undefined;
-    const released = new Promise<void>((done) => {
+    const ended = new Promise<void>((done) => {
       resolve = done;
     });
-    this.#holding.add(released);
-    return () => {
-      this.#holding.delete(released);
+    this.#holding.set(hold, ended);
+    const release = (): void => {
+      deadline.cancel();
+      this.#holding.delete(hold);
       releaseWrites();
       resolve();
     };
+    const deadline = new RunDeadline(timers, hold.limitMs, () => {
+      hold.expired();
+      release();
+    });
+    return release;
   }
 }

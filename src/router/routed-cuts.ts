@@ -2,7 +2,7 @@
 import { must } from '../base/index.js';
 import type { Cut } from '../shard/index.js';
 import type { KeyRange, StoreCursor, StoreEntry } from '../state/index.js';
-import { scanLost } from './cut-errors.js';
+import { scanLost, snapshotClosed } from './cut-errors.js';
 import { CutTaker, type CutTakerDeps, type ScanOfCut } from './cut-taker.js';
 import type { ReadOrder } from './read-order.js';
 import { RetriedCut } from './retried-cut.js';
@@ -46,7 +46,9 @@ export class RoutedCuts {
   }
 
   of(snapshot: number): Cut {
-    return must(this.#snapshots.get(snapshot), 'the snapshot is open');
+    const cut = this.#snapshots.get(snapshot);
+    if (cut === undefined) throw snapshotClosed();
+    return cut;
   }
 
   /** A snapshot that was closed has no entries: the iterator itself refuses it. */

@@ -47,10 +47,10 @@ export class RoutedReads {
   }
 
   async getMany(keys: readonly Uint8Array[], snapshot?: number): Promise<(Buffer | undefined)[]> {
-    if (snapshot !== undefined) return this.#readCut(this.#deps.cuts.of(snapshot), keys);
-    if (this.#deps.readNear !== null || this.#isInOneShard(keys)) return this.#readNewest(keys);
-    // Later writes wait until the keys are read, because that takes several steps.
-    return this.#readNewest(keys).finally(this.#deps.order.forRead(keys));
+    const { cuts, order, readNear } = this.#deps;
+    if (snapshot !== undefined) return this.#readCut(cuts.of(snapshot), keys);
+    const isOfShards = readNear === null && !this.#isInOneShard(keys);
+    return order.forKeys(keys, isOfShards, this.#readNewest(keys));
   }
 
   #isInOneShard(keys: readonly Uint8Array[]): boolean {

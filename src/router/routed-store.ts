@@ -186,18 +186,18 @@ export class RoutedStore implements Routed {
   }
 
   put(key: Uint8Array, value: Uint8Array): Promise<void> {
-    this.#order.writes++;
+    this.#order.write([key]);
     return this.#writer.put(key, value);
   }
 
   delete(key: Uint8Array): Promise<void> {
-    this.#order.writes++;
+    this.#order.write([key]);
     return this.#writer.delete(key);
   }
 
   write(operations: readonly WriteOperation[]): Promise<void> {
     if (operations.length === 0) return Promise.resolve();
-    this.#order.writes++;
+    this.#order.write(operations.map(({ key }) => key));
     if (this.#shardsOf(operations).size < 2) return this.#writer.write(operations);
     const number = this.#batches.called();
     return this.#writer.writeInTurn(operations, (own) => this.#writeAcross(own, number));
@@ -215,6 +215,7 @@ export class RoutedStore implements Routed {
 
   afterWrites(keys: readonly Uint8Array[], write: () => Promise<void>): Promise<void> {
     const slots = this.#slots;
+    this.#order.write(keys);
     return this.#writer.afterWrites(keys, async () => {
       const shards = new Set(keys.map((key) => this.shardOf(key)));
       await Promise.all(Array.from(shards, (shard) => this.routeTo(shard).writer.whenEnded(keys)));
@@ -224,13 +225,13 @@ export class RoutedStore implements Routed {
   }
 
   putStream(key: Uint8Array, source: StreamSource, expiresMs?: number): Promise<void> {
-    this.#order.writes++;
+    this.#order.write([key]);
     return this.#writer.putStream(key, source, expiresMs, this);
   }
 
   /** Must not delete later writes of others, so a move of slots after its marks fails it. */
   clear(range: KeyRange, limit: number, snapshot?: number): Promise<void> {
-    this.#order.writes++;
+    this.#order.write(range);
     return this.#writer.clear(range, { limit, snapshot }, (release) => {
       let isMarked = false;
       const marked = (): void => {

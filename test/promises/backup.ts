@@ -52,7 +52,7 @@ export const backup: Topic = {
       const count = (await db.keys().all()).length;
       const progress: BackupProgress[] = [];
       const report = db.backup(folder, { onProgress: (step) => progress.push(step) });
-      await all<unknown>([report, fill(db, keys, 'after')]);
+      await all<unknown>([report, ...keys.map((key) => db.put(key, 'after'))]);
       const { entries, written, deleted } = await report;
       assert.ok(
         entries === count && written > 0 && deleted === 0,

@@ -1,8 +1,9 @@
 /** Iterators, snapshots, sublevels and `clear`: abstract-level's promises, over all shards. */
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { openBy, steady } from './forms.js';
+import { clustered, openBy, steady } from './forms.js';
 import {
   all,
   chunks,
@@ -176,6 +177,30 @@ export const reads: Topic = {
     );
   },
 
+  'a read of keys shows no write after its call': async ({ db, keys, range }) => {
+    const [a] = keys;
+    let version = 0;
+    const writes = {
+      put: () => db.put(a, 'new'),
+      del: () => db.del(a),
+      batch: () => fill(db, keys, 'new'),
+      conditional: () => db.put(a, 'new', { ifVersion: version }),
+      stream: () => db.putStream(a, Readable.from(['new'])),
+      transaction: () => db.transaction((tx) => tx.put(a, 'new')),
+      clear: () => db.clear(range),
+    };
+    for (const [name, write] of Object.entries(writes)) {
+      for (const read of [[a], [a], [a], [...keys]]) {
+        await fill(db, keys, 'old');
+        version = (await db.getEntry(a))?.version ?? 0;
+        // The later reads wait until the first one's round of confirmations has ended.
+        const reads = [db.get(a), db.has(a), db.getMany(read), db.get(a)];
+        const [seen] = await all<unknown>([all<unknown>(reads), write()]);
+        assert.equal(seen, ['old', true, read.map(() => 'old'), 'old'], name);
+      }
+    }
+  },
+
   'a signal ends an iterator': async ({ db, keys, range, own }) => {
     await fill(db, keys);
     const abort = new AbortController();
@@ -216,6 +241,15 @@ export const reads: Topic = {
       await refused('LEVEL_SNAPSHOT_NOT_OPEN', read);
     }
   },
+
+  'with shards, a watch refuses a closed snapshot': marked(
+    { forms: clustered },
+    async ({ db, own }) => {
+      const since = db.snapshot();
+      await since.close();
+      await refused('THEMIS_CONFIG_INVALID', async () => own(db.watch({ since })).next());
+    },
+  ),
 
   'clear deletes a range, from either end up to a limit': async ({ db, prefix, range }) => {
     const keys = numbered(prefix, 12);
