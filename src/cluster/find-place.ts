@@ -6,6 +6,7 @@ import { type Clock, pause, type Random, type Timers } from '../io/index.js';
 import {
   type FoundingPlan,
   foundingTopology,
+  type Introduction,
   type MetadataCalls,
   type NodeMembership,
 } from '../metadata/index.js';
@@ -60,12 +61,18 @@ export class PlaceFinder {
 
   /** Resolves with an engine whose start the others have stored; it sends nothing yet. */
   async find(): Promise<NodeEngine> {
-    const { gossip, isStopped } = this.#deps;
+    const { gossip, record, isStopped } = this.#deps;
+    // A round with all nodes for each step would be most of the work of founding a large cluster.
+    const isAwaited = (answer: Introduction | undefined): boolean =>
+      answer === undefined || (answer.membership === null && record.current !== null);
+    let asksAll = true;
     for (;;) {
-      await gossip.round();
+      await (asksAll ? gossip.round() : gossip.round(limits.peersOfRoundMax, isAwaited));
       if (isStopped()) throw stopped();
       const step = nextStep(this.#state());
-      if (step.kind !== 'taken' && step.kind !== 'join') this.#takenSinceMs = null;
+      const mayHaveTwin = step.kind === 'taken' || step.kind === 'join';
+      if (!mayHaveTwin) this.#takenSinceMs = null;
+      asksAll = mayHaveTwin || step.kind === 'start';
       if (step.kind === 'start') {
         const engine = await this.#open();
         if (engine !== null) return engine;

@@ -59,14 +59,26 @@ export class Gossip {
     else this.exhaustedNodes.delete(node);
   }
 
-  /** Queries `count` nodes in rotation, or all; none that has a query in flight. */
-  async round(count = Number.POSITIVE_INFINITY): Promise<void> {
+  /**
+   * Queries `count` nodes in rotation, or all; none that has a query in flight. `isAwaited` selects
+   * further ones by their last answer.
+   */
+  async round(
+    count = Number.POSITIVE_INFINITY,
+    isAwaited: (answer: Introduction | undefined) => boolean = () => false,
+  ): Promise<void> {
     const addresses = this.#deps.addresses();
     for (const known of [this.#answers, this.refusals]) {
       for (const address of known.keys()) if (!addresses.includes(address)) known.delete(address);
     }
     const asked = addresses.length <= count ? addresses : this.#next(addresses, count);
-    await Promise.all(asked.map((address) => this.#ask(address)));
+    const awaited = addresses.filter((address) => isAwaited(this.#answers.get(address)));
+    await this.ask([...asked, ...awaited]);
+  }
+
+  /** Queries these nodes, unless a query is in flight. */
+  async ask(addresses: readonly string[]): Promise<void> {
+    await Promise.all(addresses.map((address) => this.#ask(address)));
   }
 
   close(): void {

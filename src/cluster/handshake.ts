@@ -261,6 +261,12 @@ export function newestStarts(
   known: readonly NodeStart[],
   received: readonly NodeStart[],
 ): readonly NodeStart[] {
+  // Nearly always both lists have the same starts, in the same order.
+  const isKnown = (start: NodeStart, at: number): boolean => {
+    const own = known[at]?.node === start.node ? known[at] : known[start.node - 1];
+    return own?.node === start.node && !replaces(start, own);
+  };
+  if (received.every(isKnown)) return known;
   const newest = new Map(known.map((start) => [start.node, start]));
   let isChanged = false;
   for (const start of received) {

@@ -4,6 +4,7 @@ import type { Introduction } from '../metadata/index.js';
 import type { NodeEngine } from '../node/index.js';
 import type { DirectoryLeader } from './directory-leader.js';
 import type { Gossip } from './gossip.js';
+import { sharesShard } from './known-nodes.js';
 import { handOverOf, isImpaired } from './leader-spread.js';
 
 export interface LeaderDutiesDeps {
@@ -11,7 +12,7 @@ export interface LeaderDutiesDeps {
   readonly gossip: Gossip;
   /** Null while the node does not serve. */
   readonly engine: () => NodeEngine | null;
-  /** Of all reachable nodes, this one included. */
+  /** Of all reachable nodes, this one first. */
   readonly introductions: () => readonly Introduction[];
   /** Called with errors that no change of leader explains. */
   readonly failed: (error: unknown) => void;
@@ -22,6 +23,8 @@ type Duty = 'directory' | 'spread';
 export class LeaderDuties {
   readonly #deps: LeaderDutiesDeps;
   readonly #running = new Set<Duty>();
+  /** Groups that this node led in the last round. */
+  #ledCount = 0;
 
   constructor(deps: LeaderDutiesDeps) {
     this.#deps = deps;
@@ -40,7 +43,9 @@ export class LeaderDuties {
     const engine = this.#deps.engine();
     if (engine === null) return;
     void this.#run('spread', async () => {
-      const able = this.#deps.introductions().filter((one) => !isImpaired(one));
+      const introductions = this.#deps.introductions();
+      this.#tellNeighbours(introductions);
+      const able = introductions.filter((one) => !isImpaired(one));
       const nodes = able.flatMap(({ membership, led }) => {
         return membership === null ? [] : [{ node: membership.self.node, led }];
       });
@@ -50,6 +55,15 @@ export class LeaderDuties {
         if (await engine.handOver(wanted.group, node)) return;
       }
     });
+  }
+
+  /** In a large cluster, gossip would take many rounds to show them this node's new load. */
+  #tellNeighbours([own, ...others]: readonly Introduction[]): void {
+    if (own?.membership == null || own.led.length === this.#ledCount) return;
+    this.#ledCount = own.led.length;
+    const known = own.membership;
+    const near = others.filter((one) => sharesShard(known, one.membership?.self.node ?? 0));
+    void this.#deps.gossip.ask(near.map(({ address }) => address));
   }
 
   async #run(duty: Duty, work: () => Promise<void>): Promise<void> {

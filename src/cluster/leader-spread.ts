@@ -2,8 +2,8 @@
  * Balances shard leaders over the nodes, since a leader does most of the work. A pure function of
  * the groups that each node last reported leading.
  *
- * Only the node that leads most transfers, and only to a node that leads at least two fewer, so the
- * transfers converge.
+ * A node transfers only if it leads most among the voters of its groups, and only to one that leads
+ * at least two fewer. So the transfers converge, and those of distant nodes run side by side.
  */
 import type { GroupMembers, Introduction } from '../metadata/index.js';
 
@@ -56,7 +56,8 @@ export function handOverOf(self: number, nodes: readonly LeadingNode[]): HandOve
     );
   const countOf = (node: number): number => led.get(node)?.length ?? 0;
   const own = countOf(self);
-  const isFirst = [...led.keys()].every((node) => {
+  const rivals = (led.get(self) ?? []).flatMap(({ voters }) => voters);
+  const isFirst = rivals.every(({ node }) => {
     return countOf(node) < own || (countOf(node) === own && node >= self);
   });
   if (!isFirst) return null;

@@ -55,6 +55,11 @@ test('a shard stays where no other voter leads fewer', () => {
   assert.is(handOverOf(1, [alone, must(second, 'node 2')]), null);
 });
 
+test('nodes without a shard in common hand over at the same time', () => {
+  const all = [...nodesOf({ 1: [1, 2, 3], 2: [] }), ...nodesOf({ 3: [4, 5], 4: [] })];
+  assert.equal([handOverOf(1, all)?.to, handOverOf(3, all)?.to], [[2], [4]]);
+});
+
 function onlyItself<T extends { readonly voters: readonly unknown[] }>(group: T): T {
   return { ...group, voters: group.voters.slice(0, 1) };
 }
