@@ -12,6 +12,7 @@ import { headBytes, kinds } from './message.js';
 const frameBytes = 64 * 1024;
 /** Frames share memory: most are short, and large allocations trigger V8's collector. */
 const roomBytesMin = 4 * 1024;
+const noRoom = Buffer.alloc(0);
 
 /** An answer that is sent in parts. */
 interface LongAnswer {
@@ -25,6 +26,8 @@ export class FrameOutbox {
   readonly #defer: (task: () => void) => void;
   /** Small at first: many connections carry one short call. */
   #open = new BodyWriter(2 * roomBytesMin);
+  /** The next frame needs new memory; it is taken when a message follows. */
+  #isUsedUp = false;
   #messageAt = 0;
   /** A message is being written. */
   #isOpen = false;
@@ -52,6 +55,8 @@ export class FrameOutbox {
     if (this.#isOpen) this.#open.at = this.#messageAt;
     this.#isOpen = true;
     if (this.#open.at >= frameBytes) this.#seal();
+    if (this.#isUsedUp) this.#open = new BodyWriter(frameBytes);
+    this.#isUsedUp = false;
     const out = this.#open;
     this.#messageAt = out.at;
     this.#doneAt = -1;
@@ -130,8 +135,8 @@ export class FrameOutbox {
     const frame = this.#open.view();
     const { left } = this.#open;
     // The next frame is about as long as this one.
-    const isEnough = left.length >= Math.max(roomBytesMin, 2 * frame.length);
-    this.#open = new BodyWriter(isEnough ? left : frameBytes);
+    this.#isUsedUp = left.length < Math.max(roomBytesMin, 2 * frame.length);
+    this.#open = new BodyWriter(this.#isUsedUp ? noRoom : left);
     this.#doneAt = -1;
     this.#waitingBytes += frame.length;
     this.#full.push(frame);
@@ -154,7 +159,8 @@ export class FrameOutbox {
       this.#waitingBytes += frame.length;
       this.#full.push(frame);
     }
-    this.#open = new BodyWriter(frameBytes);
+    this.#open = new BodyWriter(noRoom);
+    this.#isUsedUp = true;
     this.#messageAt = 0;
   }
 

@@ -36,6 +36,18 @@ test('introductions of different nodes share their directory', () => {
   assert.equal([a?.self.node, b?.self.node], [1, 2]);
 });
 
+test('a directory with the same nodes and other shards is encoded again', () => {
+  const first = introductionOf(1);
+  const { shards, slots } = introductionOf(1, 9).membership;
+  for (const change of [{}, { shards }, { shards, slots }]) {
+    const own = { ...first, membership: { ...first.membership, ...change } };
+    const bytes = encode(own).finish();
+    const decoded = decode(bytes);
+    bytes.fill(0);
+    assert.equal(decoded, own);
+  }
+});
+
 test('a cut message is refused', () => {
   const bytes = encode(introductionOf(1)).finish();
   for (let length = 0; length < bytes.length; length++) {

@@ -40,14 +40,17 @@ export class SimClock implements Clock {
   /** Timers of one life of the node: they stop ringing when `isAlive` no longer holds. */
   timers(isAlive: () => boolean): Timers {
     const after = (delayMs: number, callback: () => void): TimerHandle => {
+      // The scheduler has a cancelled timer until it is due, and would retain what it refers to.
+      let task: (() => void) | null = callback;
       const ring = (): void => {
         if (this.#scheduler.nowMs < this.pausedUntilMs) this.whenAwake(ring);
-        else if (!planned.isCancelled && isAlive()) callback();
+        else if (task !== null && isAlive()) task();
       };
       const planned = this.#scheduler.after(delayMs / this.#rate, ring);
       return {
         cancel: () => {
           planned.isCancelled = true;
+          task = null;
         },
       };
     };

@@ -1,10 +1,11 @@
 /**
  * The method `Introduce`, with the bytes that metadata.proto defines. Most of an introduction is
- * the directory, which grows with the cluster and seldom changes. So a membership is encoded once,
- * and a directory is decoded once, whichever nodes send it; their introductions share it.
+ * the directory, which grows with the cluster and seldom changes. So a directory is encoded once,
+ * and decoded once, whichever nodes send it; their introductions share it.
  */
 import { BinaryReader, BinaryWriter, WireType } from '@bufbuild/protobuf/wire';
-import type { Introduction, NodeMembership } from '../../metadata/index.js';
+import { bufferOf } from '../../base/index.js';
+import type { Introduction, NodeMembership, Topology } from '../../metadata/index.js';
 import {
   Introduction as IntroductionMessage,
   Membership,
@@ -18,13 +19,20 @@ import {
   topologyOf,
 } from './membership-messages.js';
 
+interface EncodedTopology extends Pick<Topology, 'shards' | 'slots'> {
+  readonly bytes: Uint8Array;
+}
+
 /** Numbers of fields: in the request and the response, in `Introduction`, and in `Membership`. */
 const introductionField = 1;
 const membershipField = 3;
 const topologyFields = [7, 8, 9];
 const startsFields = [10];
 
-const encoded = new WeakMap<NodeMembership, Uint8Array>();
+const encoded = new WeakMap<NodeMembership, readonly Uint8Array[]>();
+const encodedTopologies = new WeakMap<Topology['nodes'], EncodedTopology>();
+/** A new writer grows in many steps. One that an error has left half full is not used again. */
+let idleWriter: BinaryWriter | null = null;
 const topologyIn = withLastResult((bytes) => topologyOf(Membership.decode(bytes)));
 const startsIn = withLastResult((bytes) => Membership.decode(bytes).starts);
 
@@ -35,15 +43,47 @@ export const introduceMethod = {
   responseType: codec,
 };
 
-function encode(introduction: Introduction): BinaryWriter {
-  const writer = new BinaryWriter().tag(introductionField, WireType.LengthDelimited).fork();
-  IntroductionMessage.encode(introductionMessage(introduction), writer);
+function encode(introduction: Introduction): { finish(): Uint8Array } {
   const { membership } = introduction;
-  if (membership === null) return writer.join();
-  const bytes =
-    encoded.get(membership) ?? Membership.encode(membershipMessage(membership)).finish();
-  encoded.set(membership, bytes);
-  return writer.tag(membershipField, WireType.LengthDelimited).bytes(bytes).join();
+  const own = bytesOf((out) => IntroductionMessage.encode(introductionMessage(introduction), out));
+  const known = membership === null ? [] : fieldOf(membershipField, partsOf(membership));
+  return { finish: () => Buffer.concat(fieldOf(introductionField, [own, ...known])) };
+}
+
+/** Messages that follow each other are read as one. */
+function partsOf(membership: NodeMembership): readonly Uint8Array[] {
+  let parts = encoded.get(membership);
+  if (parts === undefined) {
+    const own = membershipMessage({ ...membership, nodes: [], shards: [], slots: null });
+    parts = [bytesOf((out) => Membership.encode(own, out)), topologyBytesOf(membership)];
+    encoded.set(membership, parts);
+  }
+  return parts;
+}
+
+/** The start of any node makes a new membership with the same directory. */
+function topologyBytesOf(membership: NodeMembership): Uint8Array {
+  const { nodes, shards, slots } = membership;
+  const known = encodedTopologies.get(nodes);
+  if (known?.shards === shards && known.slots === slots) return known.bytes;
+  const whole = bytesOf((out) => Membership.encode(membershipMessage(membership), out));
+  const [bytes] = split(whole, topologyFields);
+  encodedTopologies.set(nodes, { shards, slots, bytes });
+  return bytes;
+}
+
+function bytesOf(write: (out: BinaryWriter) => BinaryWriter): Uint8Array {
+  const writer = idleWriter ?? new BinaryWriter();
+  idleWriter = null;
+  const bytes = write(writer).finish();
+  idleWriter = writer;
+  return bytes;
+}
+
+/** The parts of a length-delimited field with this content. */
+function fieldOf(number: number, content: readonly Uint8Array[]): Uint8Array[] {
+  const length = content.reduce((sum, part) => sum + part.length, 0);
+  return [bytesOf((out) => out.tag(number, WireType.LengthDelimited).uint32(length)), ...content];
 }
 
 function decode(bytes: Uint8Array): Introduction {
@@ -65,7 +105,7 @@ function shared(bytes: Uint8Array): NodeMembership {
   };
 }
 
-/** Divides a message into two, both copies: the fields with these numbers, and the others. */
+/** Divides a message into two, which may be views: the fields with these numbers, and the others. */
 function split(bytes: Uint8Array, numbers: readonly number[]): [Buffer, Buffer] {
   const reader = new BinaryReader(bytes);
   const [chosen, others]: [Uint8Array[], Uint8Array[]] = [[], []];
@@ -79,11 +119,16 @@ function split(bytes: Uint8Array, numbers: readonly number[]): [Buffer, Buffer] 
     else reader.skip(type, number);
     const next = hasLength && numbers.includes(number) ? chosen : others;
     if (next === runs) continue;
-    runs.push(bytes.subarray(from, at));
+    if (at > from) runs.push(bytes.subarray(from, at));
     [runs, from] = [next, at];
   }
   runs.push(bytes.subarray(from));
-  return [Buffer.concat(chosen), Buffer.concat(others)];
+  return [joined(chosen), joined(others)];
+}
+
+function joined(runs: readonly Uint8Array[]): Buffer {
+  const [first] = runs;
+  return first !== undefined && runs.length === 1 ? bufferOf(first) : Buffer.concat(runs);
 }
 
 /** Of the last of some length-delimited fields; null without any. */
@@ -100,7 +145,10 @@ function contentOf(fields: Uint8Array): Uint8Array | null {
 function withLastResult<T>(read: (bytes: Buffer) => T): (bytes: Buffer) => T {
   let last: { readonly bytes: Buffer; readonly result: T } | null = null;
   return (bytes) => {
-    if (last === null || !last.bytes.equals(bytes)) last = { bytes, result: read(bytes) };
+    if (last === null || !last.bytes.equals(bytes)) {
+      const copy = Buffer.from(bytes);
+      last = { bytes: copy, result: read(copy) };
+    }
     return last.result;
   };
 }
