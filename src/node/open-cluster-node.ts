@@ -58,6 +58,7 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   undo.add(await backend.lock(directory));
   const { nodeId, clusterId: found } = openFolder(backend, folder, clusterId);
   const identity: Identity = { clusterId: found, nodeId };
+  backend.warmNodeLog?.(directory);
   const { prepared, log, ...started } = await withWholeReserve(
     backend.fileSystem,
     directory,

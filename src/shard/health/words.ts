@@ -5,7 +5,9 @@ export function groupName(group: number): string {
 }
 
 export function counted(count: number, what: string): string {
-  return `${count.toLocaleString('en-US')} ${what}${count === 1 ? '' : 's'}`;
+  // The first `toLocaleString` takes 20 ms, and a store judges its health when it opens.
+  const number = count < 1_000 ? count : count.toLocaleString('en-US');
+  return `${number} ${what}${count === 1 ? '' : 's'}`;
 }
 
 /** `node 2`, `nodes 2 and 3`, `shards 1, 2 and 4`. */

@@ -113,6 +113,7 @@ export function createNodeBackend(options: NodeBackendOptions): Backend {
       logs.warm(directory);
       return () => lock.release();
     },
+    warmNodeLog: (directory) => logs.warmAlone(directory),
     startLog: (start, shared) => logs.start(start, shared),
     cacheBytes: options.cacheBytes,
     memory: options.memory ?? planMemory({ ...options, ringBytes: limits.ringBytes }),

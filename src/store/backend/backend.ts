@@ -54,6 +54,8 @@ export interface Backend {
   eventLoopDelay(): EventLoopDelay;
   /** Measures the machine, and keeps the history of objectives. Absent in simulations. */
   readonly host?: HostMeter;
+  /** Starts the thread of a node's log, which loads its code while the states are examined. */
+  warmNodeLog?(directory: string): void;
   /** Recovers the log and starts its loop. */
   startLog(
     start: LogStart,

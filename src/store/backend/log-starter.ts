@@ -50,6 +50,11 @@ export class LogStarter {
     if (!this.#options.isNode) this.#user ??= threadFor(directory).use();
   }
 
+  /** The same for a node, whose backend takes no lock. */
+  warmAlone(directory: string): void {
+    this.#userFor(directory, false);
+  }
+
   async start(
     start: LogStart,
     shared: Pick<SharedDeps, 'ring' | 'metrics'>,
