@@ -18,14 +18,16 @@ import {
   nodeTimers,
   socketFramePort,
   systemRandom,
+  wholePath,
 } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
-import { Archiver } from '../recovery/index.js';
+import { Archiver, workFolderOf } from '../recovery/index.js';
 import { serveStore } from '../session/index.js';
 import type { ArchiveSlot, OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
   type ClusterBackends,
   createClusterBackends,
+  identityName,
   lockFileIn,
   nodeFileName,
   openStore,
@@ -63,6 +65,7 @@ type EmbeddedStore = PublicStore & { readonly archive?: ArchiveSlot };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   refuseNode(options.location);
+  refuseUnfinishedCopy(options.location);
   if (options.replicas === undefined && !isCluster(options.location)) {
     refuseClusterOptions(options);
     const store = await openStore(options, use);
@@ -104,8 +107,18 @@ function refuseNode(location: string): void {
   if (!existsIn(location, nodeFileName) && !existsIn(location, memberName)) return;
   const advice = isCluster(dirname(location))
     ? 'Open the folder that it lies in.'
-    : 'Start it with "themis node", and use the cluster through connect or --endpoints.';
+    : 'Use its cluster through connect or --endpoints, while "themis node" runs on it.';
   throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);
+}
+
+/** An empty store there would look like the finished copy, and keep that from its place. */
+function refuseUnfinishedCopy(location: string): void {
+  const work = workFolderOf(wholePath(location));
+  if (!existsIn(work, 'store') || existsIn(location, identityName) || isCluster(location)) return;
+  const message =
+    `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
+    `run it again; to give it up, remove ${work}.`;
+  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
 }
 
 function isCluster(location: string): boolean {

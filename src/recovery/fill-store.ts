@@ -37,6 +37,7 @@ import {
   dataRange,
   type RestoreProgress,
   type RestoreSource,
+  withoutExpired,
 } from './restore-source.js';
 
 export interface FillDeps extends PacePorts {
@@ -75,7 +76,8 @@ class Fill {
     const { source, store, range, pace, clock, beforeFinish } = this.#deps;
     const keys = range === null ? dataRange : userRange(range);
     await repeated(this.#outages, () => this.#admit());
-    const { entries, expired } = await checkSource(source, keys, pace, clock.wallMs());
+    const nowMs = (store.expiryClock ?? clock).wallMs();
+    const { entries, expired } = await checkSource(source, keys, pace, nowMs);
     const wasWhole = await repeated(this.#outages, async () => {
       const found = await this.#admit();
       await this.#claim.take(found, async () => this.#outages.check());
@@ -85,7 +87,8 @@ class Fill {
     try {
       if (range === null) await repeated(this.#outages, () => this.#raiseFloor());
       isUntouched = false;
-      await this.#copy(keys);
+      // A store in use has watches, to which an expired value would come as a put.
+      await this.#copy(range === null ? source : withoutExpired(source, nowMs), keys);
       await beforeFinish?.(store.watches.storeId);
       await repeated(this.#outages, () => this.#claim.finish());
     } catch (error) {
@@ -118,8 +121,8 @@ class Fill {
     await this.#claim.writeFloor(floorAbove(original, target, clock.wallMs()));
   }
 
-  #copy(keys: KeyRange): Promise<void> {
-    const { source, store: target, pace } = this.#deps;
+  #copy(source: RestoreSource, keys: KeyRange): Promise<void> {
+    const { store: target, pace } = this.#deps;
     let range = keys;
     let mirror: Mirror;
     const hasAdvanced = (): boolean => {

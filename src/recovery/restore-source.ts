@@ -96,6 +96,16 @@ export function dataOf(cursor: StoreCursor): StoreCursor {
   return filtered(cursor, ([key]) => belongsToData(key));
 }
 
+export function withoutExpired(source: RestoreSource, nowMs: number): RestoreSource {
+  const isAlive = ([, , expiresMs]: StoreEntry) => expiresMs === undefined || expiresMs > nowMs;
+  return {
+    location: source.location,
+    iterate: (range) => filtered(source.iterate(range), isAlive),
+    readLarge: (reference) => source.readLarge(reference),
+    floorRecord: () => source.floorRecord(),
+  };
+}
+
 /** Leaves out the large values that cannot be read and have no copy yet, and reports each once. */
 export function withoutLost(
   source: RestoreSource,
@@ -150,7 +160,7 @@ export function unlessLost<T>(read: Promise<T>): Promise<T | null> {
 }
 
 export interface RestoreProgress extends MirrorProgress {
-  /** Those of the entries whose time had passed. They are written, and read as absent. */
+  /** Those of the entries whose time had passed. They read as absent. */
   readonly expired: number;
 }
 

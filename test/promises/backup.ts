@@ -106,6 +106,15 @@ export const backup: Topic = {
     },
   ),
 
+  'the folder of an aborted first one does not open as an empty store': async ({ db, keys }) => {
+    const [folder, abort] = [newFolder(), new AbortController()];
+    await fill(db, keys, 'v');
+    const aborted = db.backup(folder, { signal: abort.signal, onProgress: () => abort.abort() });
+    await refused('THEMIS_ABORTED', aborted);
+    await refused('THEMIS_RESTORE_UNFINISHED', open(folder));
+    assert.not(existsSync(folder));
+  },
+
   'a folder that holds something else is refused, and so are bad options': async ({ db }) => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, 'letter'), 'dear');

@@ -183,7 +183,7 @@ function checkReplicas(known: KnownShards, hasReplica: (group: number) => boolea
   if (lacking.length === 0) return;
   const where = lacking.map(({ shard, members }) => `${shard} (nodes ${members.join(', ')})`);
   const message =
-    `No folder has the data of shard ${where.join(', ')}. Give themis cluster recover the ` +
-    'folder of another of those nodes, too, or restore a backup into a new cluster.';
+    `No folder has the data of shard ${where.join(', ')}. Use the folder of one of those ` +
+    'nodes (themis cluster recover takes several), or restore a backup into a new cluster.';
   throw new ThemisError('THEMIS_UNAVAILABLE', message);
 }

@@ -44,7 +44,8 @@ interface ArchiveDescriptor {
 export async function readSecret(keyFile: string | undefined): Promise<Buffer | null> {
   if (keyFile === undefined) return null;
   const refuse = (why: string, cause?: unknown): never => {
-    const advice = 'Make one with: openssl rand -hex 32';
+    const advice =
+      'Give the key of the archive, or make one for a new archive: openssl rand -hex 32';
     throw new ThemisError('THEMIS_ARCHIVE_KEY', `The key file ${keyFile} ${why}. ${advice}`, cause);
   };
   const read = nodeBackgroundFiles().read(keyFile, secretBytesMax);

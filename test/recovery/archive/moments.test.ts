@@ -206,6 +206,10 @@ test('a restore says how many of its entries have expired', () =>
       cwd: at(''),
     });
     assert.match(String(out), '3 entries, 1 of them expired (3 written)');
+    const again = await runCli(['restore', 'archive', '--dir', 'new', '--prefix', 'p'], {
+      cwd: at(''),
+    });
+    assert.match(String(again.out), '1 entry, 1 of them expired (0 written)');
   }));
 
 test.run();
