@@ -6,8 +6,8 @@
  * Invariants:
  * - The certificate in use was valid when it was read. A broken file changes nothing and is
  *   reported.
- * - A broken file does not hold back the others: revocations count at once, and changes of the CAs
- *   or identities one poll later.
+ * - A broken file does not hold back the others: revocations count at once, and changes of the CAs,
+ *   the identities, or the certificate with its key one poll later.
  * - The chain and the CAs that TLS gets follow the clock, as if the folder were read anew.
  */
 import { isThemisError, messageOf, type ThemisError } from '../base/index.js';
@@ -17,7 +17,9 @@ import { Authorities, type Chain, subjectText } from './authorities.js';
 import { expiryFindings } from './expiry-findings.js';
 import {
   type FolderPlace,
-  optionalFile,
+  noIdentities,
+  readCa,
+  readIdentities,
   readOwnFiles,
   readRevoked,
   readTrustFiles,
@@ -27,7 +29,7 @@ import { IdentityMap } from './identity-map.js';
 import { type Material, materialAt, readMaterial, readTrust, type Trust } from './material.js';
 import { checkPeer, type VerifiedPeer } from './peer-check.js';
 import { type PeerLost, PeerWatch } from './peer-watch.js';
-import { invalidFile, type TextFile } from './pem-file.js';
+import { invalidFile } from './pem-file.js';
 import { RevokedList } from './revoked-list.js';
 
 export interface CertificateFolderOptions extends FolderPlace {
@@ -67,7 +69,7 @@ export class CertificateFolder {
   #nodeNumber: number | null = null;
   /** Why the last read was refused; files that are replaced one by one mismatch for a moment. */
   #refusedOnce: string | null = null;
-  #failure: ThemisError | null = null;
+  #failures: ReadonlySet<string> = new Set();
   #reading: Promise<void> | null = null;
 
   /** Throws THEMIS_CERTIFICATE_INVALID, which names the file and what to do. */
@@ -166,9 +168,9 @@ export class CertificateFolder {
   /** Problems that need an operator, as sentences. */
   findings(): string[] {
     const findings: string[] = [];
-    const [ofRevoked, ofFiles] = [this.#revoked.failure, this.#failure];
+    const ofRevoked = this.#revoked.failure;
     if (ofRevoked) findings.push(`${ofRevoked.message} All entries that were read stay in use.`);
-    if (ofFiles) findings.push(`${ofFiles.message} The files read before stay in use.`);
+    for (const one of this.#failures) findings.push(`${one} The last good contents stay in use.`);
     const { authorities } = this.#adopted.trust;
     const { ambiguity } = this.material;
     if (ambiguity !== null) findings.push(`${authorities.file.path} ${ambiguity}.`);
@@ -193,11 +195,11 @@ export class CertificateFolder {
   }
 
   async #read(): Promise<void> {
-    let failure: ThemisError | null = null;
+    const failures: ThemisError[] = [];
     try {
       if (await this.#revoked.update(await readRevoked(this.#options))) this.#changed();
     } catch (error) {
-      failure = asFailure(error, this.#options.path);
+      failures.push(asFailure(error, this.#options.path));
     }
     try {
       await this.#replace();
@@ -205,12 +207,11 @@ export class CertificateFolder {
     } catch (error) {
       const refusal = asFailure(error, this.#options.path);
       if (refusal.message === this.#refusedOnce) {
-        failure ??= refusal;
-        await this.#replaceTrust();
+        failures.push(refusal, ...(await this.#replaceEach()));
       }
       this.#refusedOnce = refusal.message;
     }
-    this.#failure = failure;
+    this.#failures = new Set(failures.map(({ message }) => message));
     this.#followClock();
   }
 
@@ -245,23 +246,42 @@ export class CertificateFolder {
     this.#adopt({ trust, material, contents });
   }
 
-  /** Adopts `ca.crt` and `identities` each by itself, while the folder as a whole is refused. */
-  async #replaceTrust(): Promise<void> {
-    const { trust } = this.#adopted;
-    const read = async <T>(name: string, parse: (file: TextFile) => T): Promise<T | null> => {
-      try {
-        return parse((await optionalFile(this.#options, name)) ?? { path: name, text: '' });
-      } catch {
-        return null; // The refusal of the whole folder is reported.
-      }
+  /**
+   * While the folder as a whole is refused, adopts `ca.crt`, `identities`, and the certificate with
+   * its key, each by itself. Returns the refusals.
+   */
+  async #replaceEach(): Promise<ThemisError[]> {
+    const place = this.#options;
+    const refusals: ThemisError[] = [];
+    const orLast = <T>(next: Promise<T>, last: T): Promise<T> => {
+      return next.catch((error: unknown) => {
+        refusals.push(asFailure(error, place.path));
+        return last;
+      });
     };
-    const authorities = (await read('ca.crt', (ca) => new Authorities(ca))) ?? trust.authorities;
-    const identities =
-      (await read('identities', (file) => new IdentityMap(file))) ?? trust.identities;
-    const isSameCa = authorities.file.text === trust.authorities.file.text;
-    if (isSameCa && identities.text === trust.identities.text) return;
-    const material = materialAt(this.material, authorities, this.#options.clock.wallMs());
-    this.#adopt({ trust: { authorities, identities }, material, contents: null });
+    const last = this.#adopted.trust;
+    const ca = readCa(place).then((file) => new Authorities(file));
+    const authorities = await orLast(ca, last.authorities);
+    const map = readIdentities(place).then((file) => new IdentityMap(file));
+    const identities = await orLast(map, last.identities);
+    const trust = { authorities, identities };
+    const renewed = await orLast(this.#renewed(trust), null);
+    const isSameCa = authorities.file.text === last.authorities.file.text;
+    if (renewed !== null || !isSameCa || identities.text !== last.identities.text) {
+      const material = renewed ?? materialAt(this.material, authorities, place.clock.wallMs());
+      this.#adopt({ trust, material, contents: null });
+    }
+    return refusals;
+  }
+
+  /** Null if the folder has the certificate that is in use. */
+  async #renewed(trust: Trust): Promise<Material | null> {
+    const { kind, clock, path } = this.#options;
+    const own = await readOwnFiles(this.#options);
+    const files = { ...own, ca: trust.authorities.file, identities: noIdentities(path) };
+    const material = await readMaterial(files, trust, kind, clock.wallMs());
+    this.#check(material);
+    return String(material.listed) === String(this.material.listed) ? null : material;
   }
 
   #adopt(next: Adopted): void {

@@ -24,9 +24,19 @@ const stems: Readonly<Record<HolderKind, readonly [string, ...string[]]>> = {
 export async function readTrustFiles(
   place: FolderPlace,
 ): Promise<Pick<MaterialFiles, 'ca' | 'identities'>> {
-  const ca = await requiredFile(place, 'ca.crt');
-  const none = { path: join(place.path, 'identities'), text: '' };
-  return { ca, identities: (await optionalFile(place, 'identities')) ?? none };
+  return { ca: await readCa(place), identities: await readIdentities(place) };
+}
+
+export function readCa(place: FolderPlace): Promise<TextFile> {
+  return requiredFile(place, 'ca.crt');
+}
+
+export async function readIdentities(place: FolderPlace): Promise<TextFile> {
+  return (await optionalFile(place, 'identities')) ?? noIdentities(place.path);
+}
+
+export function noIdentities(folder: string): TextFile {
+  return { path: join(folder, 'identities'), text: '' };
 }
 
 export async function readOwnFiles(
@@ -40,7 +50,7 @@ export async function readOwnFiles(
 }
 
 /** Null if the file does not exist. Throws THEMIS_CERTIFICATE_INVALID if it cannot be read. */
-export async function optionalFile(place: FolderPlace, name: string): Promise<TextFile | null> {
+async function optionalFile(place: FolderPlace, name: string): Promise<TextFile | null> {
   const path = join(place.path, name);
   const bytesMax = limits.certificateFileBytesMax;
   const tooLong = `is longer than ${bytesMax / MiB} MiB, which is the limit; shorten it`;

@@ -152,6 +152,24 @@ test('a moment between two files is no failure, a lasting mismatch is', async ()
   assert.is(opened.material.certificate, next.certificate);
 });
 
+test('a renewal is taken up beside any other broken file, and each fault is reported', async () => {
+  const faults = [{ 'ca.crt': '' }, { identities: '?' }, { 'ca.crt': '?', identities: '?' }];
+  for (const fault of faults) {
+    const { folder, opened, changes } = await start();
+    const next = issueFor(node(1));
+    folder.write({ ...fault, ...both(next) });
+    for (let poll = 0; poll < 3; poll += 1) await opened.refresh();
+    assert.equal([opened.material.certificate, changes()], [next.certificate, 1]);
+    assert.is(opened.findings().length, Object.keys(fault).length);
+    for (const files of [both(stranger), both(expired), { ...both(next), 'node.key': other.key }]) {
+      folder.write(files);
+      await opened.refresh();
+      assert.equal([opened.material.key, changes()], [next.key, 1]);
+      assert.match(opened.findings().join(), /certs\/node\.(crt|key) /);
+    }
+  }
+});
+
 test('a certificate of another cluster is not taken up', async () => {
   const { folder, opened } = await start();
   folder.issue(issueFor({ kind: 'node', cluster: 'bank', numbers: new Set([1]) }));
