@@ -162,6 +162,6 @@ function* lineSlices(path: string, bytes: Uint8Array): Generator<string[]> {
 }
 
 function crlFailure(path: string): ThemisError {
-  const convert = "openssl storeutl -crls -noout -text FILE | sed -n 's/.*Serial Number: //p'";
-  return invalidFile({ path }, `is a CRL; write its serial numbers there (${convert})`);
+  const how = 'SECURITY.md has a recipe with openssl storeutl';
+  return invalidFile({ path }, `is a CRL; write its serial numbers there (${how})`);
 }

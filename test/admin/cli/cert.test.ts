@@ -8,7 +8,8 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { readWholeFile } from '../../../src/admin/cli/common/read-file.js';
 import { temporaryFolder } from '../../fixtures/temporary-folder.js';
-import { hasOpenssl } from '../../security/openssl.js';
+import { blocksOf, pages } from '../../manual/pages.js';
+import { byOpenssl, caExtensions, hasOpenssl, openssl } from '../../security/openssl.js';
 import { Machine } from './in-process.js';
 import { runCli } from './spawn-cli.js';
 
@@ -178,5 +179,36 @@ test('keys on a real disk are their owner’s alone', async () => {
     assert.match(out, 'node 1 of shop');
   },
 );
+
+(hasOpenssl ? test : test.skip)('the manual’s recipe for CRLs lifts no revocation', () => {
+  const blocks = blocksOf(pages.get('docs/SECURITY.md') ?? '', 'sh');
+  const script = blocks.find((block) => block.includes('ca.crl')) ?? '';
+  const { certificate, key } = byOpenssl({ name: 'ca', extensions: caExtensions });
+  const crlOf = (index: string): string => {
+    const config = '[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n';
+    const words = 'ca -config config -gencrl -crldays 1 -keyfile ca -cert ca'.split(' ');
+    return openssl(words, { config, index, ca: certificate + key });
+  };
+  const crl = crlOf('R\t400101000000Z\t250101000000Z\t0A1B\tunknown\t/CN=web\n');
+  const before = 'CC # by hand\n';
+  const cases: [crl: string | null, revoked: string | null, isDone: boolean, after: string][] = [
+    [crl, null, true, '0A1B\n'],
+    [crl, before.trim(), true, `${before}0A1B\n`],
+    [crl, '0A1B\n', true, '0A1B\n'],
+    [crlOf(''), before, true, before],
+    [null, before, false, before],
+    ['', before, false, before],
+    ['<html>Not found</html>', before, false, before],
+    [crl + crl.slice(0, 100), before, false, before],
+  ];
+  for (const [given, revoked, isDone, after] of cases) {
+    const cwd = temporaryFolder();
+    if (given !== null) fs.writeFileSync(path.join(cwd, 'ca.crl'), given);
+    if (revoked !== null) fs.writeFileSync(path.join(cwd, 'revoked'), revoked);
+    const { status } = spawnSync('sh', ['-c', script], { cwd });
+    const found = fs.readFileSync(path.join(cwd, 'revoked'), 'utf8');
+    assert.equal([status === 0, found], [isDone, after]);
+  }
+});
 
 test.run();
