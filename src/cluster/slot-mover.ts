@@ -249,7 +249,7 @@ function targetAt(leader: ShardLeader): Target {
     await writer.settled();
     for (const { reject } of writer.leave()) reject(takenOver());
   };
-  const writer = new SessionWriter(leader, { moved: () => void refuse(), movesValues: true });
+  const writer = new SessionWriter(leader, { moved: () => void refuse(), isMover: true });
   return { leader, writer };
 }
 

@@ -64,7 +64,7 @@ export function timedTransaction<K, V, T>(
   return calls.end(kinds.transaction, calls.begin(kinds.transaction), runTransaction(call));
 }
 
-export async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
+async function runTransaction<K, V, T>(call: TransactionCall<K, V, T>): Promise<T> {
   const { db, clock, callback, records } = call;
   const { transactions, arbitration, expiryClock, calls = unmeasured } = call.store();
   const budget = checkedBudget(call.options);

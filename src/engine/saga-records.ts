@@ -12,7 +12,7 @@ import {
 import type { PublicStore } from '../shard/index.js';
 import { pagesOf, sagaKeysStart } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
-import { runTransaction } from './run-transaction.js';
+import { timedTransaction } from './run-transaction.js';
 import type { Transaction } from './transaction.js';
 
 /** Records that are read at once. */
@@ -62,7 +62,7 @@ export function sagaDatabase<K, V>(
     transaction: async (work) => {
       const opened = await store();
       let records: RecordsOfAttempt;
-      return runTransaction({
+      return timedTransaction(opened, {
         db: levelOf(db),
         clock,
         store: () => opened,

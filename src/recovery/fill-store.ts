@@ -21,6 +21,7 @@ import {
   restoreKey,
 } from '../shard/index.js';
 import {
+  asInternal,
   floorAbove,
   type KeyRange,
   sagaKeysStart,
@@ -146,7 +147,7 @@ class Fill {
 async function hasNoData(store: PublicStore): Promise<boolean> {
   const sagasEnd = Buffer.concat([sagaKeysStart, Buffer.from([0xff])]);
   for (const range of [userRange({}), { gte: sagaKeysStart, lt: sagasEnd }]) {
-    const cursor = store.iterate(range);
+    const cursor = store.iterate(asInternal(range));
     if ((await cursor.nextv(1).finally(() => cursor.close())).length > 0) return false;
   }
   return true;

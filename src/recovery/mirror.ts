@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import { compareBytes } from '../base/index.js';
 import { chunksOfKey, lengthOf } from '../blob/index.js';
 import { type PublicStore, StreamSource } from '../shard/index.js';
-import { BlobReference, isReserved, type KeyRange } from '../state/index.js';
+import { asInternal, BlobReference, isReserved, type KeyRange } from '../state/index.js';
 import { BatchWriter, type WriteBatch } from './batch-writer.js';
 import { type CopiedValues, identityOf } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
@@ -52,7 +52,7 @@ export class Mirror {
   /** Writes the differences, and resolves once they are durable. */
   async run(): Promise<void> {
     const { source, target, range, copy } = this.#options;
-    const to = new EntryReader(dataOf(target.iterate(range)), async () => undefined);
+    const to = new EntryReader(dataOf(target.iterate(asInternal(range))), async () => undefined);
     try {
       const cursor = dataOf(source.iterate(range));
       const from = new EntryReader(

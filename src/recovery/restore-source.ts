@@ -5,6 +5,7 @@ import { chunksOfKey } from '../blob/index.js';
 import { nodeClock, nodeTimers } from '../io/index.js';
 import type { PublicStore } from '../shard/index.js';
 import {
+  asInternal,
   BlobReference,
   belongsToData,
   filtered,
@@ -63,7 +64,7 @@ export function sourceOfStore(
 ): RestoreSource {
   return {
     location,
-    iterate: (range) => store.iterate(range, snapshot),
+    iterate: (range) => store.iterate(asInternal(range), snapshot),
     readLarge: (reference) => store.blobs.readStream(reference, {}),
     floorRecord: () => store.get(versionFloorKey, snapshot),
   };

@@ -7,6 +7,7 @@ import { isThemisError, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { notLeader, type ShardService, type TransactionCommit } from '../shard/index.js';
 import { type CallMeter, kinds } from '../slo/index.js';
+import { isUserWrite } from '../state/index.js';
 import {
   type CommittingShard,
   commandOperationBytes,
@@ -46,9 +47,11 @@ export function coordinate(
 /** A commit resolves with its refusal, which may be a fault of the store. */
 export function timedCommit(
   calls: CallMeter | undefined,
+  { parts }: Pick<TransactionCommit, 'parts'>,
   commit: () => Promise<ThemisError | null>,
 ): Promise<ThemisError | null> {
-  if (calls === undefined) return commit();
+  const isCall = parts.some(({ operations }) => isUserWrite(operations));
+  if (calls === undefined || !isCall) return commit();
   const beganMs = calls.beginAttempt(kinds.transaction);
   return calls.endAttempt(kinds.transaction, beganMs, commit(), (refusal) => refusal);
 }

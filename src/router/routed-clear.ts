@@ -7,7 +7,7 @@
  */
 import { groupBy, isThemisError, ThemisError } from '../base/index.js';
 import type { ShardService } from '../shard/index.js';
-import type { KeyRange, StoreCursor } from '../state/index.js';
+import { asInternal, type KeyRange, type StoreCursor } from '../state/index.js';
 import type { ShardLeader } from './shard-leader.js';
 import type { Route } from './shard-route.js';
 
@@ -15,8 +15,7 @@ export interface ClearedShards {
   readonly all: () => readonly Route[];
   readonly routeTo: (shard: number) => Route;
   readonly shardOf: (key: Uint8Array) => number;
-  /** Scans the range. */
-  readonly iterate: () => StoreCursor;
+  readonly iterate: (range: KeyRange) => StoreCursor;
   /** Called when later writes can no longer change which keys are deleted. */
   readonly marked: () => void;
 }
@@ -36,9 +35,13 @@ export async function clearRange(shards: ClearedShards, range: KeyRange): Promis
 }
 
 /** The router scans, because a limit or a snapshot applies to all shards together. */
-export async function clearScanned(shards: ClearedShards, limit: number): Promise<void> {
+export async function clearScanned(
+  shards: ClearedShards,
+  range: KeyRange,
+  limit: number,
+): Promise<void> {
   const marks = await markAll(shards);
-  const cursor = shards.iterate();
+  const cursor = shards.iterate(asInternal(range));
   let hasBegun = false;
   try {
     for (let left = limit; left > 0; hasBegun = true) {

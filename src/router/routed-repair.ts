@@ -11,7 +11,10 @@ import {
   type RepairStep,
   type RepairStepReport,
   repairStart,
+  type ShardService,
 } from '../shard/index.js';
+import { asInternal, BlobReference, blobOf } from '../state/index.js';
+import { HeldVersion } from './held-shard.js';
 import type { ShardLeader } from './shard-leader.js';
 
 type RepairedShard = Pick<ShardLeader, 'group' | 'call'>;
@@ -93,8 +96,7 @@ export class RoutedRepair {
 
   async #repairKey(key: Uint8Array, onStep: StepListener): Promise<void> {
     const leader = this.#deps.leaderOf(key);
-    const stat = await leader.call((service) => service.stat(key));
-    const value = stat?.large?.blob;
+    const value = await leader.call((service) => largeValueAt(service, key));
     if (value === undefined) return;
     let at: RepairPlace | null = { ...repairStart, after: value - 1 };
     while (at !== null && at.after < value) at = await stepAt(leader, 'scrub', at, onStep);
@@ -142,4 +144,16 @@ async function stepAt(
   const report = await leader.call((service) => service.repairValues(step, at));
   onStep(report);
   return report.next;
+}
+
+/** The number of a key's large value. `stat` would count as a call. */
+async function largeValueAt(service: ShardService, key: Uint8Array): Promise<number | undefined> {
+  const held = new HeldVersion(service, await service.hold());
+  try {
+    const cursor = held.iterate(asInternal({ gte: key, lte: key }));
+    const [, value] = (await cursor.nextv(1).finally(() => cursor.close()))[0] ?? [];
+    return value instanceof BlobReference ? blobOf(value.manifest) : undefined;
+  } finally {
+    held.release();
+  }
 }

@@ -102,9 +102,8 @@ export class RoutedStore implements Routed {
     cut: (range) => this.#cuts.take(range),
     commit: async (transaction) => {
       const commit = () => coordinate(transaction, (shard) => this.routeTo(shard));
-      return this.#commits.once(transaction.name, () =>
-        timedCommit(this.#deps.commitCalls, commit),
-      );
+      const timed = () => timedCommit(this.#deps.commitCalls, transaction, commit);
+      return this.#commits.once(transaction.name, timed);
     },
     outcomeOf: (name) => this.#commits.outcomeOf(name),
     arbiterOf: (shard) => this.arbitration.arbiterOf(shard),
@@ -242,11 +241,11 @@ export class RoutedStore implements Routed {
         all: () => this.#all(),
         routeTo: (shard) => this.routeTo(shard),
         shardOf: (key) => this.shardOf(key),
-        iterate: () => this.iterate(range, snapshot),
+        iterate: (scanned) => this.iterate(scanned, snapshot),
         marked,
       };
       const isWholeRange = limit === Number.POSITIVE_INFINITY && snapshot === undefined;
-      const clear = () => (isWholeRange ? clearRange(shards, range) : clearScanned(shards, limit));
+      const clear = () => (isWholeRange ? clearRange : clearScanned)(shards, range, limit);
       return this.#followed.call(clear, () => !isMarked);
     });
   }

@@ -8,6 +8,7 @@
  * A shard that has given slots away refuses writes that name its former number. Its log shows in
  * the same way which writes were made; the rest stay here until `leave`.
  */
+
 import { assert, isThemisError, must, ThemisError, Waiters } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { LoadLimit } from '../resilience/index.js';
@@ -19,6 +20,7 @@ import {
   type ShardService,
   type WriteOperation,
 } from '../shard/index.js';
+import { asInternal } from '../state/index.js';
 import { type AsideWrite, AsideWrites, type AsideWritesDeps } from './aside-writes.js';
 import { type KeptCommand, KeptOperations, operationsOf } from './kept-operations.js';
 import type { ShardLeader } from './shard-leader.js';
@@ -65,8 +67,8 @@ export interface SessionWriterDeps {
   readonly load?: LoadLimit | null;
   /** A write is sent once this resolves, and fails if it rejects. Null: at once. */
   readonly gate?: () => Promise<void> | null;
-  /** Its large values are those of another shard: see ValueService.keep. */
-  readonly movesValues?: boolean;
+  /** It copies another shard: its writes are no calls. For large values see ValueService.keep. */
+  readonly isMover?: boolean;
   /** Memory of writes without an answer. */
   readonly bytesMax?: number;
   /** Writes of one session. */
@@ -88,7 +90,7 @@ export class SessionWriter {
   readonly #kept = new KeptOperations();
   readonly #aside: AsideWrites;
   readonly #mayLeave: boolean;
-  readonly #movesValues: boolean;
+  readonly #isMover: boolean;
   #calls = 0;
   /** In the order of their calls, answered ones included; all before `#from` are answered. */
   readonly #writes: UnansweredWrite[] = [];
@@ -122,7 +124,7 @@ export class SessionWriter {
   constructor(leader: ShardLeader, deps: SessionWriterDeps) {
     this.#leader = leader;
     this.#moved = deps.moved;
-    this.#movesValues = deps.movesValues === true;
+    this.#isMover = deps.isMover === true;
     this.#gate = deps.gate ?? (() => null);
     const rejoin = (write: AsideWrite): void => {
       if (this.#closed !== null) write.reject(this.#closed);
@@ -292,7 +294,8 @@ export class SessionWriter {
     const after = this.#after;
     this.#after = sequence;
     write.sentTo = attached;
-    attached.service.write({ client: attached.client, sequence, after, operations }).then(
+    const sent = this.#isMover ? operations.map(asInternal) : operations;
+    attached.service.write({ client: attached.client, sequence, after, operations: sent }).then(
       () => this.#written(write),
       (error: unknown) => this.#failed(attached, write, after, error),
     );
@@ -421,7 +424,7 @@ export class SessionWriter {
       const named = operationsOf(write.command).flatMap((one) => {
         return one.type === 'blob' ? [one.value] : [];
       });
-      const kept = service.values.keep(named, this.#movesValues);
+      const kept = service.values.keep(named, this.#isMover);
       const areKept = await this.#leader.unlessDeposed(service, kept);
       if (areKept.every(Boolean) || !this.#end(write)) continue;
       write.reject(lostBeforeWrite());

@@ -24,7 +24,13 @@ import {
   type RepairRequest,
   type WriteOperation,
 } from '../shard/index.js';
-import { BlobReference, type KeyRange, type StoreEntry } from '../state/index.js';
+import {
+  asInternal,
+  BlobReference,
+  type KeyRange,
+  type MaybeInternal,
+  type StoreEntry,
+} from '../state/index.js';
 import {
   defaultProtocol,
   type ProtocolName,
@@ -169,9 +175,19 @@ export const committedShards = listOf(varint);
 
 const bounds = ['gte', 'gt', 'lte', 'lt'] as const;
 const reverseFlag = 1 << bounds.length;
+/** Of a range or an operation; earlier releases ignore it. */
+const internalFlag = 0x80;
 
-export function writeRange(body: BodyWriter, range: KeyRange): void {
-  let flags = range.reverse === true ? reverseFlag : 0;
+function markOf({ isInternal }: MaybeInternal): number {
+  return isInternal === true ? internalFlag : 0;
+}
+
+function marked<T extends object>(flags: number, read: T): T {
+  return (flags & internalFlag) === 0 ? read : asInternal(read);
+}
+
+export function writeRange(body: BodyWriter, range: KeyRange & MaybeInternal): void {
+  let flags = (range.reverse === true ? reverseFlag : 0) | markOf(range);
   for (const [at, bound] of bounds.entries()) if (range[bound] !== undefined) flags |= 1 << at;
   body.u8(flags);
   for (const bound of bounds) {
@@ -187,7 +203,7 @@ export function readRange(body: BodyReader): KeyRange {
     if ((flags & (1 << at)) !== 0) range[bound] = Buffer.from(body.blob());
   }
   if ((flags & reverseFlag) !== 0) range.reverse = true;
-  return range;
+  return marked(flags, range);
 }
 
 const readPoints = { newest: 0, held: 1, applied: 2 } as const;
@@ -231,12 +247,15 @@ export function readProtocol(body: BodyReader): ProtocolName {
 const putFlag = 1;
 const expiresFlag = 2;
 
-export function writeOperations(body: BodyWriter, operations: readonly WriteOperation[]): void {
+export function writeOperations(
+  body: BodyWriter,
+  operations: readonly (WriteOperation & MaybeInternal)[],
+): void {
   body.varint(operations.length);
   for (const operation of operations) {
     const { type, key, expiresMs } = operation;
     const isTimed = type !== 'del' && expiresMs !== undefined;
-    body.u8((type === 'del' ? 0 : putFlag) | (isTimed ? expiresFlag : 0));
+    body.u8((type === 'del' ? 0 : putFlag) | (isTimed ? expiresFlag : 0) | markOf(operation));
     body.blob(key);
     if (type !== 'del') body.blob(operation.value);
     if (isTimed) body.varint(expiresMs);
@@ -250,12 +269,12 @@ export function readOperations(body: BodyReader): TransactionOperation[] {
     const flags = body.u8();
     const key = body.blob();
     if ((flags & putFlag) === 0) {
-      operations.push({ type: 'del', key });
+      operations.push(marked(flags, { type: 'del', key }));
       continue;
     }
     const value = body.blob();
     const expiresMs = (flags & expiresFlag) === 0 ? undefined : body.varint();
-    operations.push({ type: 'put', key, value, expiresMs });
+    operations.push(marked(flags, { type: 'put', key, value, expiresMs }));
   }
   return operations;
 }

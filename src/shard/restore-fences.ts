@@ -4,7 +4,7 @@
  * its owner. Each shard gets a fence of its own, so that a write stays within one shard.
  */
 import { must, SerialQueue, ThemisError } from '../base/index.js';
-import { versionFloorKey } from '../state/index.js';
+import { asInternal, versionFloorKey } from '../state/index.js';
 import { type Attempt, defaultBudget, type TransactionOperation } from '../transaction/index.js';
 import type { PublicStore } from './public-store.js';
 import { decodeRestore, restoreFenceKey, restoreKey, restoreRunning } from './restore-record.js';
@@ -31,7 +31,7 @@ export class RestoreFences {
     const fence = await this.#fenceIn(this.#shardOf(key));
     await this.#commit(fence, (attempt) => {
       if (type === 'blob' && this.#shardOf(key) !== this.#shardOf(fence)) throw splitMeanwhile();
-      return attempt.commit(operations as readonly TransactionOperation[]);
+      return attempt.commit((operations as readonly TransactionOperation[]).map(asInternal));
     });
   }
 

@@ -52,7 +52,10 @@ export function isGivenUp(kind: number, error: unknown): boolean {
 
 /** Whether a node counts the attempt that it has refused with this error. */
 export function endsCall(kind: number, error: unknown): boolean {
-  return !repeated.has(codeOf(error)) && !isGivenUp(kind, error);
+  const code = codeOf(error);
+  // A router then reads each key by a cursor.
+  if (kind === kinds.read && code === 'THEMIS_VALUE_TOO_LARGE') return false;
+  return !repeated.has(code) && !isGivenUp(kind, error);
 }
 
 /** Odd, like all strides, so that samples do not fall in step with batches of 2^n calls. */

@@ -38,6 +38,13 @@ export {
   writeOperation,
 } from './command.js';
 export { earliestExpiries, haveExpiries, lapsedCount, lapsedHeader } from './expiry-list.js';
+export {
+  asInternal,
+  isUserRead,
+  isUserScan,
+  isUserWrite,
+  type MaybeInternal,
+} from './internal-traffic.js';
 export type {
   KeyRange,
   KeyValueIterator,

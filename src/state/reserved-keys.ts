@@ -60,7 +60,7 @@ export function isProbeKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && beginsWith(key, probeKeysStart);
 }
 
-/** Whether the store writes the key by itself, so that the write counts as no call of a client. */
+/** Whether the store writes the key by itself, also while it is idle. */
 export function isUpkeepKey(key: Uint8Array | undefined): boolean {
   return key !== undefined && (isProbeKey(key) || beginsWith(key, historyKeysStart));
 }

@@ -149,6 +149,9 @@ test('a node counts each of many puts once, although its session repeats them', 
 });
 
 test('a commit counts unless its router repeats it, or counts it as given up', async () => {
+  const operations = [{ type: 'del', key: bytes('k') }] as const;
+  const reads = { keys: [], ranges: [], tracked: null };
+  const commit = { parts: [{ shard: 1, reads, operations, ticket: null }] };
   const cases: [ErrorCode | null, calls: number, failed: number][] = [
     [null, 1, 0],
     ['THEMIS_DISK_FULL', 1, 1],
@@ -161,12 +164,12 @@ test('a commit counts unless its router repeats it, or counts it as given up', a
   ];
   for (const [code, ...counts] of cases) {
     const calls = new CallMeter(nodeClock(), 'followed');
-    await timedCommit(calls, async () => code && new ThemisError(code, 'refused'));
+    await timedCommit(calls, commit, async () => code && new ThemisError(code, 'refused'));
     assert.equal(countsOf(calls), counts, `${code}`);
   }
   const calls = new CallMeter(nodeClock(), 'followed');
   assert.throws(() => {
-    return timedCommit(calls, () => {
+    return timedCommit(calls, commit, () => {
       throw new ThemisError('THEMIS_NOT_LEADER', 'refused');
     });
   });

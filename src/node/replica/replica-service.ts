@@ -32,8 +32,8 @@ import {
 import { kinds } from '../../slo/index.js';
 import {
   isProbeKey,
-  isReserved,
-  isUpkeepKey,
+  isUserRead,
+  isUserWrite,
   type KeyRange,
   readBy,
   type StoreCursor,
@@ -85,20 +85,20 @@ export class ReplicaService implements ShardService {
   }
 
   write(write: SessionWrite): Promise<void> {
+    const isCall = isUserWrite(write.operations);
     try {
       const replica = this.#owning();
-      if (isUpkeepKey(write.operations[0]?.key)) return replica.write(write);
+      if (!isCall) return replica.write(write);
       return this.#calls.end(kinds.write, this.#calls.begin(kinds.write), replica.write(write));
     } catch (error) {
-      if (!isUpkeepKey(write.operations[0]?.key)) this.#calls.refused(kinds.write, error);
+      if (isCall) this.#calls.refused(kinds.write, error);
       return Promise.reject(error);
     }
   }
 
   getMany(keys: readonly Uint8Array[], at: ReadPoint): Promise<(Buffer | undefined)[]> {
     const isRedirected = at.kind === 'newest' && !this.#host.isServing;
-    const [first] = keys;
-    if (isRedirected || first === undefined || isReserved(first)) return this.#getMany(keys, at);
+    if (isRedirected || !isUserRead(keys)) return this.#getMany(keys, at);
     return this.#calls.end(kinds.read, this.#calls.begin(kinds.read), this.#getMany(keys, at));
   }
 

@@ -2,10 +2,10 @@
 import { compareBytes } from '../../base/index.js';
 import { type CallMeter, endsCall, type KindNumber, kinds, untimed } from '../../slo/index.js';
 import {
-  isReserved,
+  isUserRead,
+  isUserScan,
   type KeyRange,
   readBy,
-  reservedKeysStart,
   type StoreCursor,
 } from '../../state/index.js';
 
@@ -43,8 +43,8 @@ export class ServedCallMeter {
   }
 
   /** A read of a transaction, which counts as load of the shard by itself. */
-  tracked<T>([key]: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
-    if (this.#timer === undefined || key === undefined || isReserved(key)) return read();
+  tracked<T>(keys: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
+    if (this.#timer === undefined || !isUserRead(keys)) return read();
     return this.#timer.endAttempt(kinds.read, this.begin(kinds.read), read());
   }
 
@@ -59,9 +59,10 @@ export class ServedCallMeter {
     this.#timer?.refusedAttempt(kind, error);
   }
 
-  /** Each page is a call; a stream reads its key by a cursor. Scans of Themis' own records are left out. */
-  scanned({ gt, gte = gt, lte }: KeyRange, cursor: StoreCursor): StoreCursor {
-    if (gte !== undefined && compareBytes(gte, reservedKeysStart) >= 0) return cursor;
+  /** Each page is a call; a stream reads its key by a cursor. */
+  scanned(range: KeyRange, cursor: StoreCursor): StoreCursor {
+    if (!isUserScan(range)) return cursor;
+    const { gte, lte } = range;
     const isOneKey = gte !== undefined && lte !== undefined && compareBytes(gte, lte) === 0;
     const kind = isOneKey ? kinds.read : kinds.scan;
     return readBy(cursor, (count) => this.end(kind, this.begin(kind), cursor.nextv(count)));

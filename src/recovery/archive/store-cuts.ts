@@ -12,6 +12,7 @@ import {
   type WatchedLogs,
 } from '../../shard/index.js';
 import {
+  asInternal,
   BlobReference,
   belongsToData,
   type StoreEntry,
@@ -96,7 +97,8 @@ export class HeldCut {
   /** The value of a `blob` is its manifest. */
   async *entries(range = dataRange): Run {
     let page: CommandOperation[] = [];
-    const reader = new EntryReader(this.#store.iterate(range, this.#snapshot), async (entries) => {
+    const cursor = this.#store.iterate(asInternal(range), this.#snapshot);
+    const reader = new EntryReader(cursor, async (entries) => {
       page = entries.filter(([key]) => belongsToData(key)).map(operationOf);
     });
     try {

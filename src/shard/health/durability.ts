@@ -12,7 +12,9 @@ export function durabilityOf(health: Judged | null, node = 0): Durability {
   const lostValues = health.shards.reduce((sum, one) => sum + one.documentsUnrecoverable, 0);
   // A store without replicas has no groups, and is its own copy.
   if (health.groups.length === 0) return { lostValues, replicas: 1, voters: 1 };
-  const counted = health.groups.map(({ replicas }) => replicas.filter(({ counts }) => counts));
+  // A new shard holds no keys until its split is done.
+  const used = health.groups.filter(({ group, slots }) => group === 0 || slots > 0);
+  const counted = used.map(({ replicas }) => replicas.filter(({ counts }) => counts));
   // The metadata shard has up to five replicas, and none of the data.
   const shards = health.groups.filter(({ group }) => group !== 0);
   let [slots, held] = [0, 0];
