@@ -30,6 +30,8 @@ const clusterIdBytes = 16;
 export interface PlaceDeps {
   readonly address: string;
   readonly zone: string;
+  /** The option `peers`. */
+  readonly given: readonly string[];
   readonly plan: FoundingPlan | null;
   readonly folder: NodeFolder;
   readonly record: MembershipRecord;
@@ -82,13 +84,14 @@ export class PlaceFinder {
   }
 
   #state() {
-    const { address, plan, record, folder, gossip } = this.#deps;
+    const { address, given, plan, record, folder, gossip } = this.#deps;
     const { current } = record;
-    const state = { address, plan, damage: this.#damage, answers: gossip.answers };
+    const state = { address, given, plan, damage: this.#damage, answers: gossip.answers };
     if (current === null) return { ...state, own: null };
     const own = withLastBoot(current, () => folder.lastBoot());
     if (typeof own !== 'string') return { ...state, own };
-    const damage = new ThemisError('THEMIS_FOLDER_INVALID', `${folder.directory}: ${own}.`);
+    const message = `${folder.directory}: ${own.replace(/\.$/, '')}.`;
+    const damage = new ThemisError('THEMIS_SUPERBLOCK_CORRUPT', message);
     return { ...state, own: current, damage };
   }
 

@@ -11,6 +11,7 @@
  *                all are founding with the same id          enter
  *   entering,    one stored a newer start of this node      join: this folder is an older copy
  *   member       a majority answered, itself included       start
+ *   a lone node  a given peer is of another cluster         refuse
  *
  * Why this is safe:
  * - No node enters before all have adopted the id. So a node that finds all others still founding
@@ -31,6 +32,8 @@ import {
 
 export interface HandshakeState {
   readonly address: string;
+  /** The option `peers` of this start. */
+  readonly given: readonly string[];
   readonly plan: FoundingPlan | null;
   /** The membership in the folder; its `self` has the last start. Null for an empty folder. */
   readonly own: NodeMembership | null;
@@ -75,14 +78,35 @@ export function nextStep(state: HandshakeState): HandshakeStep {
   const peers = membersOf(own.clusterId, state);
   const twin = twinOf(own.self, state, peers);
   if (twin !== null) return twin;
-  if (damage !== null) {
-    if (own.nodes.length === 1) return { kind: 'refuse', error: damage };
-    return { kind: 'join', why: damage.message };
-  }
+  const refusal = own.nodes.length === 1 ? loneRefusal(own, state) : null;
+  if (refusal !== null) return { kind: 'refuse', error: refusal };
+  if (damage !== null) return { kind: 'join', why: damage.message };
   const stale = staleness(own.self, peers);
   if (stale !== null) return { kind: 'join', why: stale };
   if (own.phase === 'joining') return { kind: 'enter' };
   return own.phase === 'founding' ? foundingStep(own, state, peers) : startStep(own, peers);
+}
+
+/**
+ * A lone node needs no witness, so it would serve beside the cluster that it was meant to join.
+ * Other nodes wait for a majority of their own, and no stranger may keep them from starting.
+ */
+function loneRefusal(own: NodeMembership, state: HandshakeState): ThemisError | null {
+  const { given, answers, damage } = state;
+  if (damage !== null) {
+    const advice = 'This node has no peer to learn from: keep the folder, it may be the only copy.';
+    return new ThemisError(damage.code, `${damage.message} ${advice}`, damage);
+  }
+  const foreign = given.find((peer) => {
+    return (answers.get(peer)?.membership ?? own).clusterId !== own.clusterId;
+  });
+  if (foreign === undefined) return null;
+  return new ThemisError(
+    'THEMIS_FOLDER_FOREIGN',
+    `This folder holds a cluster of one node, and the peer ${foreign} is of another cluster. ` +
+      'To join that one, start the node on an empty folder; this one has the only copy of what ' +
+      'was written to it. To run it alone, leave out the peers.',
+  );
 }
 
 /** Nodes that may vote already. */
@@ -97,7 +121,8 @@ function firstStep(state: HandshakeState): HandshakeStep {
   const [cluster] = running(state);
   if (cluster !== undefined) return joinStep(state, cluster);
   if (plan === null || !plan.peers.includes(address)) {
-    return { kind: 'wait', why: 'none of the peers has a cluster to join' };
+    const hint = answers.has(address) ? `; one of them is this node: write it as ${address}` : '';
+    return { kind: 'wait', why: `none of the peers has a cluster to join${hint}` };
   }
   const refusal = differentPlan(state, plan);
   if (refusal !== null) return { kind: 'refuse', error: refusal };
@@ -227,10 +252,11 @@ function differentPlan(
     const [its, own] = isSame
       ? [`${plan.shards} shards`, `${shards} shards`]
       : [`peers ${plan.peers.join(', ')}`, `peers ${peers.join(', ')}`];
+    const needed = isSame ? 'number of shards' : 'list in the same order';
     return new ThemisError(
       'THEMIS_CONFIG_INVALID',
       `${other.address} was started with ${its}, and ${address} with ${own}. ` +
-        'Nodes that found a cluster need the same list in the same order.',
+        `Nodes that found a cluster need the same ${needed}.`,
     );
   }
   return null;

@@ -237,6 +237,7 @@ export class NodeProcess implements RunningNode {
     const finder = new PlaceFinder({
       address: this.#address,
       zone,
+      given: options.peers ?? [],
       plan: foundingPlanOf(this.#deps.options, this.#address),
       folder,
       record: this.#record,
@@ -245,9 +246,7 @@ export class NodeProcess implements RunningNode {
       callsOf: (address) => links.callsOf(address),
       numberNamed: links.numberNamed,
       openEngine: (membership) => this.#openEngine(membership, options),
-      clock,
-      timers,
-      random,
+      ...{ clock, timers, random },
       waits: (why) => {
         this.#waitsFor = why;
       },
@@ -358,7 +357,8 @@ export class NodeProcess implements RunningNode {
   /** Other nodes need its fragments while it waits for leaders. */
   #opened(engine = this.#engine): NodeEngine {
     if (engine !== null) return engine;
-    throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${this.#waitsFor}.`);
+    const why = this.#phase === 'stopped' ? 'it has stopped' : this.#waitsFor;
+    throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
   }
 
   /** Heartbeats pass between nodes that have a shard in common; the others answer gossip. */

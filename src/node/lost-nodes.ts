@@ -2,19 +2,17 @@
 
 import { bufferOf, isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { eventFileName } from '../events/index.js';
-import { isIgnoredName, readDamaged, systemFailure } from '../io/index.js';
+import { type FileSystem, readDamaged, systemFailure } from '../io/index.js';
 import {
   clusterIdOf,
   identityName,
+  isEmptyFolder,
+  isNameOfData,
   isNameOfNewFolder,
   lostName,
-  nodeFileName,
 } from '../store/index.js';
 import { readSuperblock, superblockPath } from '../wal/index.js';
 import type { ClusterPorts } from './sealed-file.js';
-
-const staying: ReadonlySet<string> = new Set([lostName, 'lock', nodeFileName, eventFileName]);
 
 /** A node that does not participate with its previous data. */
 export interface MissingNode {
@@ -91,21 +89,29 @@ export function checkRemains(ports: ClusterPorts, directory: string, clusterId: 
 }
 
 /**
- * Moves a node's data into `lost/` inside its folder. The folder stays where it is: it may be a
- * mount point, or a link to one.
+ * Moves a node's data, and nothing else, into `lost/` inside its folder. The folder stays where it
+ * is: it may be a mount point, or a link to one. So do its subfolders on other drives: throws
+ * THEMIS_FOLDER_INVALID, and moves nothing, unless they are empty.
  */
 export function setAside(
   { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
   directory: string,
 ): void {
   if (fileSystem.stat(directory)?.kind !== 'directory') return;
-  const names = fileSystem
-    .list(directory)
-    .filter((name) => !staying.has(name) && !isIgnoredName(name));
-  const isEmpty = (path: string): boolean => {
-    return fileSystem.stat(path)?.kind === 'directory' && fileSystem.list(path).length === 0;
-  };
-  if (names.every((name) => isEmpty(`${directory}/${name}`))) return;
+  const all = fileSystem.list(directory);
+  const isEmpty = (name: string): boolean => isEmptyFolder(fileSystem, `${directory}/${name}`);
+  const data = all.filter(isNameOfData);
+  // With other files, only `lost/` shows that the folder is a node's.
+  if (data.every(isEmpty) && all.every(isNameOfNewFolder)) return;
+  const elsewhere = data.filter((name) => isOnOtherDrive(fileSystem, directory, name));
+  const filled = elsewhere.find((name) => !isEmpty(name));
+  if (filled !== undefined) {
+    const message =
+      `The node has to rejoin without its data, but ${directory}/${filled} is on another drive. ` +
+      'Mount that drive if it is missing, move all files out of that folder, and start again.';
+    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+  }
+  const names = data.filter((name) => !elsewhere.includes(name));
   const lost = `${directory}/${lostName}`;
   if (fileSystem.stat(lost) === null) fileSystem.makeDirectory(lost);
   let number = 1;
@@ -119,4 +125,12 @@ export function setAside(
   // The identity goes last: after an interruption, data without one would be refused for good.
   move(names.filter((name) => name !== identityName));
   move(names.filter((name) => name === identityName));
+}
+
+/** A link or a mount point. A listed name that leads nowhere is a link to a missing drive. */
+function isOnOtherDrive(fileSystem: FileSystem, directory: string, name: string): boolean {
+  const path = `${directory}/${name}`;
+  const found = fileSystem.stat(path);
+  if (found?.kind !== 'directory') return found === null;
+  return fileSystem.space(path).fileSystemId !== fileSystem.space(directory).fileSystemId;
 }

@@ -17,7 +17,13 @@ import { readDamaged, systemFailure } from '../io/index.js';
 import { type BlockFormat, checkSeal, type Kernel, sealBlock } from '../kernel/index.js';
 import { type NodeMembership, SlotMap } from '../metadata/index.js';
 import { removeUnusedTables } from '../state/index.js';
-import { identityName, nodeFileName, prepareFolder, stateDirectory } from '../store/index.js';
+import {
+  identityName,
+  nodeFileName,
+  prepareFolder,
+  rejoinAdvice,
+  stateDirectory,
+} from '../store/index.js';
 import {
   prepareSnapshots,
   releaseReserve,
@@ -109,8 +115,8 @@ export class NodeFolder {
     if (block !== null) return decodeMembership(path, block, kernel.kernel);
     if (fileSystem.stat(`${this.directory}/${identityName}`) === null) return null;
     const message =
-      `${this.directory} holds data, but no file ${nodeFileName}: it is no node of a cluster of ` +
-      'processes. Choose an empty folder.';
+      `${this.directory} holds data, but no file ${nodeFileName}: it is a store of open, or a ` +
+      `node that has lost this file. ${rejoinAdvice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
 
@@ -139,7 +145,7 @@ export class NodeFolder {
     }
   }
 
-  /** Moves the data of an earlier incarnation into `lost/`. Throws THEMIS_IO, THEMIS_DISK_FULL. */
+  /** See setAside. Also throws THEMIS_IO and THEMIS_DISK_FULL. */
   clear(): void {
     try {
       setAside(this.#machine, this.directory);
@@ -201,9 +207,7 @@ function decodeMembership(path: string, block: Uint8Array, kernel: Kernel): Node
     const map = slots === null ? null : SlotMap.decode(Buffer.from(slots, 'base64'));
     return { ...rest, slots: map };
   } catch (error) {
-    const message =
-      `${path} is damaged (${messageOf(error)}). Empty the folder and start the node with the ` +
-      'addresses of the others as peers: it gets its data from them.';
+    const message = `${path} is damaged (${messageOf(error)}). ${rejoinAdvice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message, error);
   }
 }

@@ -22,6 +22,7 @@ import {
 } from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
 import { Archiver } from '../recovery/index.js';
+import { auditFileName } from '../store/index.js';
 import { adminApis } from './admin-apis.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
@@ -34,7 +35,7 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   const clock = nodeClock();
   const timers = alignedTimers(nodeTimers(), clock);
   const { certificates, directory, engine } = validateNodeOptions(options);
-  const auditPath = join(resolve(directory), 'audit.log');
+  const auditPath = join(resolve(directory), auditFileName);
   const { callFailed = () => undefined } = options;
   const machine = nodeMachine(engine?.kernel);
   const { files } = machine;

@@ -10,13 +10,17 @@ export type { ComputeTarget, SnapshotSurvey } from './backend/compute-tasks.js';
 export { isStateBroken } from './backend/corruption-marker.js';
 export { firstGroup, firstMembership, firstRecord } from './backend/first-group.js';
 export {
+  auditFileName,
   clusterIdOf,
   identityName,
+  isEmptyFolder,
+  isNameOfData,
   isNameOfNewFolder,
   lostName,
   nodeFileName,
   openFolder,
   prepareFolder,
+  rejoinAdvice,
   requireWritable,
 } from './backend/folder.js';
 export {

@@ -259,7 +259,7 @@ function corrupt(path: string, why: string): ThemisError {
   return new ThemisError(
     'THEMIS_SUPERBLOCK_CORRUPT',
     `The superblock ${path} is damaged: ${why}. What this node promised is not known any more; ` +
-      'restore the folder from a backup, or join the cluster as a new node.',
+      'restore the folder from a backup.',
   );
 }
 

@@ -145,7 +145,14 @@ function stepped(world: World, at: number): World {
     return running(withProcess(world, at, { ...process, phase: 'running' }), at);
   }
   const own = folder?.membership ?? null;
-  const step = nextStep({ address: addresses[at] as string, plan, own, damage: null, answers });
+  const step = nextStep({
+    address: addresses[at] as string,
+    given: addresses,
+    plan,
+    own,
+    damage: null,
+    answers,
+  });
   switch (step.kind) {
     case 'wait':
     case 'taken':

@@ -1,7 +1,8 @@
 /** Which nodes a node that starts has to meet. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { isAnnounced, nextStep } from '../../src/cluster/handshake.js';
+import { ThemisError } from '../../src/base/index.js';
+import { type HandshakeState, isAnnounced, nextStep } from '../../src/cluster/handshake.js';
 import {
   foundingTopology,
   type Introduction,
@@ -33,7 +34,7 @@ function progressOf(node: number, states: readonly NodeState[], others: readonly
     }),
   );
   const address = addresses[node - 1] ?? '';
-  const { kind } = nextStep({ address, plan: null, own, damage: null, answers });
+  const { kind } = nextStep({ address, given: [], plan: null, own, damage: null, answers });
   return isAnnounced(own, answers) ? kind : `${kind}, not announced`;
 }
 
@@ -63,12 +64,43 @@ test('a node that runs under the same name is met, whichever node hears it', () 
     const membership = { ...own, self: { ...own.self, boot } };
     const shared = { zone: 'default', plan: null, led: [], fragments: 0 };
     const answers = new Map([['d:1', { ...shared, address: 'd:1', heard, membership }]]);
-    return nextStep({ address: 'd:2', plan: null, own, damage: null, answers });
+    return nextStep({ address: 'd:2', given: [], plan: null, own, damage: null, answers });
   };
   assert.is(stepAfter(1, []).kind, 'wait', 'that one waits, too');
   const why = 'd:1 is another process that is node 4.';
   assert.equal(stepAfter(1, [4]), { kind: 'taken', why, isCopy: true });
   assert.equal(stepAfter(0, [4]), { kind: 'taken', why, isCopy: false }, 'it will end');
+});
+
+/** The next step of the node at a:1 after one answer, with the code and the words of a refusal. */
+function stepWith(state: Partial<HandshakeState>, answer: Partial<Introduction> = {}): string {
+  const empty = { plan: null, membership: null, heard: [], led: [], fragments: 0 };
+  const other = { ...empty, address: 'b:1', zone: 'default', ...answer };
+  const answers = new Map([[other.address, other]]);
+  const shared = { address: 'a:1', given: [], plan: null, own: null, damage: null };
+  const step = nextStep({ ...shared, answers, ...state });
+  if (step.kind === 'refuse') return `${step.error.code}: ${step.error.message}`;
+  return step.kind === 'wait' ? step.why : step.kind;
+}
+
+test('a lone node is refused if a peer that it was given is of another cluster', () => {
+  const three = ['ACTIVE', 'ACTIVE', 'ACTIVE'] as const;
+  const foreign = { membership: { ...membershipOf(2, three), clusterId: 'ff' } };
+  const [own, given] = [membershipOf(1, ['ACTIVE']), addresses.slice(0, 3)];
+  assert.match(stepWith({ own, given }, foreign), /^THEMIS_FOLDER_FOREIGN: .* b:1 /);
+  assert.is(stepWith({ own, given }), 'start', 'the peer is about to join');
+  assert.is(stepWith({ own, given, answers: new Map() }), 'start', 'the peers are down');
+  assert.is(stepWith({ own, given: ['a:1'] }, foreign), 'start', 'it was not asked for');
+  assert.is(stepWith({ own: membershipOf(1, three), given }, foreign), 'waiting for b:1, c:1');
+});
+
+test('a start that cannot go on names its own cause', () => {
+  const peers = addresses.slice(0, 2);
+  const otherShards = stepWith({ plan: { peers, shards: 2 } }, { plan: { peers, shards: 3 } });
+  assert.match(otherShards, /need the same number of shards\.$/);
+  assert.match(stepWith({}, { address: 'a:1' }), /one of them is this node/);
+  const damage = new ThemisError('THEMIS_SUPERBLOCK_CORRUPT', 'It is damaged.');
+  assert.match(stepWith({ own: membershipOf(1, ['ACTIVE']), damage }), /CORRUPT: .* the only copy/);
 });
 
 test.run();

@@ -1,7 +1,7 @@
 /** What a node keeps of its cluster in its folder, also while its disk is full. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { codeOf, must } from '../../src/base/index.js';
+import { codeOf, messageOf, must } from '../../src/base/index.js';
 import {
   backgroundFilesOver,
   type FileSystem,
@@ -148,6 +148,65 @@ test('a folder opens again wherever the move of its old data has stopped', async
     assert.throws(() => folder.clear(), /EIO/);
     (await NodeFolder.open('/node', machine)).clear();
     assert.equal(disk.list('/node'), ['lock', 'lost']);
+  }
+});
+
+function touch(disk: FileSystem, names: readonly string[]): void {
+  for (const name of names)
+    disk.open(`/node/${name}`, { access: 'read-write', create: true }).close();
+}
+
+const ownLogs = ['audit.log', 'audit.log.1', 'events.log', 'events.log.partial', 'settings.json'];
+
+test('the files that a node writes before it has a store let it start again', async () => {
+  const disk = new MemoryFileSystem();
+  await NodeFolder.open('/node', machineOn(disk));
+  touch(disk, ownLogs);
+  await NodeFolder.open('/node', machineOn(disk));
+  touch(disk, ['notes.txt']);
+  assert.is(await NodeFolder.open('/node', machineOn(disk)).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+});
+
+test("a rejoin moves the data, and leaves the node's logs and the files of others", async () => {
+  const disk = new MemoryFileSystem();
+  const folder = await NodeFolder.open('/node', machineOn(disk));
+  const kept = [...ownLogs, 'notes.txt', 'state.json', 'themis.json'];
+  const data = ['devices', 'ends', 'identity', 'objectives', 'scrub', 'superblock.partial'];
+  for (const name of ['certs', 'device-0', 'shards']) disk.makeDirectory(`/node/${name}`);
+  touch(disk, [...kept, ...data, 'superblock', 'log/1.wal', 'certs/ca.pem']);
+  folder.clear();
+  assert.equal(disk.list('/node'), [...kept, 'certs', 'lock', 'lost'].sort());
+  await NodeFolder.open('/node', machineOn(disk));
+  // Data without its identity is still refused.
+  touch(disk, ['devices']);
+  assert.is(await NodeFolder.open('/node', machineOn(disk)).catch(codeOf), 'THEMIS_FOLDER_INVALID');
+});
+
+test('a folder on another drive stays there, and a rejoin waits until it is emptied', async () => {
+  for (const name of ['log', 'shards']) {
+    const disk = new MemoryFileSystem();
+    const space = disk.space('/');
+    disk.space = (path) => ({ ...space, fileSystemId: String(path === `/node/${name}`) });
+    const folder = await NodeFolder.open('/node', machineOn(disk));
+    disk.makeDirectory('/node/shards');
+    touch(disk, ['identity', 'superblock', `${name}/old`, `${name}/lost+found`]);
+    const before = disk.list('/node');
+    assert.throws(() => folder.clear(), new RegExp(`/node/${name} is on another drive`));
+    assert.equal(disk.list('/node'), before);
+    disk.unlink(`/node/${name}/old`);
+    folder.clear();
+    assert.equal(disk.list('/node'), ['lock', 'lost', name].sort());
+    await NodeFolder.open('/node', machineOn(disk));
+  }
+});
+
+test('the advice for a lost file of a node spares the only copy', async () => {
+  for (const names of [['identity'], ['identity', 'node'], ['node', 'superblock']]) {
+    const disk = new MemoryFileSystem();
+    disk.makeDirectory('/node');
+    touch(disk, names);
+    const read = NodeFolder.open('/node', machineOn(disk)).then((folder) => folder.read());
+    assert.match(String(await read.catch(messageOf)), /has other nodes, .*--peers.* the only copy/);
   }
 });
 

@@ -30,7 +30,7 @@
  *   subfolders without data, no identity      a creation that was interrupted: completed
  *   an identity                               opened; missing subfolders are made again
  *   data, but no identity                     refused: with another identity, data is foreign
- *   other files, but no identity              refused: not a Themis folder
+ *   other files, but no identity              refused: not a Themis folder, unless it has `lost/`
  */
 
 import {
@@ -70,6 +70,19 @@ export const identityName = 'identity';
 export const lostName = 'lost';
 /** A node's name, and its copy of the cluster's directory (node-folder.ts). */
 export const nodeFileName = 'node';
+/** A node's administrative calls; full files get a number. It may be older than the identity. */
+export const auditFileName = 'audit.log';
+/** For a node's folder that lacks a file which says whose data it holds. */
+export const rejoinAdvice =
+  'If its cluster has other nodes, start the node on an empty folder with their addresses in ' +
+  'peers (--peers): it gets its data from them. A node that ran alone has the only copy: keep ' +
+  'the folder, and restore a backup.';
+/** All that a store or a node keeps at the top of its folder, and that belongs to its identity. */
+const dataNames = [
+  /^(?:identity|superblock|devices|ends|scrub|objectives|member)(?:\.partial)?$/,
+  /^(?:log|snapshots|aside|shards|device-\d+)$/,
+  /^state(?:\.(?:\d+|copying|doubt))?$/,
+];
 const partialName = 'identity.partial';
 /** Of whoever runs the process; also while it is written, under a longer name. */
 const settingsName = 'settings.json';
@@ -174,22 +187,38 @@ export function isNameOfNewFolder(name: string): boolean {
     eventFileName,
     `${eventFileName}.partial`,
   ];
-  return known.includes(name) || isIgnoredName(name) || name.startsWith(settingsName);
+  const isOwn = [settingsName, auditFileName].some((start) => name.startsWith(start));
+  return isOwn || known.includes(name) || isIgnoredName(name);
+}
+
+export function isNameOfData(name: string): boolean {
+  return dataNames.some((pattern) => pattern.test(name));
+}
+
+/** False for a file. A mount point with its `lost+found` counts as empty. */
+export function isEmptyFolder(fileSystem: FileSystem, path: string): boolean {
+  return fileSystem.stat(path)?.kind === 'directory' && fileSystem.list(path).every(isIgnoredName);
 }
 
 /** Refuses a folder without identity that holds anything but the remains of its creation. */
 function refuseData(fileSystem: FileSystem, location: string, names: readonly string[]): void {
-  const unknown = names.find((name) => !isNameOfNewFolder(name));
+  // A rejoin leaves the files of others, and emptied folders on other drives.
+  const hasRejoined = names.includes(lostName) && names.includes('lock');
+  const isLeft = (name: string): boolean =>
+    hasRejoined && (!isNameOfData(name) || isEmptyFolder(fileSystem, `${location}/${name}`));
+  const unknown = names.find((name) => !isNameOfNewFolder(name) && !isLeft(name));
   if (unknown !== undefined && !names.includes('superblock')) {
     const what = `holds ${unknown}, but no Themis database`;
     throw invalid(location, `${what}. Choose an empty folder, or one that Themis created.`);
   }
   const filled = ['log', 'snapshots', 'state', 'aside'].find(
-    (name) => names.includes(name) && fileSystem.list(`${location}/${name}`).length > 0,
+    (name) => names.includes(name) && !fileSystem.list(`${location}/${name}`).every(isIgnoredName),
   );
   const data = names.includes('superblock') ? 'superblock' : filled;
   if (data === undefined) return;
-  const advice = 'Restore that file from a backup; a new one would make the data foreign.';
+  const advice = names.includes(nodeFileName)
+    ? rejoinAdvice
+    : 'Restore that file from a backup; a new one would make the data foreign.';
   throw invalid(
     location,
     `holds data (${data}), but the file ${identityName} is missing. ${advice}`,
