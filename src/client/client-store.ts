@@ -91,11 +91,14 @@ export class ClientStore extends RoutedStore {
     deps.signal?.addEventListener('abort', close);
     try {
       deps.signal?.throwIfAborted();
-      const source = new DirectorySlots(metadata, await firstSlots(metadata));
+      const source = new DirectorySlots(
+        metadata,
+        await firstSlots(metadata, deps.slackMs?.() ?? 0),
+      );
       const store = new ClientStore(deps, nodes, metadata, source);
       // Iterators and snapshots are taken at once at known leaders. A shard may have none for long.
       const leftMs = Math.ceil(limits.clientLeadersMs - (deps.clock.monotonicMs() - beganMs));
-      const waitMs = Math.max(leftMs, limits.clientRefreshMs);
+      const waitMs = Math.max(leftMs, limits.clientRefreshMs) + (deps.slackMs?.() ?? 0);
       const sought = store.leaders.map((leader) => leader.seek(waitMs));
       await Promise.all([...sought, store.expiryClock.whenSet()]);
       if (deps.restoring !== true) refuseHalfRestored(await store.#restoreAtOpen());
@@ -207,7 +210,8 @@ export class ClientStore extends RoutedStore {
 
   async events(query: EventQuery): Promise<ThemisEvent[]> {
     await this.#deps.view.update();
-    const ask = () => askEvents(this.#nodes.all(), { query, timers: this.#deps.timers });
+    const { timers, slackMs } = this.#deps;
+    const ask = () => askEvents(this.#nodes.all(), { query, timers, slackMs });
     return (await this.#nodes.round(ask)).events;
   }
 
@@ -256,7 +260,8 @@ export class ClientStore extends RoutedStore {
     if (service === null) return null;
     let timer: TimerHandle | undefined;
     const late = new Promise<[]>((resolve) => {
-      timer = this.#deps.timers.after(limits.clientLeadersMs, () => resolve([]));
+      const { timers, slackMs } = this.#deps;
+      timer = timers.after(limits.clientLeadersMs + (slackMs?.() ?? 0), () => resolve([]));
     });
     const read = service.getMany([restoreKey], { kind: 'newest' }).catch((error: unknown) => {
       if (!isThemisError(error)) throw error;

@@ -17,8 +17,7 @@ import { reportOf } from './cluster-report.js';
 import type { ClusterDescription } from './cluster-tracker.js';
 import { RemoteNodes, type RemoteNodesDeps } from './remote-nodes.js';
 
-export interface ClusterObserverDeps
-  extends Pick<RemoteNodesDeps, 'clock' | 'timers' | 'given' | 'openSession' | 'identify'> {
+export interface ClusterObserverDeps extends Omit<RemoteNodesDeps, 'view' | 'hold' | 'metrics'> {
   /** The directory, as any node has it. */
   readonly cluster: () => ClusterDescription;
 }
@@ -40,14 +39,15 @@ export class ClusterObserver {
   }
 
   async report(): Promise<ClusterReport> {
-    const { cluster, timers } = this.#deps;
+    const { cluster } = this.#deps;
     const nodes = await this.#dialled();
-    return reportOf(cluster(), await this.#nodes.round(() => askReports(nodes, timers)));
+    return reportOf(cluster(), await this.#nodes.round(() => askReports(nodes, this.#deps)));
   }
 
   async events(query: EventQuery): Promise<GatheredEvents> {
     const nodes = await this.#dialled();
-    return this.#nodes.round(() => askEvents(nodes, { query, timers: this.#deps.timers }));
+    const { timers, slackMs } = this.#deps;
+    return this.#nodes.round(() => askEvents(nodes, { query, timers, slackMs }));
   }
 
   observe(question: SloQuestion): Promise<Measurements> {

@@ -9,8 +9,8 @@ import type { ReadPoint, ShardService } from '../shard/index.js';
  * Reads it at the leader of the metadata shard, or without one at any replica: shards refuse calls
  * that are made with an outdated map. Throws THEMIS_UNAVAILABLE when neither answers.
  */
-export async function firstSlots(metadata: ShardLeader): Promise<SlotMap> {
-  if (!(await metadata.seek(limits.clientLeadersMs))) {
+export async function firstSlots(metadata: ShardLeader, slackMs: number): Promise<SlotMap> {
+  if (!(await metadata.seek(limits.clientLeadersMs + slackMs))) {
     const applied = metadata.services.map(async (service) => {
       return (await slotsAt(service, { kind: 'applied', from: 1 })) ?? Promise.reject();
     });

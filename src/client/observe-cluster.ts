@@ -61,6 +61,7 @@ export async function observeCluster(
     ...{ clock, timers, cluster: () => cluster, given: () => given },
     openSession: (address) => client.shared(address).openSession(),
     identify: (address) => identityOf(client.shared(address)),
+    slackMs: () => client.slackMs,
   });
   return {
     given,

@@ -172,6 +172,7 @@ async function openOnce(
         return client.shared(address).openSession();
       },
       identify: (address) => identityOf(client.shared(address)),
+      slackMs: () => client.slackMs,
       near: readPreference === 'nearest' ? near : null,
     });
   } catch (error) {

@@ -30,6 +30,8 @@ export interface RemoteNodesDeps {
   readonly openSession: (address: string) => FramePort;
   /** Asks a node of an earlier release, whose sessions begin without its identity. */
   readonly identify: (address: string) => Promise<NodeIdentity>;
+  /** To add to a wait for a new session's first answer, over a slow link. */
+  readonly slackMs?: () => number;
   readonly metrics?: SessionMetrics;
 }
 
@@ -133,12 +135,13 @@ export class RemoteNodes {
     if (known?.address === address) return known;
     known?.node.close();
     known?.direct.close();
-    const { clock, timers, hold, view } = this.#deps;
+    const { clock, timers, hold, view, slackMs } = this.#deps;
     const own = this.#routeBy('own', address, number);
     const dialer = new NodeDialer({
       clock,
       timers,
       own,
+      slackMs,
       entrances: () => this.#entrancesTo(number),
       relays: () => this.#relaysTo(number),
     });

@@ -101,7 +101,7 @@ export class HealthWatch {
     const records = known.nodes.filter(({ state }) => state !== 'LEFT');
     const others = this.others();
     received(report());
-    const answers = await askReports(others, timers, received);
+    const answers = await askReports(others, { timers }, received);
     if (this.#isClosed) return null;
     const nodes = records.map((record) => {
       return {

@@ -81,8 +81,10 @@ export const jsonLineMax = 4 * MiB;
 export const discoveryMs = 30_000;
 /** Shortest interval between lookups while endpoints change. */
 export const discoveryMsMin = 1_000;
-/** Timeout of a lookup. */
-export const discoveryTimeoutMs = 5_000;
+/** Timeout of a lookup. One in etcd with TLS and a user takes six round trips. */
+export const discoveryTimeoutMs = 10_000;
+/** Timeout of a call by which a node lists itself in etcd. */
+export const announceCallMs = 5_000;
 /** How long a member of etcd may take before the next one is asked as well. */
 export const etcdMemberMs = 750;
 /** How long a node waits for the name that it listens on to resolve. */

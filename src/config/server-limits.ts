@@ -79,8 +79,10 @@ export const rpcFinishMs = 3_000;
 export const rpcKeepaliveMs = 2_000;
 /** The interval on a connection without a call; well below `callerIdleMs`. */
 export const rpcIdleBeatMs = 30_000;
-/** Timeout of an attempt to connect; the client then tries again. */
+/** Timeout of each step of an attempt to connect; the client then tries again. */
 export const rpcConnectMs = 4_000;
+/** The steps of a connection are timed in this unit. */
+export const rpcStepUnitMs = 100;
 /** Pause before a lost connection is made again, in milliseconds. */
 export const rpcReconnectMs = 100;
 /** That pause doubles up to this while one end refuses the other's certificate. */

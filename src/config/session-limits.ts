@@ -31,6 +31,8 @@ export const balancedTriesMax = 3;
 export const refusedTriesMax = 9;
 /** Untried routes that one attempt to connect takes beside the node's own address. */
 export const detoursMax = 4;
+/** Round trips until a new session's first answer: TCP, TLS, greeting, hello and call. */
+export const sessionRoundTrips = 5;
 /** How long `connect` waits for the leaders of shards before it returns without some. */
 export const clientLeadersMs = 2_000;
 /** Interval at which a client asks for the nodes of its cluster, whether or not a call failed. */

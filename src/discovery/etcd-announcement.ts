@@ -77,7 +77,7 @@ export class EtcdAnnouncement {
 
   async #call(path: string, body: object): Promise<unknown> {
     const controller = new AbortController();
-    const timer = this.#timers.after(limits.discoveryTimeoutMs, () => controller.abort());
+    const timer = this.#timers.after(limits.announceCallMs, () => controller.abort());
     try {
       return await this.#gateway.call(path, body, controller.signal);
     } finally {

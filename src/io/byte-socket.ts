@@ -11,7 +11,7 @@ export interface ByteSocket {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   on(event: 'data', listener: (chunk: Buffer) => void): unknown;
-  on(event: 'drain' | 'close', listener: () => void): unknown;
+  on(event: 'connect' | 'drain' | 'close', listener: () => void): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
   off(event: 'data', listener: (chunk: Buffer) => void): unknown;
   once(event: 'close', listener: () => void): unknown;

@@ -13,12 +13,18 @@ export interface GatheredEvents {
   readonly missing: readonly { readonly node: number; readonly why: string }[];
 }
 
-/** With `timers`, a node that hangs counts as silent after `reportWaitMs`. */
-export async function askReport(node: RemoteNode, timers?: Timers): Promise<NodeAnswer> {
+/** A node that hangs counts as silent after `reportWaitMs`. */
+export interface Patience {
+  readonly timers: Timers;
+  /** Added for slow links. It may grow during the wait, as connections are made. */
+  readonly slackMs?: (() => number) | undefined;
+}
+
+export async function askReport(node: RemoteNode, patience?: Patience): Promise<NodeAnswer> {
   try {
     return {
       node: node.number,
-      report: await (timers ? inTime(node.report(), timers) : node.report()),
+      report: await (patience ? inTime(node.report(), patience) : node.report()),
     };
   } catch (error) {
     if (!isThemisError(error)) throw error;
@@ -44,16 +50,16 @@ export async function simultaneous(
 /** `received` is called with each report as it arrives. */
 export function askReports(
   nodes: readonly RemoteNode[],
-  timers: Timers,
+  patience: Patience,
   received?: (report: NodeReport) => void,
 ): Promise<NodeAnswer[]> {
   const ask = async (node: RemoteNode): Promise<NodeAnswer> => {
-    const answer = await askReport(node, timers);
+    const answer = await askReport(node, patience);
     if (answer.report !== null) received?.(answer.report);
     return answer;
   };
   const byNumber = new Map(nodes.map((node) => [node.number, node]));
-  return simultaneous(Promise.all(nodes.map(ask)), timers, (number) => {
+  return simultaneous(Promise.all(nodes.map(ask)), patience.timers, (number) => {
     return ask(must(byNumber.get(number), 'it was asked'));
   });
 }
@@ -64,12 +70,12 @@ export function askReports(
  */
 export async function askEvents(
   nodes: readonly RemoteNode[],
-  { query, timers, own }: { query: EventQuery; timers: Timers; own?: readonly ThemisEvent[] },
+  { query, own, ...patience }: Patience & { query: EventQuery; own?: readonly ThemisEvent[] },
 ): Promise<GatheredEvents> {
   const failures: { node: number; error: ThemisError }[] = [];
   // Only complete lists show which events of different nodes are the same.
   const asked = nodes.map((node) => {
-    return inTime(node.events({ level: query.level }), timers).catch((error: unknown) => {
+    return inTime(node.events({ level: query.level }), patience).catch((error: unknown) => {
       if (!isThemisError(error)) throw error;
       failures.push({ node: node.number, error });
       return [];
@@ -83,12 +89,20 @@ export async function askEvents(
   };
 }
 
-function inTime<T>(answer: Promise<T>, timers: Timers): Promise<T> {
+function inTime<T>(answer: Promise<T>, { timers, slackMs }: Patience): Promise<T> {
   return new Promise((resolve, reject) => {
-    const deadline = new RunDeadline(timers, limits.reportWaitMs, () => {
-      const message = `It sent no answer within ${limits.reportWaitMs / 1000} s.`;
+    let waitMs = limits.reportWaitMs;
+    const passed = (): void => {
+      const moreMs = limits.reportWaitMs + (slackMs?.() ?? 0) - waitMs;
+      if (moreMs > 0) {
+        waitMs += moreMs;
+        deadline = new RunDeadline(timers, moreMs, passed);
+        return;
+      }
+      const message = `It sent no answer within ${Math.floor(waitMs / 1000)} s.`;
       reject(new ThemisError('THEMIS_UNAVAILABLE', message));
-    });
+    };
+    let deadline = new RunDeadline(timers, waitMs, passed);
     answer.then(resolve, reject).finally(() => deadline.cancel());
   });
 }

@@ -22,6 +22,8 @@ export interface NodeDialerDeps {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly own: NamedRoute;
+  /** Further time for a probe over a slow link. */
+  readonly slackMs?: (() => number) | undefined;
   /** Routes through forwarded addresses. */
   readonly entrances: () => readonly NamedRoute[];
   /** Routes through the other nodes that answer. */
@@ -36,7 +38,8 @@ export class NodeDialer {
   #hasOwnWorked = false;
   /** When the first of the attempts began that failed since the node's own address worked. */
   #failingSinceMs: number | null = null;
-  #probe: FramePort | null = null;
+  #probe: CheckedPort<NamedRoute> | null = null;
+  #probedMs = 0;
   #nextProbeMs = 0;
   #attempts = 0;
 
@@ -81,20 +84,24 @@ export class NodeDialer {
 
   /**
    * Whether the connection is relayed and the node's own address answers again. To be called at
-   * intervals while there is a connection: a probe has the time from one call to the next.
+   * intervals while there is a connection: a probe has the time from one call to the next, and
+   * `slackMs`.
    */
   checkDetour(): boolean {
-    const { clock, timers, own } = this.#deps;
+    const { clock, timers, own, slackMs } = this.#deps;
+    const nowMs = clock.monotonicMs();
+    const moreMs = this.#probe?.isSettled === false ? (slackMs?.() ?? 0) : 0;
+    if (moreMs > 0 && nowMs < this.#probedMs + limits.clientIdleMs + moreMs) return false;
     this.endProbe();
     if (this.isDialling) return false;
     if (this.#failingSinceMs === null) return this.isRelayed;
-    const nowMs = clock.monotonicMs();
     if (nowMs < this.#nextProbeMs) return false;
     const pauseMs = (nowMs - this.#failingSinceMs) / limits.probePauseDivisor;
     this.#nextProbeMs = nowMs + Math.min(pauseMs, limits.probePauseMsMax);
     const settled = (route: NamedRoute | null): void => {
       if (route !== null) this.#ownWorked();
     };
+    this.#probedMs = nowMs;
     this.#probe = new CheckedPort({ timers, routes: [own], settled });
     return false;
   }

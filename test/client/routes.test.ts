@@ -70,6 +70,27 @@ for (const [states, expected] of cases) {
   });
 }
 
+test('a relay is left for an address that answers over a slow link', async () => {
+  const time = new VirtualTime();
+  const { clock, timers } = time;
+  const route = (kind: NamedRoute['kind'], helloMs: number): NamedRoute => {
+    const open = (): FramePort => {
+      const idle = { pause() {}, resume() {}, end() {} };
+      const port: FramePort = { ...idle, listener: noListener, send: () => true };
+      timers.after(helloMs, () => port.listener.received(hello));
+      return port;
+    };
+    return { kind, through: kind, open, check: () => undefined };
+  };
+  const routes = { own: route('own', 4_000), relays: () => [route('relayed', 1_000)] };
+  const slackMs = () => limits.sessionRoundTrips * 1_000;
+  const dialer = new NodeDialer({ clock, timers, ...routes, entrances: () => [], slackMs });
+  dialer.connect();
+  let seconds = 0;
+  while (!dialer.checkDetour() && ++seconds < 20) await time.pass(limits.clientIdleMs);
+  assert.ok(seconds < 20);
+});
+
 const [down, revoked, foreign] = (
   ['UNAVAILABLE', 'UNAUTHENTICATED', 'CLUSTER_FOREIGN'] as const
 ).map((code) => new ThemisError(`THEMIS_${code}`, `<${code}>`));

@@ -3,7 +3,7 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { codeOf } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
-import { Discovery } from '../../src/discovery/index.js';
+import { Discovery, lookUp } from '../../src/discovery/discovery.js';
 import { seededRandom } from '../../src/io/index.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
@@ -48,6 +48,13 @@ test('a start without endpoints fails, and leaves nothing running', async () => 
     assert.is(code, answer === 'fails' ? undefined : 'THEMIS_UNAVAILABLE');
     assert.is(world.time.clock.nextAlarmMs(), null);
   }
+});
+
+test('a lookup has time for six round trips of 1.5 s', async () => {
+  const time = new VirtualTime();
+  const endpoints = [{ address: 'a:1', zone: null }];
+  const resolve = () => time.after(6 * 1_500).then(() => endpoints);
+  assert.equal(await time.until(lookUp({ resolve }, time.timers)), endpoints);
 });
 
 test('changes are found by looking again, and failures take nothing away', async () => {

@@ -41,6 +41,8 @@ export class ClientCall implements FramePort {
   #isPaused = false;
   #deadline: TimerHandle | null = null;
   listener = noListener;
+  /** Called when the call has a connection. */
+  began = (): void => undefined;
   /** Called when the server has accepted a call that streams both ways. */
   accepted = (): void => undefined;
   /** Called when the call is cancelled while it waits for a connection. */
@@ -62,6 +64,7 @@ export class ClientCall implements FramePort {
     const state = this.#state;
     if (state.kind !== 'waiting') return false;
     this.#state = { kind: 'open', connection };
+    this.began();
     connection.begin(this);
     if (this.#isPaused) connection.pause(true);
     let hasRoom = true;

@@ -9,7 +9,7 @@ import { nodeOf } from '../services/membership-messages.js';
 import type { RpcChannel } from './rpc-channel.js';
 import type { RpcClient } from './rpc-client.js';
 
-const inTime = { timeoutMs: limits.metadataCallMs };
+const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
 
 export interface KnownCluster {
   /** Grows with every change. */

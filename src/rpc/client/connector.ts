@@ -1,6 +1,8 @@
 /**
  * Makes one connection: on the bare socket if the server offers `themis/1`, otherwise through
  * grpc-js. TLS tells which in its handshake; in plaintext the server's first bytes do.
+ *
+ * Each step (TCP, TLS, greeting) has its own time limit, and shows how long a round trip takes.
  */
 import { once } from 'node:events';
 import { isIPv6, type Socket } from 'node:net';
@@ -25,6 +27,8 @@ export interface ConnectorOptions {
 export interface ConnectorListener extends ConnectionOwner {
   /** Called in place of all else: there is no connection, and nothing was sent. */
   failed(error: ThemisError): void;
+  /** After each step, with the time of the longest so far, rounded down to `rpcStepUnitMs`. */
+  measured?(stepMs: number): void;
 }
 
 type RefusingEnd = 'server' | 'client';
@@ -55,6 +59,8 @@ export class Connector implements ConnectionOwner {
   readonly #listener: ConnectorListener;
   readonly #socket: ByteSocket;
   readonly #timer: TimerHandle;
+  #stepMs = 0;
+  #longestStepMs = 0;
   #phase: 'asking' | 'changing' | 'connected' | 'failed' = 'asking';
   #connection: ClientConnection | null = null;
   #release = (): void => undefined;
@@ -67,9 +73,11 @@ export class Connector implements ConnectionOwner {
     const socket = tls?.connect(address, (one) => dial(address, one)) ?? dial(address, null);
     this.#socket = socket;
     // After the dial, which may throw.
-    this.#timer = timers.after(limits.rpcConnectMs, () => {
-      this.giveUp(silentFor(limits.rpcConnectMs));
+    this.#timer = timers.every(limits.rpcStepUnitMs, () => {
+      this.#stepMs += limits.rpcStepUnitMs;
+      if (this.#stepMs >= limits.rpcConnectMs) this.giveUp(silentFor(limits.rpcConnectMs));
     });
+    socket.on('connect', () => this.#stepped());
     let isSecured = false;
     const lost = (cause: Error | null): void => {
       if (this.#phase !== 'asking') return;
@@ -84,6 +92,7 @@ export class Connector implements ConnectionOwner {
     else {
       socket.once('secureConnect', () => {
         isSecured = true;
+        this.#stepped();
         // A refused node: the error follows.
         if (socket.destroyed) return;
         if (socket.alpnProtocol === bareProtocol) this.#greet();
@@ -100,7 +109,8 @@ export class Connector implements ConnectionOwner {
     this.#connection?.close();
     const why = `${reasonOf(cause)}${adviceOn(cause)}`;
     const message = `There is no connection to ${this.#options.address}: ${why}.`;
-    const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, { wasSent: false });
+    const hints = { ...(isThemisError(cause) ? cause.hints : {}), wasSent: false } as const;
+    const error = new ThemisError('THEMIS_UNAVAILABLE', message, cause, hints);
     if (refusing !== null) refusedHandshakes.set(error, refusing);
     this.#listener.failed(error);
   }
@@ -123,11 +133,18 @@ export class Connector implements ConnectionOwner {
     return true;
   }
 
+  #stepped(): void {
+    this.#longestStepMs = Math.max(this.#longestStepMs, this.#stepMs);
+    this.#stepMs = 0;
+    this.#listener.measured?.(this.#longestStepMs);
+  }
+
   #greet(): void {
     const { address, timers } = this.#options;
     this.#socket.write(greeting);
     readFirstBytes(this.#socket, (spoken, bytes) => {
       if (this.#phase !== 'asking') return;
+      this.#stepped();
       if (spoken !== 'bare') return this.#changeToGrpc();
       const connection = new BareClientConnection(this.#socket, address, timers, this);
       this.#connection = connection;
@@ -156,10 +173,12 @@ export class Connector implements ConnectionOwner {
 
   async #secure(plain: Socket): Promise<Socket> {
     if (this.#phase !== 'changing') throw silentFor(limits.rpcConnectMs);
+    this.#stepped();
     if (this.#tls === null) return plain;
     const { address } = this.#options;
     const socket = this.#tls.connect(address, (one) => encrypt(plain, address, one));
     await once(socket, 'secureConnect');
+    this.#stepped();
     return socket;
   }
 }

@@ -15,7 +15,7 @@ import type { RpcChannel } from './rpc-channel.js';
 
 const service = MetadataServiceDefinition;
 const { methods } = service;
-const inTime = { timeoutMs: limits.metadataCallMs };
+const inTime = { timeoutMs: limits.metadataCallMs, followsLink: true };
 
 export class MetadataClient implements MetadataCalls {
   readonly #channel: RpcChannel;
@@ -24,8 +24,10 @@ export class MetadataClient implements MetadataCalls {
     this.#channel = channel;
   }
 
+  /** A start waits for every peer, so one that hangs gets no time for a slow link. */
   introduce(own: Introduction): Promise<Introduction> {
-    return this.#channel.call(service, introduceMethod, own, inTime);
+    const options = { ...inTime, followsLink: this.#channel.roundTripMs > 0 };
+    return this.#channel.call(service, introduceMethod, own, options);
   }
 
   async join({ address, zone, former }: JoinRequest): Promise<NodeMembership> {
@@ -47,7 +49,7 @@ export class MetadataClient implements MetadataCalls {
         return;
       case 'fence': {
         const request = { ...change, dryRun: change.isDryRun };
-        const options = { timeoutMs: limits.fenceCallMs };
+        const options = { ...inTime, timeoutMs: limits.fenceCallMs };
         await this.#channel.call(service, methods.fenceNode, request, options);
         return;
       }

@@ -24,6 +24,8 @@ export interface RpcChannelOptions extends ConnectorOptions {
 export interface CallOptions {
   /** The caller's remaining time. */
   readonly timeoutMs: number;
+  /** The time is the server's: it begins once there is a connection, and a round trip is added. */
+  readonly followsLink?: boolean;
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
   readonly traceparent?: string | undefined;
@@ -44,6 +46,7 @@ interface ConnectionSet {
 export class RpcChannel {
   readonly #options: RpcChannelOptions;
   #current: ConnectionSet | null = null;
+  #roundTripMs = 0;
 
   constructor(options: RpcChannelOptions) {
     this.#options = options;
@@ -51,6 +54,11 @@ export class RpcChannel {
 
   get address(): string {
     return this.#options.address;
+  }
+
+  /** By the longest step of the newest connection; 0 over a short link. */
+  get roundTripMs(): number {
+    return this.#roundTripMs;
   }
 
   /** One request, one answer. */
@@ -143,8 +151,10 @@ export class RpcChannel {
     const answers = new Answers(call);
     call.send(requestType.encode(request).finish());
     call.end();
+    const [{ timers }, { followsLink = false }] = [this.#options, options];
+    if (followsLink) call.began = () => call.expireAfter(timeoutMs + this.#roundTripMs, timers);
     this.#begin(call);
-    call.expireAfter(timeoutMs, this.#options.timers);
+    if (!followsLink) call.expireAfter(timeoutMs, timers);
     return answers;
   }
 
@@ -159,8 +169,16 @@ export class RpcChannel {
       call.beginOn(connection);
       return;
     }
+    let measuredMs: number | null = null;
     const connector = new Connector(this.#options, tls, {
+      // Until the last step it only rises: a forward answers the first one itself.
+      measured: (stepMs) => {
+        measuredMs = Math.min(stepMs, limits.rpcKeepaliveMs);
+        this.#roundTripMs = Math.max(this.#roundTripMs, measuredMs);
+      },
       free: (connection, isRefused) => {
+        this.#roundTripMs = measuredMs ?? this.#roundTripMs;
+        measuredMs = null;
         if (isRefused && !this.#options.keepsRefused) return connection.close();
         if (call.beginOn(connection)) return;
         if (this.#current === current && idle.size < limits.rpcIdleMax) idle.add(connection);

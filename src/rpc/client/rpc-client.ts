@@ -1,4 +1,5 @@
 /** Makes channels to peers, with the certificates that all of them share. */
+import { limits } from '../../config/index.js';
 import type { Timers } from '../../io/index.js';
 import { type Certificates, ClientTls } from '../credentials.js';
 import { type Dial, dial } from './dial.js';
@@ -40,6 +41,12 @@ export class RpcClient {
     const channel = this.#shared.get(address) ?? this.channel(address);
     this.#shared.set(address, channel);
     return channel;
+  }
+
+  /** To add to a wait for a new session's first answer, by the slowest shared channel. */
+  get slackMs(): number {
+    const times = [...this.#shared.values()].map(({ roundTripMs }) => roundTripMs);
+    return limits.sessionRoundTrips * Math.max(0, ...times);
   }
 
   /** Closes the shared channels. */

@@ -74,7 +74,10 @@ const exportEntries = storeCommand('export', async () => (await import('./export
     'whether anything is missing. With --dir it also reads the folder of a stopped node.',
   flags: [...rangeFlags, keyEncodingFlag, skipLost],
   examples: [
-    { line: 'themis export --dir ./data | gzip > data.jsonl.gz', what: 'everything, in one file' },
+    {
+      line: 'themis export --dir ./data > new && mv new data.jsonl',
+      what: 'everything, in one file',
+    },
     { line: 'themis export --dir ./data --prefix user/ | jq .value', what: 'for other programs' },
   ],
 });

@@ -12,12 +12,13 @@ import {
 import { ClusterObserver, isSourceOfNodes, noAnswer } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
 import { addressesAt } from '../../../discovery/index.js';
-import { backgroundFilesOver, pause } from '../../../io/index.js';
+import { backgroundFilesOver, pause, type Timers, within } from '../../../io/index.js';
 import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
   clusterAt,
   identityOf,
+  type KnownCluster,
   MetadataClient,
   type RpcChannel,
   RpcClient,
@@ -45,13 +46,12 @@ async function withCluster<T>(
   const certificates = await openCertificates(context);
   const client = new RpcClient({ certificates, timers });
   try {
-    const cluster = await firstAnswer(endpoints, (address) => {
-      return clusterAt(client, address, endpoints.length === 1);
-    });
+    const cluster = await firstCluster(client, endpoints, timers);
     const observer = new ClusterObserver({
       ...{ clock, timers, cluster: () => cluster, given: () => endpoints },
       openSession: (address) => client.shared(address).openSession(),
       identify: (address) => identityOf(client.shared(address)),
+      slackMs: () => client.slackMs,
     });
     return await use({ cluster, endpoints, client, observer }).finally(() => observer.close());
   } finally {
@@ -216,11 +216,33 @@ const finalCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_PERMISSION_DENIED',
 ]);
 
+/** Asks the next address when the last has failed or is late; a late answer still counts. */
+async function firstCluster(
+  client: RpcClient,
+  endpoints: readonly string[],
+  timers: Timers,
+): Promise<KnownCluster> {
+  const asked: Promise<KnownCluster>[] = [];
+  for (const address of endpoints) {
+    const last = clusterAt(client, address, endpoints.length === 1);
+    asked.push(last);
+    const ended = Promise.race([last, Promise.any(asked)]).catch((error: unknown) => {
+      if (isThemisError(error) && finalCodes.has(error.code)) throw error;
+      return undefined;
+    });
+    const found = await within(timers, limits.metadataCallMs, ended);
+    if (found !== undefined) return found;
+  }
+  return Promise.any(asked).catch(({ errors }: AggregateError) => {
+    throw noAnswer(new Map(endpoints.map((address, at) => [address, errors[at]])));
+  });
+}
+
 /** Without an answer, throws the first error that `explains` why, or else lists all. */
 async function firstAnswer<T>(
   endpoints: readonly string[],
   question: (address: string) => Promise<T>,
-  explains?: (error: ThemisError) => boolean,
+  explains: (error: ThemisError) => boolean,
 ): Promise<T> {
   const failures = new Map<string, unknown>();
   let reason: ThemisError | null = null;
@@ -229,7 +251,7 @@ async function firstAnswer<T>(
       return await question(address);
     } catch (error) {
       if (isThemisError(error) && finalCodes.has(error.code)) throw error;
-      if (isThemisError(error) && explains?.(error) === true) reason ??= error;
+      if (isThemisError(error) && explains(error)) reason ??= error;
       failures.set(address, error);
     }
   }
