@@ -131,7 +131,8 @@ export function createMemoryBackend(options: MemoryBackendOptions): MemoryBacken
     },
     cacheBytes: memoryCacheBytes,
     memory: memoryPlan,
-    discard: (bytes) => void bytes.fill(0xdd),
+    // Records lie at the start. Filling a whole ring would stall the event loop.
+    discard: (bytes) => void bytes.fill(0xdd, 0, 256 * KiB),
     openReadHandle: (statePath) => stores.open(statePath),
     startState: (serve, shared, renew) => {
       const start = (started: StateServe) => startStateInline(started, shared, deps, defer);
