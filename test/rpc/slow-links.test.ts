@@ -57,7 +57,7 @@ test('an introduction waits longer only once its link has shown to be slow', asy
   const none = { membership: null, plan: null, heard: [], led: [], fragments: 0 };
   for (const [tcpMs, expected] of [
     [0, [limits.metadataCallMs, limits.metadataCallMs]],
-    [1_000, [limits.metadataCallMs, 1_000 + limits.rpcConnectMs]],
+    [1_050, [limits.metadataCallMs, 1_000 + limits.rpcConnectMs]],
   ] as const) {
     const { time, channel } = over(tcpMs, 60_000, 0);
     for (const waitMs of expected) {
@@ -67,6 +67,12 @@ test('an introduction waits longer only once its link has shown to be slow', asy
       assert.is(time.clock.monotonicMs() - beganMs, waitMs);
     }
   }
+  // Behind a forward, the first step that shows it ends after the introduction has failed.
+  const { time, channel } = over(0, 3_000, 60_000);
+  const asked = new MetadataClient(channel).introduce({ ...none, address: 'a:1', zone: 'a' });
+  assert.ok(await time.until(asked).catch(isSilence));
+  await time.pass(1_500);
+  assert.ok(channel.roundTripMs > 0);
 });
 
 test('the wait for a report follows the round trip, also one measured meanwhile', async () => {

@@ -26,7 +26,8 @@ export class MetadataClient implements MetadataCalls {
 
   /** A start waits for every peer, so one that hangs gets no time for a slow link. */
   introduce(own: Introduction): Promise<Introduction> {
-    const options = { ...inTime, followsLink: this.#channel.roundTripMs > 0 };
+    const followsLink = this.#channel.roundTripMs > 0;
+    const options = { ...inTime, followsLink, keepsConnecting: true };
     return this.#channel.call(service, introduceMethod, own, options);
   }
 

@@ -26,6 +26,8 @@ export interface CallOptions {
   readonly timeoutMs: number;
   /** The time is the server's: it begins once there is a connection, and a round trip is added. */
   readonly followsLink?: boolean;
+  /** A connection that is late for this call is still made, for the next one. */
+  readonly keepsConnecting?: boolean;
   /** Cancels the call. */
   readonly signal?: AbortSignal | undefined;
   readonly traceparent?: string | undefined;
@@ -154,6 +156,7 @@ export class RpcChannel {
     const [{ timers }, { followsLink = false }] = [this.#options, options];
     if (followsLink) call.began = () => call.expireAfter(timeoutMs + this.#roundTripMs, timers);
     this.#begin(call);
+    if (options.keepsConnecting === true) call.abandoned = () => undefined;
     if (!followsLink) call.expireAfter(timeoutMs, timers);
     return answers;
   }
