@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { open, startNode } from '../../src/index.js';
-import { holdProcess, nodeClock, nodeHostMeter } from '../../src/io/index.js';
+import { holdProcess, nodeClock, nodeHostMeter, nodeTimers } from '../../src/io/index.js';
 import { HistoryFile, historyName } from '../../src/slo/history-file.js';
 import { CallMeter, type CallTimer, kinds, unmeasured } from '../../src/slo/index.js';
 import { shardAt, Tally } from '../../src/slo/tally.js';
@@ -33,7 +33,7 @@ async function measureCalls(folder: string, notes: string[]): Promise<void> {
   };
   const bare = await through(unmeasured);
   for (const failures of ['reported', 'followed'] as const) {
-    const ns = (await through(new CallMeter(clock, failures))) - bare;
+    const ns = (await through(new CallMeter({ clock, timers: nodeTimers() }, failures))) - bare;
     notes.push(`meter, failures ${failures}: ${ns.toFixed(0)} ns a call`);
   }
   const db = await open(folder);

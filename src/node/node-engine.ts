@@ -110,7 +110,7 @@ export class NodeEngine {
     const { snapshotSecondsMax = limits.nodeSnapshotSeconds } = options.options;
     const machine = options.machine.engine(directory, { ...options.options, snapshotSecondsMax });
     const { clusterId, self, groups, phase } = membership;
-    const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own.clock, 'replicas');
+    const telemetry = options.telemetry ?? nodeTelemetry(groups, machine.own, 'replicas');
     let engine: NodeEngine | null = null;
     try {
       const node = await openClusterNode({

@@ -1,7 +1,6 @@
 /** The instruments of one node, or of all nodes of an embedded cluster. */
 import { type ConsensusMetrics, defineConsensusMetrics } from '../consensus/index.js';
-import type { Clock } from '../io/index.js';
-import { CallMeter } from '../slo/index.js';
+import { CallMeter, type CallMeterDeps } from '../slo/index.js';
 import { defineMetrics, type EngineMetrics } from '../store/index.js';
 import { MetricsArena } from '../telemetry/index.js';
 
@@ -16,12 +15,12 @@ export interface NodeTelemetry {
 
 export function nodeTelemetry(
   groups: number,
-  clock: Clock,
+  time: CallMeterDeps,
   timedAt: NodeTelemetry['timedAt'],
 ): NodeTelemetry {
   const arena = new MetricsArena();
   const metrics = defineMetrics(arena);
   const numbers = Array.from({ length: groups }, (_, group) => group);
   const consensus = defineConsensusMetrics(arena, numbers);
-  return { arena, metrics, consensus, calls: new CallMeter(clock, 'followed'), timedAt };
+  return { arena, metrics, consensus, calls: new CallMeter(time, 'followed'), timedAt };
 }

@@ -4,7 +4,7 @@
  * some are timed, and each stands for those that were left out.
  */
 import { codeOf } from '../base/index.js';
-import type { Clock } from '../io/index.js';
+import type { Clock, Timers } from '../io/index.js';
 import { columns, type KindNumber, kinds, shardAt, shardColumns, Tally } from './tally.js';
 
 /** Errors that are the store's fault. Conflicts, bad input and errors that routers retry are not. */
@@ -58,9 +58,13 @@ export function endsCall(kind: number, error: unknown): boolean {
   return !repeated.has(code) && !isGivenUp(kind, error);
 }
 
-/** Odd, like all strides, so that samples do not fall in step with batches of 2^n calls. */
-const strideMax = 255;
-const sampleGapMs = 1;
+/** A prime, so that samples do not fall in step with a pattern of calls. */
+const strideMax = 251;
+/** In each window so many calls of a kind are all timed; then strides grow with the count. */
+const windowMs = 100;
+const timedCallsMin = 100;
+/** The calls after a window's last sample are not timed: this bounds their share. */
+const stridesOfWindowMin = 16;
 const kindCount = Object.keys(kinds).length;
 
 /** The result of `begin` for a call that is not timed. */
@@ -77,23 +81,32 @@ export const unmeasured: CallTimer = {
   excuse: () => undefined,
 };
 
+export interface CallMeterDeps {
+  readonly clock: Pick<Clock, 'monotonicMs'>;
+  readonly timers: Pick<Timers, 'after'>;
+}
+
 export class CallMeter {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #timers: Pick<Timers, 'after'>;
   readonly #followsAll: boolean;
   readonly #excused = new WeakSet<object>();
   /** Cumulative, without the calls in `#skipped`. */
   readonly #tally = new Tally();
-  /** By kind: calls since the last timed one, how many to skip, and when that one began. */
+  /** By kind: calls since the last timed one, how many to skip, and the calls of the window. */
   readonly #skipped = new Int32Array(kindCount);
   readonly #strides = new Int32Array(kindCount);
-  readonly #sampledMs = new Float64Array(kindCount).fill(Number.NEGATIVE_INFINITY);
+  readonly #inWindow = new Float64Array(kindCount);
+  #windowEndMs = Number.NEGATIVE_INFINITY;
+  #hasTimer = false;
   readonly #sumsMs = new Float64Array(kindCount);
   /** Calls that the last timed one stands for. */
   readonly #weights = new Int32Array(kindCount);
 
   /** `failures`: `reported` where the store calls `failed` itself, which costs successes nothing. */
-  constructor(clock: Pick<Clock, 'monotonicMs'>, failures: 'followed' | 'reported') {
+  constructor({ clock, timers }: CallMeterDeps, failures: 'followed' | 'reported') {
     this.#clock = clock;
+    this.#timers = timers;
     this.#followsAll = failures === 'followed';
   }
 
@@ -198,25 +211,33 @@ export class CallMeter {
     return this.#sumsMs[kind] as number;
   }
 
-  /** Times the next call of every kind; call it now and then, since a burst may have ended. */
-  resample(): void {
-    for (const [kind, calls] of this.#skipped.entries()) this.#tally.add(kind, calls);
-    this.#skipped.fill(0);
-    this.#strides.fill(0);
-  }
-
   #sample(kind: KindNumber): number {
     const nowMs = this.#clock.monotonicMs();
     const calls = this.#skipped[kind] as number;
-    const gapMs = nowMs - (this.#sampledMs[kind] as number);
-    if (gapMs < sampleGapMs) this.#strides[kind] = Math.min(strideMax, 2 * calls + 1);
-    else if (gapMs > 4 * sampleGapMs) this.#strides[kind] = (calls >> 1) | 1;
-    this.#sampledMs[kind] = nowMs;
     this.#skipped[kind] = 0;
     this.#tally.add(kind, calls);
     this.#weights[kind] = calls;
+    if (nowMs >= this.#windowEndMs) {
+      this.#windowEndMs = nowMs + windowMs;
+      this.#inWindow.fill(0);
+    }
+    const count = (this.#inWindow[kind] as number) + calls;
+    this.#inWindow[kind] = count;
+    if (count > timedCallsMin) {
+      this.#strides[kind] = Math.min(strideMax, Math.floor(count / stridesOfWindowMin) | 1);
+      if (!this.#hasTimer) this.#timers.after(windowMs, this.#endStrides);
+      this.#hasTimer = true;
+    }
     return nowMs;
   }
+
+  /** Calls that are skipped read no clock, so they cannot tell that a burst has ended. */
+  readonly #endStrides = (): void => {
+    for (const [kind, calls] of this.#skipped.entries()) this.#tally.add(kind, calls);
+    this.#skipped.fill(0);
+    this.#strides.fill(0);
+    this.#hasTimer = false;
+  };
 
   #time(kind: KindNumber, beganMs: number, call: Promise<unknown>): void {
     const weight = this.#weights[kind] as number;

@@ -10,6 +10,7 @@
  */
 export {
   CallMeter,
+  type CallMeterDeps,
   type CallTimer,
   endsCall,
   isGivenUp,

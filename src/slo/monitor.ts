@@ -230,7 +230,6 @@ export class SloMonitor {
       span.tally.add(shardAt(shard) + shardColumns.lagMs, ms);
     }
     [this.#counted, this.#countedMs] = [total, span.toMs];
-    this.calls.resample();
     this.#history.add(span);
     return span.tally;
   }

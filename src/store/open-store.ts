@@ -80,7 +80,7 @@ export async function openStoreOn(backend: Backend, options: ValidatedOptions): 
   undo.add(() => backend.close());
   if (options.onEvent !== undefined) backend.events.subscribe(options.onEvent);
   const arena = new MetricsArena();
-  const calls = new CallMeter(backend.clock, 'reported');
+  const calls = new CallMeter(backend, 'reported');
   const opening: StoreOpening = {
     backend,
     options,

@@ -52,7 +52,7 @@ interface Played {
 
 export function monitored(played: Played = {}) {
   const { node = 1, slo, clock = new ManualClock(), host, saves = 'all' } = played;
-  const calls = new CallMeter(clock, 'followed');
+  const calls = new CallMeter({ clock, timers: memoryTimers(clock) }, 'followed');
   const states = new Map([1, 2].map((shard) => [shard, true]));
   const lags = new Map<number, number>();
   const durability = { lostValues: 0, replicas: 3, voters: 3 };

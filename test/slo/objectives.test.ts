@@ -127,9 +127,23 @@ test('under load every call is counted, few are timed, and the quantiles hold', 
   }
   const { calls: counted, p50_ms, p99_ms } = must((await sloOf(monitor)).latency_slos[0], 'reads');
   assert.is(counted, 200_000);
-  assert.ok(timed < 1_000, `${timed} were timed`);
+  assert.ok(timed < 3_000, `${timed} were timed`);
   near(p50_ms, 0.0018, 0.3);
   near(p99_ms, 0.04, 0.3);
+});
+
+test('slow calls that follow a burst are all timed', async () => {
+  const { monitor, calls, clock } = monitored();
+  const call = (ms: number): void => {
+    const beganMs = calls.begin(kinds.transaction);
+    clock.advance(ms);
+    calls.ended(kinds.transaction, beganMs);
+  };
+  for (let n = 0; n < 3_000; n++) call(0.01);
+  clock.advance(200);
+  for (let n = 0; n < 60; n++) call(700);
+  near(calls.sumMs(kinds.transaction), 60 * 700, 0.01);
+  assert.ok((await sloOf(monitor)).latency_slos.some(({ met }) => met === false));
 });
 
 test('windows keep a bounded number of slots, and sum up exactly', () => {

@@ -116,7 +116,7 @@ test('a node counts each of many puts once, although its session repeats them', 
   const options = clusterOptions({ shards: 1, segmentBytes: 512 * KiB });
   const disk = { fileSystem, stores: new MemoryStores() };
   const store = await openOnDisk(disk, options, fileSystem, true);
-  const calls = new CallMeter(nodeClock(), 'followed');
+  const calls = new CallMeter({ clock: nodeClock(), timers: nodeTimers() }, 'followed');
   const services = store.cluster.nodes.map((node, at) => {
     const host = must(node?.hosts[1], 'the node has the shard');
     return new ReplicaService(host, at + 1, 0, { calls, timedAt: 'replicas' });
@@ -163,11 +163,11 @@ test('a commit counts unless its router repeats it, or counts it as given up', a
     ['THEMIS_OVERLOADED', 0, 0],
   ];
   for (const [code, ...counts] of cases) {
-    const calls = new CallMeter(nodeClock(), 'followed');
+    const calls = new CallMeter({ clock: nodeClock(), timers: nodeTimers() }, 'followed');
     await timedCommit(calls, commit, async () => code && new ThemisError(code, 'refused'));
     assert.equal(countsOf(calls), counts, `${code}`);
   }
-  const calls = new CallMeter(nodeClock(), 'followed');
+  const calls = new CallMeter({ clock: nodeClock(), timers: nodeTimers() }, 'followed');
   assert.throws(() => {
     return timedCommit(calls, commit, () => {
       throw new ThemisError('THEMIS_NOT_LEADER', 'refused');

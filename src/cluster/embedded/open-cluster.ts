@@ -61,7 +61,7 @@ async function openAll(
   const notes = isManifestLost ? ['The file cluster was lost and was written again.'] : [];
   const cluster = new Cluster(manifest, backend);
   undo.add(() => cluster.close());
-  const telemetry = nodeTelemetry(manifest.groups, backend.clock, 'database');
+  const telemetry = nodeTelemetry(manifest.groups, backend, 'database');
   const machine = machineOf(backends, options);
   const deps = { options, backend, machine, network, telemetry, cluster, manifest, notes };
   const start = new ClusterStart(deps);
