@@ -19,6 +19,7 @@ import {
 import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
 import { existsIn, openAnyStore } from './open-any-store.js';
+import { withOwnErrors } from './own-errors.js';
 import { Themis } from './themis.js';
 
 export interface RestoreOptions extends BackupOptions {
@@ -54,7 +55,9 @@ export async function restore<K, V>(
   const store = await openAnyStore(closed, { keepsExpired: true });
   try {
     refuseHalfRestored(await unfinishedRestore(store));
-    const report = await restoreFrom(sourceOfStore(store, location), target, options);
+    const report = await withOwnErrors(options, (guarded) => {
+      return restoreFrom(sourceOfStore(store, location), target, guarded);
+    });
     return { ...report, findings: (await store.health()).findings };
   } finally {
     await store.close();

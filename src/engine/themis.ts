@@ -71,7 +71,8 @@ import type {
 import { type LeaseList, type LeaseOptions, leaseList, takeLease } from './leases.js';
 import { openAnyStore } from './open-any-store.js';
 import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-watch.js';
-import type { ProgressOptions, RepairOptions } from './repair-options.js';
+import { withOwnErrors } from './own-errors.js';
+import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
 import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
@@ -360,17 +361,16 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
    * Also runs automatically; call it to wait for the end. Resolves with the findings.
    */
   repair(options?: RepairOptions<K>): Promise<RepairJob> {
-    const { key, onProgress = () => undefined } = optionsOf(options);
+    const { key } = optionsOf(options);
     return this[callStore](options, ({ blobs }) => {
-      if (key === undefined) return blobs.repair({ kind: 'survey' }, onProgress);
-      return blobs.repair({ kind: 'key', key: ownKey(this.#encoded(key, options)) }, onProgress);
+      if (key === undefined) return runRepair(blobs, { kind: 'survey' }, options);
+      return runRepair(blobs, { kind: 'key', key: ownKey(this.#encoded(key, options)) }, options);
     });
   }
 
   /** Reads and verifies all large values at full speed, and repairs damaged fragments. */
   scrub(options?: ProgressOptions): Promise<RepairJob> {
-    const { onProgress = () => undefined } = optionsOf(options);
-    return this[callStore](options, ({ blobs }) => blobs.repair({ kind: 'scrub' }, onProgress));
+    return this[callStore](options, ({ blobs }) => runRepair(blobs, { kind: 'scrub' }, options));
   }
 
   /**
@@ -392,20 +392,14 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     // An open store takes the backup's snapshot during this call.
     if (this.status === 'opening') await abortable(options.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
-    return backUp(
-      {
-        openStore: openAnyStore,
-        fileSystem: nodeFileSystem(),
-        clock: nodeClock(),
-        timers: nodeTimers(),
-      },
-      { store: this[openedStore](), location: wholePath(this.#location) },
-      {
-        folder: wholePath(folder),
-        options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
-      },
-      own,
-    );
+    const [fileSystem, clock, timers] = [nodeFileSystem(), nodeClock(), nodeTimers()];
+    const ports = { openStore: openAnyStore, fileSystem, clock, timers };
+    const source = { store: this[openedStore](), location: wholePath(this.#location) };
+    const target = {
+      folder: wholePath(folder),
+      options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
+    };
+    return withOwnErrors(own, (guarded) => backUp(ports, source, target, guarded));
   }
 
   /** As in abstract-level; the encodings determine the types of keys and values. */

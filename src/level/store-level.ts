@@ -25,6 +25,7 @@ import { ThemisIterator } from './iterator.js';
 import type { levelManifest } from './level-manifest.js';
 import type { ClearOptions, IteratorOptions, ReadOptions } from './level-options.js';
 import { optionNames } from './near-misses.js';
+import { refuseOtherOptions } from './open-options.js';
 import { OrderedWrites } from './ordered-writes.js';
 import { KeyIterator, ValueIterator } from './part-iterators.js';
 import { RunningCalls } from './running-calls.js';
@@ -74,6 +75,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     wallMs: () => (this.#remoteClock ?? this.#deps.clock).wallMs(),
   };
   readonly #deps: StoreLevelDeps;
+  readonly #options: ThemisOptions;
   /** Outlasts the close, during which sagas still write. */
   #remoteClock: RemoteClock | undefined;
   #level: OpenedLevel | null = null;
@@ -81,6 +83,7 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
   constructor(features: typeof levelManifest, options: ThemisOptions, deps: StoreLevelDeps) {
     super(features, options);
     this.#deps = deps;
+    this.#options = { ...options };
   }
 
   /** Null unless the database is open. */
@@ -116,7 +119,9 @@ export abstract class StoreLevel<K, V> extends AbstractLevel<Uint8Array, K, V> {
     return this[runningCalls].close(() => super.close());
   }
 
-  async _open({ createIfMissing, errorIfExists }: OpenFlags): Promise<void> {
+  async _open(options: OpenFlags & ThemisOptions): Promise<void> {
+    refuseOtherOptions(this.#options, options);
+    const { createIfMissing, errorIfExists } = options;
     const store = await this.#deps.open({ createIfMissing, errorIfExists });
     this.#remoteClock = store.expiryClock;
     const { arbitration } = store;

@@ -1,5 +1,6 @@
 /** The public way to make this process a node. */
 import type { NodeOptions, RunningNode } from '../cluster/index.js';
+import { absolute } from '../store/index.js';
 
 /**
  * Starts a node in this process, and resolves when it listens; `whenReady` resolves when it serves.
@@ -8,7 +9,19 @@ import type { NodeOptions, RunningNode } from '../cluster/index.js';
  * THEMIS_FORMAT_NEWER, LEVEL_LOCKED when the folder is in use, THEMIS_PORT_UNAVAILABLE.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
+  const own = withWholePaths(options);
   // Loaded lazily: embedded stores need no gRPC.
   const { startWithSockets } = await import('./start-with-sockets.js');
-  return startWithSockets(options);
+  return startWithSockets(own);
+}
+
+/** The process may change its working directory. Other faults are refused later. */
+function withWholePaths(options: NodeOptions): NodeOptions {
+  if (typeof options !== 'object' || options === null) return options;
+  const { directory, certificates } = options;
+  return {
+    ...options,
+    directory: absolute(directory),
+    certificates: certificates && absolute(certificates),
+  };
 }

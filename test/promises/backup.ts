@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
-import { codeOf } from '../../src/base/index.js';
+import { codeOf, ThemisError } from '../../src/base/index.js';
 import { type BackupProgress, open, restore, type Themis } from '../../src/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { steady } from './forms.js';
@@ -113,6 +113,20 @@ export const backup: Topic = {
     await refused('THEMIS_ABORTED', aborted);
     await refused('THEMIS_RESTORE_UNFINISHED', open(folder));
     assert.not(existsSync(folder));
+  },
+
+  'an error of onProgress is passed on, whatever its code': async ({ db, keys }) => {
+    await fill(db, keys, 'v');
+    for (const error of [
+      Object.assign(new Error('own'), { code: 'OWN' }),
+      new ThemisError('THEMIS_UNAVAILABLE', 'Of another store.'),
+    ]) {
+      const onProgress = (): never => {
+        throw error;
+      };
+      assert.is(await db.backup(newFolder(), { onProgress }).catch((thrown) => thrown), error);
+      assert.is(await db.scrub({ onProgress }).catch((thrown) => thrown), error);
+    }
   },
 
   'a folder that holds something else is refused, and so are bad options': async ({ db }) => {

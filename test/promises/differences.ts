@@ -123,6 +123,11 @@ export const probes: Readonly<Record<string, (trial: Trial) => Promise<string>>>
     const { length } = await take(watch, keys.length);
     return { 1: 'one', [keys.length]: 'one a shard' }[length] ?? `${length}`;
   },
+  'A closed snapshot as since of a watch': async ({ db, keys: [a], own }) => {
+    const since = db.snapshot();
+    await Promise.all([since.close(), db.put(a, 'v')]);
+    return worksOr(() => own(db.watch({ since, gte: a, lte: a })).next());
+  },
   'A serializable callback sees two shards at different moments, and runs again': async (trial) => {
     const { db, keys } = trial;
     await fill(db, keys, 'old');

@@ -1,5 +1,6 @@
 /** docs/DURABILITY.md, as far as a process can show it; README.md names the tests of the rest. */
 import * as assert from 'uvu/assert';
+import { codeOf } from '../../src/base/index.js';
 import type { Transaction } from '../../src/index.js';
 import { steady } from './forms.js';
 import { spreadKeys } from './keys.js';
@@ -329,6 +330,14 @@ export const durability: Topic = {
     const codes = await all(calls.map(outcome));
     assert.equal([codes, db.status], [['ok', 'ok', 'ok', 'ok', 'THEMIS_CLOSED', 'ok'], 'open']);
     assert.equal(await site.db.hasMany([a, b, c, d]), [true, true, true, false]);
+  },
+
+  'db.open() refuses to change an option of the store': async ({ db }) => {
+    await db.close();
+    const readOnly = { createIfMissing: true, readOnly: true };
+    const cause = await db.open(readOnly).catch((error: Error) => error.cause);
+    assert.is(codeOf(cause), 'THEMIS_CONFIG_INVALID');
+    await db.open();
   },
 
   'a closed database refuses every call, ends what was open, and opens again': async ({

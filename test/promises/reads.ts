@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import * as assert from 'uvu/assert';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
-import { clustered, openBy, steady } from './forms.js';
+import { openBy, steady } from './forms.js';
 import {
   all,
   chunks,
@@ -241,15 +241,6 @@ export const reads: Topic = {
       await refused('LEVEL_SNAPSHOT_NOT_OPEN', read);
     }
   },
-
-  'with shards, a watch refuses a closed snapshot': marked(
-    { forms: clustered },
-    async ({ db, own }) => {
-      const since = db.snapshot();
-      await since.close();
-      await refused('THEMIS_CONFIG_INVALID', async () => own(db.watch({ since })).next());
-    },
-  ),
 
   'clear deletes a range, from either end up to a limit': async ({ db, prefix, range }) => {
     const keys = numbered(prefix, 12);
