@@ -1,4 +1,5 @@
 /** Long work catches errors, to retry or to explain them. Those of the caller stay unchanged. */
+import { ThemisError } from '../base/index.js';
 
 interface Listeners {
   readonly onProgress?: (progress: never) => void;
@@ -21,7 +22,7 @@ export async function withOwnErrors<Options extends Listeners, T>(
       } catch (error) {
         thrown[0] ??= error;
         // The work must not take it for one of its own, and try again.
-        throw new Error('A listener has failed.', { cause: error });
+        throw new ThemisError('THEMIS_ABORTED', 'A listener has failed.', error);
       }
     };
     Object.assign(guarded, { [name]: guard });

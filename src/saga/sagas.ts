@@ -130,7 +130,7 @@ export class Sagas<Tx> {
 
   /** Undefined for an unknown saga, or one that ended long ago. */
   async get(id: string): Promise<SagaStatus | undefined> {
-    const record = await this.#read(id);
+    const record = await this.#deps.database.update((records) => readAny(records, id));
     return record === null ? undefined : statusOf(record);
   }
 

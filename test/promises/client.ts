@@ -192,6 +192,18 @@ export const client: Topic = {
     ['connect'],
   ),
 
+  'the questions about sagas do not wait out an outage': onNodes(
+    async (trial) => {
+      const nodes = trial.own(await Nodes.found(1));
+      const { sagas } = await clientOf(trial, nodes.addresses, { timeoutMs: 300 });
+      await nodes.stop(0, 'abrupt');
+      const calls = [sagas.list(), sagas.get('id'), sagas.resume('id')];
+      const codes = await all(calls.map((call) => call.then(String, codeOf)));
+      assert.equal(new Set(codes), new Set(['THEMIS_UNAVAILABLE']));
+    },
+    ['connect'],
+  ),
+
   'a put is refused after the cluster was founded anew': onNodes(
     async (trial) => {
       const nodes = trial.own(await Nodes.found(1));
