@@ -63,6 +63,8 @@ export interface FragmentPlaces {
   readonly blocker: ThemisError | null;
   /** A cluster of one node: a readable value has all the redundancy that it can have. */
   readonly isAlone?: boolean;
+  /** `locate` presents a value with less parity as having this much, and repair adds the rest. */
+  readonly parityMin?: number;
   /** Absent for nodes, whose states the cluster reports. */
   readonly health?: PlaceFacts;
   /** Reads indexes only. Results are in the order of the values. */

@@ -66,6 +66,8 @@ export interface SurveyCounts {
   bytes: number;
   /** Fragments of the widest stripe, and so the number of places needed. */
   widthMax: number;
+  /** The least parity of a value; Infinity without values. */
+  parityMin: number;
 }
 
 export class ShardRepair {
@@ -85,6 +87,11 @@ export class ShardRepair {
   #surveying: Promise<SurveyCounts> | null = null;
   #isSurveyWanted = false;
   #counts: SurveyCounts | null = null;
+  /**
+   * The least parity that was written since the last survey, and before it: that survey may have
+   * passed the place of such a value, or have ended before its commit.
+   */
+  #writtenParity: [recent: number, earlier: number] = [Infinity, Infinity];
   #placeChanges = 0;
   #isRunning = false;
 
@@ -124,6 +131,17 @@ export class ShardRepair {
   /** For each value that lacks fragments, how many more it can lose. */
   get spares(): number[] {
     return [...this.#incomplete.values()];
+  }
+
+  /** Fragments that every whole value can lose; Infinity without values. */
+  get parityMin(): number {
+    const stored = Math.min(this.#counts?.parityMin ?? Infinity, ...this.#writtenParity);
+    return Math.max(stored, this.#deps.places.parityMin ?? 0);
+  }
+
+  /** A write names a value with this much parity. */
+  writes(parity: number): void {
+    this.#writtenParity[0] = Math.min(this.#writtenParity[0], parity);
   }
 
   get report(): ShardHealthReport {
@@ -251,7 +269,7 @@ export class ShardRepair {
     const changes = this.#placeChanges;
     const ended = listener.surveying?.();
     const unseen = new Set(this.#incomplete.keys());
-    const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0 };
+    const counts = { scanned: 0, unreadable: 0, bytes: 0, widthMax: 0, parityMin: Infinity };
     let isWhole = true;
     try {
       for await (const entries of catalogPages(catalog, 0)) {
@@ -263,6 +281,7 @@ export class ShardRepair {
           unseen.delete(manifest.blob);
           counts.bytes += deviceBytes(manifest);
           counts.widthMax = Math.max(counts.widthMax, manifest.data + manifest.parity);
+          counts.parityMin = Math.min(counts.parityMin, manifest.parity);
         }
         if (!(await this.#inspect(values))) isWhole = false;
       }
@@ -277,6 +296,7 @@ export class ShardRepair {
     for (const blob of unseen) this.#forget(blob);
     this.#tally.surveyed(counts.scanned);
     this.#counts = counts;
+    this.#writtenParity = [Infinity, this.#writtenParity[0]];
     isWhole &&= changes === this.#placeChanges && counts.unreadable === 0;
     if (isWhole) this.#tally.allIsWhole();
     if (isWhole) this.#events.whole();
@@ -387,7 +407,7 @@ export class ShardRepair {
     const [value] = await places.locate([{ manifest, encoded: entry.manifest }]);
     const plans = value === undefined ? [] : planValue(value);
     if (value === undefined || plans[0] === undefined) return;
-    const isIncomplete = this.#record(entry, manifest, plans[0].spare);
+    const isIncomplete = this.#record(entry, value.manifest, plans[0].spare);
     const rebuilt = (): void => {
       metrics.fragmentsRebuilt.inc();
       for (const watch of this.#watches) watch.rebuilt(blob);

@@ -206,6 +206,7 @@ export class NodeObserver {
     const placed = new Set(groups.flatMap(({ group, role }) => (role === 'none' ? [] : group)));
     const isPlaced = ({ group }: ReplicaSummary): boolean => placed.has(group);
     const repairs = engine?.node.redundancies ?? [];
+    const parityMin = Math.min(...repairs.map((repair) => repair.parityMin));
     this.#noteLeaders(groups);
     return {
       kernel: engine?.kernel.name ?? '',
@@ -231,6 +232,7 @@ export class NodeObserver {
       ...(owner === undefined && { hears: numbers.filter((node) => engine?.hears(node)) }),
       fragments: engine?.largeValues.fragments.count ?? 0,
       stripeWidthMax: Math.max(0, ...repairs.map(({ counts }) => counts?.widthMax ?? 0)),
+      ...(Number.isFinite(parityMin) && { parityMin }),
       directory: isStarting || owner !== undefined ? undefined : reportedDirectory(record.current),
       split: slots.report(),
       hasVersionFloors: true,

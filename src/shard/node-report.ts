@@ -35,6 +35,8 @@ export interface NodeReport {
   readonly fragments?: number;
   /** Most fragments that a stripe has in the shards that it leads, as of their last surveys. */
   readonly stripeWidthMax?: number;
+  /** Fragments that every whole value of those shards can lose; absent without large values. */
+  readonly parityMin?: number;
   readonly directory?: ReportedDirectory | undefined;
   /** Present while a shard is split. `keys`: those that this node has copied. */
   readonly split?: SplitReport | undefined;

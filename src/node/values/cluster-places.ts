@@ -22,6 +22,7 @@ import type { Kernel } from '../../kernel/index.js';
 import type { FragmentNode, RepairFence } from '../../shard/index.js';
 import type { FragmentSearch } from './fragment-search.js';
 import { sendFragment } from './nodes-as-devices.js';
+import { WithSecondCopy } from './second-copy.js';
 import { type GatheringDeps, gather, type Holder } from './stripe-gathering.js';
 
 export interface ClusterPlacesDeps extends GatheringDeps {
@@ -32,6 +33,8 @@ export interface ClusterPlacesDeps extends GatheringDeps {
   readonly search: FragmentSearch;
   readonly fence: RepairFence;
   readonly isReadOnly: boolean;
+  /** False where the cluster's redundancy is NONE. */
+  readonly wantsParity: boolean;
 }
 
 export class ClusterPlaces implements FragmentPlaces {
@@ -73,6 +76,10 @@ export class ClusterPlaces implements FragmentPlaces {
     return this.#deps.nodes().length === 1;
   }
 
+  get parityMin(): number {
+    return this.#deps.wantsParity ? 1 : 0;
+  }
+
   get reachable(): number[] {
     return this.#deps.nodes().flatMap(({ node, isReachable }) => (isReachable ? [node] : []));
   }
@@ -105,7 +112,8 @@ export class ClusterPlaces implements FragmentPlaces {
     };
     return values.map(({ manifest }, at) => {
       const own = must(holders[at], 'holders of each value');
-      return new ValueOnNodes(this.#deps, manifest, own, zones);
+      const stored = new ValueOnNodes(this.#deps, manifest, own, zones);
+      return manifest.parity < this.parityMin ? new WithSecondCopy(stored, this.slab) : stored;
     });
   }
 

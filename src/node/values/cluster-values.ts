@@ -223,7 +223,8 @@ export class ClusterValues implements ValueService {
     const { backend, nodes, zones, options } = this.#deps;
     const { kernel } = backend.kernel;
     const own = { kernel, nodes, zones, search: this.#search, fence, isReadOnly: options.readOnly };
-    return new ClusterPlaces({ ...this.#gathering, ...own });
+    const wantsParity = options.redundancy?.mode !== 'NONE';
+    return new ClusterPlaces({ ...this.#gathering, ...own, wantsParity });
   }
 
   /** See FragmentSearch. */

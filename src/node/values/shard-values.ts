@@ -55,6 +55,7 @@ export class ShardValues implements BlobSource, BlobSink {
     const own = isStable ? value : Uint8Array.from(value);
     const staged = this.#deps.values.stage([own]).then((manifest) => {
       this.#inUse = true;
+      this.upkeep.repair?.writes(decodeManifest(this.#deps.kernel, manifest).parity);
       return { blob: blobOf(manifest), manifest };
     });
     return orInline(staged, () => (own.length <= limits.valueBytesMax ? own : null));
@@ -76,8 +77,9 @@ export class ShardValues implements BlobSource, BlobSink {
   checkKept(operations: readonly WriteOperation[]): void {
     for (const operation of operations) {
       if (operation.type !== 'blob') continue;
-      const { blob } = decodeManifest(this.#deps.kernel, operation.value);
+      const { blob, parity } = decodeManifest(this.#deps.kernel, operation.value);
       if (!this.#deps.values.isKept(blob)) throw notKept(blob);
+      this.upkeep.repair?.writes(parity);
       this.#inUse = true;
     }
   }

@@ -1,6 +1,15 @@
 /** The findings of `health` about large values and their devices. */
 import type { ShardHealthReport } from '../../blob/index.js';
+import type { ClusterReport } from '../health-report.js';
 import type { DeviceStatus } from '../status.js';
+
+export const withoutParity =
+  'Large values are stored without parity: each is unavailable without the node that has it.';
+
+/** Nodes that every whole large value can lose; Infinity without large values. */
+export function parityOf({ nodes }: ClusterReport): number {
+  return Math.min(...nodes.map(({ report }) => report?.parityMin ?? Infinity));
+}
 
 export function blobFindings(
   devices: readonly DeviceStatus[],

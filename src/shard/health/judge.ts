@@ -17,7 +17,7 @@ import type {
   SingleReport,
 } from '../health-report.js';
 import { clusterActivities, repairActivities } from './activities.js';
-import { blobFindings } from './blob-findings.js';
+import { blobFindings, parityOf, withoutParity } from './blob-findings.js';
 import { judgeGroups } from './group-health.js';
 import { withNewestDirectory } from './newest-directory.js';
 import { judgeNodes } from './node-health.js';
@@ -76,7 +76,8 @@ function judgeCluster(cluster: ClusterReport): Health {
   const whys = silent.map(({ why }) => why);
   const findings = [...new Set([...notes, ...whys, ...problems, ...outages, ...ofValues])];
   const verdict = verdictOf(outages.length > 0 || sum.status === 'FAILED', findings);
-  const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity];
+  const parity = parityOf(cluster);
+  const spares = [...used.map(({ mayFail }) => mayFail), sum.redundancyLeft ?? Infinity, parity];
   const mayFail = verdict === 'failed' ? 0 : Math.max(0, Math.min(...spares, nodes.length));
   const verb = `${numbers.length === 1 ? 'does' : 'do'} not ${embedded ? 'run' : 'answer'}`;
   const silence = numbers.length === 0 ? [] : [`${named('Node', numbers)} ${verb}.`];
@@ -97,7 +98,7 @@ function judgeCluster(cluster: ClusterReport): Health {
     sentence: sentences[verdict],
     mayFail,
     findings,
-    caveats: embedded?.caveats ?? caveats,
+    caveats: [...(embedded?.caveats ?? caveats), ...(parity === 0 ? [withoutParity] : [])],
     devices: [],
     shards: values,
     nodes,

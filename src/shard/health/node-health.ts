@@ -7,6 +7,7 @@ import type {
   ReplicaHealth,
   ReportedNode,
 } from '../health-report.js';
+import { parityOf, withoutParity } from './blob-findings.js';
 import { majorityOf } from './group-health.js';
 import { capitalized, counted, groupsName, named } from './words.js';
 
@@ -29,7 +30,7 @@ export function judgeNodes(
       ...conditionOf(reported, groups, cluster.embedded === undefined ? 'answer' : 'run'),
       leads: shards.filter(({ leader }) => leader === node).map(({ group }) => group),
       holds: shards.filter(({ nodes }) => nodes.includes(node)).map(({ group }) => group),
-      whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(values),
+      whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(values, parityOf(cluster)),
     };
   });
 }
@@ -94,7 +95,8 @@ function quorumAtRisk(
   return `${subject} would have no majority (${texts.join(', ') || 'too few replicas'}).`;
 }
 
-function valuesAtRisk(values: readonly ShardHealthReport[]): string | null {
+function valuesAtRisk(values: readonly ShardHealthReport[], parity: number): string | null {
+  if (parity === 0) return withoutParity;
   const exposed = values.filter(({ redundancyLeft }) => redundancyLeft === 0);
   const count = exposed.reduce((sum, { documentsDegraded }) => sum + documentsDegraded, 0);
   if (count > 0) return `The repair of ${counted(count, 'large value')} has not ended.`;

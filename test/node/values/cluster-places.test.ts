@@ -36,6 +36,7 @@ function clusterWith(second: Partial<FragmentNode> = {}) {
   });
   const places = new ClusterPlaces({
     isReadOnly: false,
+    wantsParity: true,
     slab: new SharedSlab(seededRandom(1).stream('slab'), 16 * limits.blockBytes),
     compute: {} as BlobCompute,
     clusterId: new Uint8Array(16),
