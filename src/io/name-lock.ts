@@ -5,7 +5,7 @@
  *
  * Containers with networks of their own do not see each other's claims.
  */
-import { statSync } from 'node:fs';
+import { closeSync, fstatSync, openSync } from 'node:fs';
 import { Server } from 'node:net';
 import { codeOf } from '../base/index.js';
 
@@ -21,7 +21,9 @@ export type ReleaseClaim = () => Promise<void>;
 export async function claimFolder(path: string): Promise<ReleaseClaim | null> {
   const nothing = async (): Promise<void> => undefined;
   if (process.platform !== 'linux') return nothing;
-  const { dev, ino } = statSync(path, { bigint: true });
+  // Held open: the inode of a deleted folder would otherwise go to a new one, with its claim.
+  const descriptor = openSync(path, 'r');
+  const { dev, ino } = fstatSync(descriptor, { bigint: true });
   const name = `themis:${dev}:${ino}`.padEnd(nameLength, '-');
   const server = new Server((socket) => socket.destroy());
   try {
@@ -32,8 +34,13 @@ export async function claimFolder(path: string): Promise<ReleaseClaim | null> {
       server.listen({ path: `\0${name}`, exclusive: true }, resolve);
     });
   } catch (error) {
+    closeSync(descriptor);
     return codeOf(error) === 'EADDRINUSE' ? null : nothing;
   }
   server.unref();
-  return () => new Promise((resolve) => server.close(() => resolve()));
+  let released: Promise<void> | undefined;
+  return () => {
+    released ??= new Promise((resolve) => server.close(resolve)).then(() => closeSync(descriptor));
+    return released;
+  };
 }

@@ -10,7 +10,10 @@
  * LOCK before it locks. If such files exist, a holder may remain that has only its claim: the claim
  * is then tried, and the files are removed.
  *
- * LOCK itself is never removed: a lock on a removed file excludes no other process.
+ * LOCK itself is never removed: a lock on a removed file excludes no other process. Operators do
+ * remove it, so on Linux a holder also claims the folder above `lock`, and nobody creates LOCK
+ * while that is claimed. An existing LOCK decides alone: any user can make a claim, and a fork
+ * prolongs one.
  */
 import { ClassicLevel } from 'classic-level';
 import { codeOf, isThemisError, messageOf, must, ThemisError } from '../../base/index.js';
@@ -29,8 +32,7 @@ export interface FolderLock {
 export async function acquireFolderLock(directory: string, kernel?: string): Promise<FolderLock> {
   const path = `${directory}/lock`;
   try {
-    makeLockFolder(path);
-    const lock = await take(path, kernel);
+    const lock = await takeClaimed(directory, kernel);
     if (lock !== null) return withUse(directory, lock);
   } catch (error) {
     if (isThemisError(error)) throw error;
@@ -92,6 +94,23 @@ function makeLockFolder(path: string): void {
   } catch (error) {
     if (codeOf(error) !== 'EEXIST') throw error;
   }
+}
+
+/** Null when another holder has it, also one whose LOCK was removed. */
+async function takeClaimed(directory: string, kernel?: string): Promise<FolderLock | null> {
+  const unclaim = await claimFolder(directory);
+  let lock: FolderLock | null = null;
+  try {
+    if (unclaim === null && nodeFileSystem().stat(lockFileIn(directory)) === null) return null;
+    makeLockFolder(`${directory}/lock`);
+    lock = await take(`${directory}/lock`, kernel);
+  } finally {
+    if (lock === null) await unclaim?.();
+  }
+  if (lock === null) return null;
+  const { release } = lock;
+  // The claim ends first, so that the next holder gets it.
+  return { release: async () => void (await Promise.all([unclaim?.(), release()])) };
 }
 
 /** Null when another holder has it. */

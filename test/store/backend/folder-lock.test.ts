@@ -106,6 +106,30 @@ for (const kind of ownKinds) {
     await lock.release();
   });
 
+  for (const deleted of process.platform === 'linux' ? ['lock/LOCK', 'lock'] : []) {
+    test(`${kind}: a folder stays locked after ${deleted} was deleted`, async () => {
+      const folder = freshFolder();
+      const lock = await takeFolder(kind, folder);
+      nodeFs.rmSync(path.join(folder, deleted), { recursive: true });
+      for (const newcomer of ownKinds) {
+        assert.is(await other.take(newcomer, folder), 'LEVEL_LOCKED', newcomer);
+        assert.is(await attempt(newcomer, folder), 'LEVEL_LOCKED', newcomer);
+      }
+      await lock.release();
+      assert.is(await attempt(kind, folder), 'taken');
+    });
+  }
+
+  test(`${kind}: a new folder in the place of a locked one is free`, async () => {
+    const folder = freshFolder();
+    const lock = await takeFolder(kind, folder);
+    nodeFs.rmSync(folder, { recursive: true });
+    nodeFs.mkdirSync(folder);
+    assert.is(await other.take(kind, folder), 'taken');
+    await other.release(folder);
+    await lock.release();
+  });
+
   test(`${kind}: of many that try at once, one gets it`, async () => {
     const folder = freshFolder();
     const results = await Promise.allSettled(
