@@ -3,6 +3,7 @@
  * configuration file that every other source overrides.
  */
 import { join } from 'node:path';
+import { messageOf, ThemisError } from '../../../base/index.js';
 import type { FileSystem } from '../../../io/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
@@ -19,7 +20,7 @@ export function lastSettings(
 ): SettingsFile | null {
   const path = join(directory, fileName);
   if (given.value('forgetSettings') === true || fileSystem.stat(path)?.kind !== 'file') return null;
-  const { values } = readSettingsFile(fileSystem, path);
+  const values = readKept(fileSystem, path);
   const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
   // The advertised address leads to the one that the node listened on.
   if ((given.value('listen') ?? values['listen']) !== values['listen']) replaced.push('advertise');
@@ -29,6 +30,15 @@ export function lastSettings(
   }
   const kept = Object.entries(values).filter(([key]) => !replaced.includes(key));
   return { path, values: Object.fromEntries(kept) };
+}
+
+function readKept(fileSystem: FileSystem, path: string): SettingsFile['values'] {
+  try {
+    return readSettingsFile(fileSystem, path).values;
+  } catch (error) {
+    const advice = 'Correct it, or start with --forget-settings and give all settings again';
+    throw new ThemisError('THEMIS_CONFIG_INVALID', `${messageOf(error)}. ${advice}`, error);
+  }
 }
 
 /** Replaces these settings, if the folder has some and they name another address. */

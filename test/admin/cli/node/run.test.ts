@@ -168,6 +168,14 @@ test('--forget-settings leaves only what is given again', async () => {
   }
 });
 
+test('settings that cannot be read name --forget-settings', async () => {
+  const machine = machineWithFolder();
+  machine.write('/work/d/settings.json', '');
+  const { err } = await machine.run(first);
+  assert.match(err.replace(/\s+/g, ' '), 'start with --forget-settings');
+  assert.ok((await runOnce(machine, [...first, '--forget-settings'])).options);
+});
+
 test('advertise is remembered until listen changes, and announce until emptied', async () => {
   const machine = machineWithFolder();
   const etcd = 'etcd:e1:2379,e2:2379/shop';
