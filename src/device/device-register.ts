@@ -314,7 +314,7 @@ function refuseUnlessEmpty(path: string, { found }: ProbeResult): void {
   if (found.kind === 'device') {
     throw new ThemisError(
       'THEMIS_DEVICE_DUPLICATE',
-      `${path} is a device already; empty it first.`,
+      `${path} is a device already, and may hold the only copy of values. Give an empty folder.`,
     );
   }
   const message = `${path} cannot become a device: ${whyNotOwn(found)}. Give an empty folder.`;

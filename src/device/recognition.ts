@@ -40,10 +40,18 @@ export function whyNotOwn(found: FoundFolder): string {
     case 'unreadable':
       return `its folder cannot be read (${found.why})`;
     case 'damaged':
-      return 'its identity is damaged in both copies';
+      return withoutIdentity('is damaged in both copies');
     case 'strange':
+      if (found.name === volumesFolder) return withoutIdentity('is missing');
       return `its folder holds ${found.name}, but no identity`;
   }
+}
+
+function withoutIdentity(what: string): string {
+  return (
+    `its identity, the file ${identityName}, ${what}; its volumes may be whole: keep them, and ` +
+    'put that file back from a copy of the folder'
+  );
 }
 
 /** The folder of a device's lock; see device-locks.ts. */

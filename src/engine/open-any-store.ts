@@ -21,7 +21,7 @@ import {
   wholePath,
 } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
-import { Archiver, workFolderOf } from '../recovery/index.js';
+import { Archiver, givingUp, workFolderOf } from '../recovery/index.js';
 import { serveStore } from '../session/index.js';
 import type { ArchiveSlot, OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
@@ -117,7 +117,7 @@ function refuseUnfinishedCopy(location: string): void {
   if (!existsIn(work, 'store') || existsIn(location, identityName) || isCluster(location)) return;
   const message =
     `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
-    `run it again; to give it up, remove ${work}.`;
+    `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
   throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
 }
 

@@ -34,7 +34,9 @@ export function lastBootOf(ports: ClusterPorts, directory: string): number | str
   } catch (error) {
     if (!isThemisError(error, 'THEMIS_SUPERBLOCK_CORRUPT')) throw error;
     if (!isUnreadable(ports, path)) return messageOf(error);
-    const message = `The drive fails every read of ${path}. Repair it, or empty the node's folder.`;
+    const message =
+      `The drive fails every read of ${path}. Repair it, or give a node that has peers an empty ` +
+      'folder. Keep the old one: it may hold the only copy.';
     throw new ThemisError('THEMIS_IO', message, error);
   }
 }

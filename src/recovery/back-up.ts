@@ -24,7 +24,7 @@ import {
   writeVersionFloor,
 } from '../shard/index.js';
 import { type BlobReference, belongsToData, floorAbove, versionFloorKey } from '../state/index.js';
-import { BackupPlace, workFolderOf } from './backup-place.js';
+import { BackupPlace, givingUp, workFolderOf } from './backup-place.js';
 import { backupName, CopiedValues } from './copied-values.js';
 import { EntryDigest } from './entry-digest.js';
 import { digestOf, isCopyOf, Mirror } from './mirror.js';
@@ -240,7 +240,7 @@ class Copy {
   /** An earlier backup may have been opened and written to since. */
   async #refuseOthersWrites(target: PublicStore, { completeAt }: CopiedValues): Promise<void> {
     if (completeAt === null || !(await isWritten(target, completeAt))) return;
-    const advice = 'Choose another folder, or remove it if that is not needed.';
+    const advice = 'Choose another folder: those writes may exist only there.';
     const message = `${this.#target.folder} was written to after it was backed up to. ${advice}`;
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
@@ -288,7 +288,7 @@ async function scrubLarge(store: PublicStore): Promise<void> {
 /** Adds to an error how the copy can be continued. */
 function unfinished(error: unknown, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
-  const next = `The next call goes on from here; to give up, remove ${workFolderOf(folder)}.`;
+  const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
   const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;
   const cause = error.code === 'THEMIS_ABORTED' ? error.cause : error;

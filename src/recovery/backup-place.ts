@@ -14,6 +14,7 @@ import {
   type FileSystem,
   isIgnoredName,
   makeFolder,
+  nodeFileSystem,
   removeFolder,
 } from '../io/index.js';
 import { acquireFolderLock, type FolderLock } from '../store/index.js';
@@ -109,6 +110,13 @@ export function refuseUrl(folder: string): void {
 
 export function workFolderOf(folder: string): string {
   return `${folder}.themis-new`;
+}
+
+/** Advice on an unfinished copy. Between the renames of `finish`, `folder` has no backup. */
+export function givingUp(folder: string, purpose: string): string {
+  const work = workFolderOf(folder);
+  if (nodeFileSystem().stat(`${work}/earlier`) === null) return `${purpose}, remove ${work}`;
+  return `keep ${work}, which may hold the only backup`;
 }
 
 /** LevelDB writes its tables once, and removes them. */

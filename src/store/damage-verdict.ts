@@ -97,8 +97,8 @@ const copyAdvice =
 
 /** Newer segments that do not continue the older ones are often of another copy of the folder. */
 const mixtureAdvice =
-  'Newer records exist. If a backup was copied over this folder, empty the folder and copy the ' +
-  'backup again. Otherwise: ';
+  'Newer records exist. If a backup was copied over this folder, move the folder away and ' +
+  'copy the backup again. Otherwise: ';
 
 function hasLater({ lost }: Damage, appliedIndex: number): boolean {
   return lost.some(({ stream, lastIndex }) => {

@@ -34,6 +34,7 @@ export function checkIdentity(path: string, found: Identity, expected: Identity)
   throw new ThemisError(
     'THEMIS_FOLDER_FOREIGN',
     `${path} belongs to group ${found.group}, not to group ${expected.group}. Put the files of ` +
-      "each group back into its folder, or empty the node's folder: it then joins anew.",
+      'each group back into its folder. A node that has peers joins anew if its folder is moved ' +
+      'away; keep that folder: it may hold the only copy.',
   );
 }

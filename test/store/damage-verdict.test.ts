@@ -136,7 +136,7 @@ test('a refusal names a copied backup where records follow the missing ones', ()
     const lost = [{ stream: commandStream, firstIndex: applied + 1, lastIndex }];
     const verdict = judged(reportOf({ damages: [damageOf({ lost })] }));
     assert.ok(isRefused(verdict));
-    assert.is(verdict.message.includes('empty the folder'), isNamed);
+    assert.is(verdict.message.includes('move the folder away'), isNamed);
   }
 });
 

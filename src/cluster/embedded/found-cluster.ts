@@ -50,7 +50,7 @@ export function findCluster(ports: ClusterPorts, location: string): FoundCluster
     if (!holdsCluster(ports.fileSystem, location)) return null;
     const message =
       `${location} holds nodes, but neither its file cluster nor any node's file node can be ` +
-      'read. Restore one of them from a backup; if no open has ever ended here, delete the folder.';
+      'read. Restore one of them from a backup; if no open has ever succeeded, move the folder away.';
     throw new ThemisError('THEMIS_FOLDER_INVALID', message);
   }
   // The file `cluster` is written after the nodes' files, and may be an older copy.

@@ -80,9 +80,13 @@ export class LocalFragments implements FragmentNode {
   /** A sentence if the node cannot store fragments. */
   get findings(): string[] {
     const active = this.#opened?.devices.filter(({ role }) => role === 'active') ?? [];
-    if (active.length === 0 || active.some(({ state }) => state !== 'failed')) return [];
-    const advice = 'Repair its drive, or delete that folder and restart the node.';
-    return [`Node ${this.node} stores no large values: its device-0 has failed. ${advice}`];
+    const [first] = active;
+    if (first === undefined || active.some(({ state }) => state !== 'failed')) return [];
+    return [
+      `Node ${this.node} stores no large values: its device-0 has failed (${first.why}). Repair ` +
+        'it and restart the node. For a new device, move that folder away before the restart, ' +
+        'and keep it while large values lack fragments: it may hold the only copy.',
+    ];
   }
 
   async append(name: FragmentName, { memory, offset, bytes }: SealedBytes): Promise<void> {

@@ -1,6 +1,7 @@
 /** Which folders of an embedded cluster are used, set aside or done without; and format 1. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { writeText } from '../../../src/admin/cli/object/target-file.js';
 import { MiB, must, viewOf, writeU64 } from '../../../src/base/index.js';
 import {
   nodeFolder,
@@ -283,6 +284,31 @@ test('a node whose device is gone gets a new one, and its fragments back', async
   await unmounted.blobs.repair({ kind: 'survey' }, () => undefined);
   assert.is((await unmounted.blobs.repair({ kind: 'survey' }, () => undefined)).documentsFailed, 0);
   await unmounted.close();
+});
+
+test('a device without its identity is to be kept, and serves again with it', async () => {
+  const disk = newDisk();
+  const options = clusterOptions({ redundancy: 'NONE' });
+  const first = await openOnDisk(disk, options);
+  await first.put(bytes('a'), Buffer.alloc(2 * MiB));
+  await first.close();
+  const identity = disk.fileSystem.paths().find((path) => path.endsWith('/device-0/device'));
+  assert.ok(identity);
+  disk.fileSystem.rename(identity, '/identity');
+  for (const what of ['missing', 'damaged in both copies']) {
+    const store = await openOnDisk(disk, options);
+    await store.blobs.repair({ kind: 'survey' }, () => undefined);
+    const findings = store.health().findings.join();
+    assert.match(findings, `the file device, is ${what}; its volumes may be whole: keep them`);
+    assert.match(findings, 'may hold the only copy');
+    assert.not.match(findings, /delete/i);
+    await store.close();
+    if (what === 'missing') writeText(disk.fileSystem, identity, '');
+  }
+  disk.fileSystem.rename('/identity', identity);
+  const store = await openOnDisk(disk, options);
+  assert.is((await store.get(bytes('a')))?.length, 2 * MiB);
+  await store.close();
 });
 
 test('a log that ends in zeros after a close does not pass for a short one', async () => {

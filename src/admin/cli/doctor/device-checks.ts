@@ -6,7 +6,7 @@
  * A scrub detects it, by comparing with the manifests.
  */
 import { codeOf, messageOf } from '../../../base/index.js';
-import { checkVolumes, readTable, recognizeFolder } from '../../../device/index.js';
+import { checkVolumes, readTable, recognizeFolder, whyNotOwn } from '../../../device/index.js';
 import type { FileSystem } from '../../../io/index.js';
 import type { Kernel } from '../../../kernel/index.js';
 import { bytesText, countText, plural } from '../text/units-text.js';
@@ -72,7 +72,9 @@ function deviceFinding({ files, kernel, clusterId }: DeviceCheckDeps, row: Row):
   try {
     const found = recognizeFolder(files, path, kernel);
     if (found.kind !== 'device') {
-      const advice = `mount its drive, or replace it: themis device replace ${row.number} <path>`;
+      const hasFiles = found.kind === 'damaged' || found.kind === 'strange';
+      const first = hasFiles ? whyNotOwn(found) : 'mount its drive';
+      const advice = `${first}, or replace it: themis device replace ${row.number} <path>`;
       return fail(topic, `${path} is ${found.kind}`, advice);
     }
     if (Buffer.compare(found.identity.deviceId, row.deviceId) !== 0) {
