@@ -113,8 +113,8 @@ function refuseNode(location: string): void {
 
 /** An empty store there would look like the finished copy, and keep that from its place. */
 function refuseUnfinishedCopy(location: string): void {
-  const work = workFolderOf(wholePath(location));
-  if (!existsIn(work, 'store') || existsIn(location, identityName) || isCluster(location)) return;
+  const isBegun = look(() => existsIn(workFolderOf(wholePath(location)), 'store'));
+  if (!isBegun || existsIn(location, identityName) || isCluster(location)) return;
   const message =
     `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
     `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
