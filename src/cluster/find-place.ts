@@ -21,6 +21,7 @@ import {
   withLastBoot,
 } from './handshake.js';
 import type { KnownJournals } from './known-journals.js';
+import { recoveryAdvice, whyEndLost } from './leaderless.js';
 import type { MembershipRecord } from './membership-record.js';
 
 /** Default number of shards of a new cluster. */
@@ -41,6 +42,8 @@ export interface PlaceDeps {
   /** The number that this node's certificate names, if it names one. */
   readonly numberNamed: number | null;
   readonly openEngine: (membership: NodeMembership) => Promise<NodeEngine>;
+  /** An owner opens the engine, and has checked that its nodes can elect leaders. */
+  readonly isOwned: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;
@@ -56,6 +59,8 @@ export class PlaceFinder {
   #damage: ThemisError | null = null;
   #takenSinceMs: number | null = null;
   #hasJoined = false;
+  /** Why the node waits for a leader among the others, or null. */
+  #lostEnd: string | null = null;
 
   constructor(deps: PlaceDeps) {
     this.#deps = deps;
@@ -75,12 +80,21 @@ export class PlaceFinder {
       const mayHaveTwin = step.kind === 'taken' || step.kind === 'join';
       if (!mayHaveTwin) this.#takenSinceMs = null;
       asksAll = mayHaveTwin || step.kind === 'start';
-      if (step.kind === 'start') {
+      if (step.kind === 'start' && this.#lostEnd !== null && !this.#isAnyLeader) {
+        this.#deps.waits(this.#lostEnd);
+      } else if (step.kind === 'start') {
         const engine = await this.#open();
         if (engine !== null) return engine;
       } else if (await this.#perform(step)) continue;
       await pause(this.#deps.timers, limits.startGossipMs);
     }
+  }
+
+  get #isAnyLeader(): boolean {
+    const { gossip, record } = this.#deps;
+    return [...gossip.answers.values()].some(({ membership, led }) => {
+      return membership?.clusterId === record.current?.clusterId && led.length > 0;
+    });
   }
 
   #state() {
@@ -124,6 +138,7 @@ export class PlaceFinder {
         const { damage } = this.#state();
         if (this.#hasJoined && damage !== null) throw damage;
         this.#deps.rejoins(step.why);
+        if (record.current !== null) folder.requireClearable(step.why);
         return this.#join(step.why);
       }
     }
@@ -165,6 +180,7 @@ export class PlaceFinder {
         const membership = await callsOf(peer).join({ address, zone, former });
         await record.update(() => membership);
         this.#damage = null;
+        this.#lostEnd = null;
         this.#hasJoined = true;
         return true;
       } catch (error) {
@@ -175,7 +191,8 @@ export class PlaceFinder {
       }
     }
     const reason = answer.replace(/\.$/, '');
-    waits(`waiting for a majority of the metadata shard to admit it (${reason})`);
+    const advice = record.current === null ? '' : `; ${recoveryAdvice}`;
+    waits(`waiting for a majority of the metadata shard to admit it (${reason})${advice}`);
     return false;
   }
 
@@ -200,8 +217,7 @@ export class PlaceFinder {
       this.#damage = error;
       return null;
     }
-    this.#damage = this.#whyCopy(engine);
-    if (this.#damage !== null) {
+    if (this.#holdsBack(engine)) {
       await engine.stop();
       return null;
     }
@@ -224,6 +240,20 @@ export class PlaceFinder {
     }
     await engine.stop();
     return null;
+  }
+
+  /**
+   * Whether the node must not participate with this folder, or not yet. Its first record would make
+   * the loss of its log's end final, and no election needs a replica whose end is unknown.
+   */
+  #holdsBack(engine: NodeEngine): boolean {
+    const { record, folder, isOwned } = this.#deps;
+    this.#damage = this.#whyCopy(engine);
+    if (this.#damage !== null || isOwned) return this.#damage !== null;
+    if (record.membership.nodes.length === 1) this.#damage = engine.whyHelpless(folder.directory);
+    const isWaiting = engine.isEndLost && !this.#isAnyLeader;
+    this.#lostEnd = isWaiting ? whyEndLost(folder.directory) : null;
+    return this.#damage !== null || isWaiting;
   }
 
   /** Why the folder is a stale copy, or null. Called before this start is announced. */

@@ -36,6 +36,7 @@ import {
   wantedMembers,
 } from './known-nodes.js';
 import { LeaderDuties } from './leader-duties.js';
+import { whyLeaderless } from './leaderless.js';
 import { MembershipRecord } from './membership-record.js';
 import type {
   NodeCheck,
@@ -89,7 +90,7 @@ export class NodeProcess implements RunningNode {
   });
   #address = '';
   #phase: NodePhase = 'starting';
-  #waitsFor = 'it is starting';
+  #waitsFor = (): string => 'it is starting';
   #finding: Promise<NodeEngine> | null = null;
   #engine: NodeEngine | null = null;
   #hasStarted = false;
@@ -157,7 +158,7 @@ export class NodeProcess implements RunningNode {
     this.observer = new NodeObserver({
       ...{ environment, record, gossip, slots: this.#slots, node: this, zone: deps.zone },
       directory: folder.directory,
-      state: () => ({ waitsFor: this.#waitsFor, engine: this.#engine }),
+      state: () => ({ waitsFor: this.#waitsFor(), engine: this.#engine }),
       openSession: (peer) => this.#openSession(peer),
     });
     this.#rounds = new NodeRounds({ ...environment, gossip, observer: this.observer });
@@ -236,19 +237,17 @@ export class NodeProcess implements RunningNode {
     const { links, clock, timers, random } = environment;
     const finder = new PlaceFinder({
       address: this.#address,
-      zone,
       given: options.peers ?? [],
       plan: foundingPlanOf(this.#deps.options, this.#address),
-      folder,
       record: this.#record,
       gossip: this.#gossip,
       journals: this.#journals,
       callsOf: (address) => links.callsOf(address),
       numberNamed: links.numberNamed,
       openEngine: (membership) => this.#openEngine(membership, options),
-      ...{ clock, timers, random },
+      ...{ zone, folder, clock, timers, random, isOwned: environment.owner !== undefined },
       waits: (why) => {
-        this.#waitsFor = why;
+        this.#waitsFor = () => why;
       },
       rejoins: (why) => environment.owner?.rejoins(why),
       isStopped: () => this.#ending !== null,
@@ -260,7 +259,7 @@ export class NodeProcess implements RunningNode {
     });
     const engine = await this.#finding;
     if (this.#ending !== null) return;
-    this.#waitsFor = 'its shards have no leaders yet';
+    this.#waitsFor = whyLeaderless({ engine, record: this.#record, gossip: this.#gossip, clock });
     startProbe(engine, this, this.#record, environment, () => this.#routed());
     await engine.start();
     await this.#record.update((own) => {
@@ -357,7 +356,7 @@ export class NodeProcess implements RunningNode {
   /** Other nodes need its fragments while it waits for leaders. */
   #opened(engine = this.#engine): NodeEngine {
     if (engine !== null) return engine;
-    const why = this.#phase === 'stopped' ? 'it has stopped' : this.#waitsFor;
+    const why = this.#phase === 'stopped' ? 'it has stopped' : this.#waitsFor();
     throw new ThemisError('THEMIS_UNAVAILABLE', `This node does not serve: ${why}.`);
   }
 
@@ -451,6 +450,7 @@ export class NodeProcess implements RunningNode {
 
   #setPhase(phase: NodePhase): void {
     this.#phase = phase;
+    if (phase !== 'starting') this.#waitsFor = () => `it is ${phase}`;
     this.observer.publishServing();
   }
 

@@ -74,15 +74,18 @@ function removeTree(path: string): void {
 
 function stat(path: string): FileStat | null {
   let found: fs.Stats;
+  let isLink: boolean;
   try {
-    found = fs.statSync(path);
+    found = fs.lstatSync(path);
+    isLink = found.isSymbolicLink();
+    if (isLink) found = fs.statSync(path);
   } catch (error) {
     // Not `throwIfNoEntry`: from Node 22 on it hides ENOTDIR as well.
     if (codeOf(error) === 'ENOENT') return null;
     throw error;
   }
   const kind = found.isFile() ? 'file' : found.isDirectory() ? 'directory' : 'other';
-  return { kind, bytes: kind === 'file' ? found.size : 0 };
+  return { kind, bytes: kind === 'file' ? found.size : 0, ...(isLink && { isLink }) };
 }
 
 /**

@@ -49,6 +49,8 @@ export interface OpenOptions {
 export interface FileStat {
   readonly kind: 'file' | 'directory' | 'other';
   readonly bytes: number;
+  /** The name is a symbolic link; the other fields describe its target. */
+  readonly isLink?: true;
 }
 
 export interface FileHandle {

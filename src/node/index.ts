@@ -12,7 +12,14 @@ export {
   survivingGroup,
 } from './group-verdict.js';
 export { readLogEnds } from './log-ends.js';
-export { checkRemains, isAway, lastBootOf, type MissingNode, setAside } from './lost-nodes.js';
+export {
+  checkRemains,
+  isAway,
+  lastBootOf,
+  type MissingNode,
+  requireMovable,
+  setAside,
+} from './lost-nodes.js';
 export {
   NodeEngine,
   type NodeEngineDeps,

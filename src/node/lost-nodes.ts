@@ -92,8 +92,7 @@ export function checkRemains(ports: ClusterPorts, directory: string, clusterId: 
 
 /**
  * Moves a node's data, and nothing else, into `lost/` inside its folder. The folder stays where it
- * is: it may be a mount point, or a link to one. So do its subfolders on other drives: throws
- * THEMIS_FOLDER_INVALID, and moves nothing, unless they are empty.
+ * is: it may be a mount point, or a link to one. So do such subfolders: see requireMovable.
  */
 export function setAside(
   { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
@@ -105,15 +104,8 @@ export function setAside(
   const data = all.filter(isNameOfData);
   // With other files, only `lost/` shows that the folder is a node's.
   if (data.every(isEmpty) && all.every(isNameOfNewFolder)) return;
-  const elsewhere = data.filter((name) => isOnOtherDrive(fileSystem, directory, name));
-  const filled = elsewhere.find((name) => !isEmpty(name));
-  if (filled !== undefined) {
-    const message =
-      `The node has to rejoin without its data, but ${directory}/${filled} is on another drive. ` +
-      'Mount that drive if it is missing, move all files out of that folder, and start again.';
-    throw new ThemisError('THEMIS_FOLDER_INVALID', message);
-  }
-  const names = data.filter((name) => !elsewhere.includes(name));
+  requireMovable({ fileSystem }, directory);
+  const names = data.filter((name) => !isOnOtherDrive(fileSystem, directory, name));
   const lost = `${directory}/${lostName}`;
   if (fileSystem.stat(lost) === null) fileSystem.makeDirectory(lost);
   let number = 1;
@@ -129,10 +121,34 @@ export function setAside(
   move(names.filter((name) => name === identityName));
 }
 
+/**
+ * Throws THEMIS_FOLDER_INVALID when data lies in a subfolder that is a link or a mount point. Call
+ * it before the node's name is given up: a refused rejoin must leave the folder usable.
+ */
+export function requireMovable(
+  { fileSystem }: Pick<ClusterPorts, 'fileSystem'>,
+  directory: string,
+  why = '',
+): void {
+  if (fileSystem.stat(directory)?.kind !== 'directory') return;
+  const filled = fileSystem.list(directory).find((name) => {
+    if (!isNameOfData(name) || !isOnOtherDrive(fileSystem, directory, name)) return false;
+    return !isEmptyFolder(fileSystem, `${directory}/${name}`);
+  });
+  if (filled === undefined) return;
+  const cause = why === '' ? '' : ` (${why.replace(/\.$/, '')})`;
+  const message =
+    `The node has to rejoin without its data${cause}, but ${directory}/${filled} is on another ` +
+    'drive, or a link. If a drive was missing, start again once it is mounted. Otherwise move ' +
+    'all files out of that folder first.';
+  throw new ThemisError('THEMIS_FOLDER_INVALID', message);
+}
+
 /** A link or a mount point. A listed name that leads nowhere is a link to a missing drive. */
 function isOnOtherDrive(fileSystem: FileSystem, directory: string, name: string): boolean {
   const path = `${directory}/${name}`;
   const found = fileSystem.stat(path);
   if (found?.kind !== 'directory') return found === null;
+  if (found.isLink === true) return true;
   return fileSystem.space(path).fileSystemId !== fileSystem.space(directory).fileSystemId;
 }

@@ -30,6 +30,7 @@ import type { SloMonitor } from '../slo/index.js';
 import { type Backend, type EngineMetrics, firstMembership, type Metrics } from '../store/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
 import type { ClusterNode } from './cluster-node.js';
+import { whyHelpless } from './lone-verdict.js';
 import { handOver, MembershipReconciler } from './membership-reconciler.js';
 import { metadataStoreOn } from './metadata-port.js';
 import type { EngineMachine, NodeMachine } from './node-machine.js';
@@ -219,6 +220,16 @@ export class NodeEngine {
   /** Damage hides a part of its log. */
   get isDamaged(): boolean {
     return this.node.report.damages.length > 0;
+  }
+
+  /** Its log is shorter than it was, and nothing has been written to it since. */
+  get isEndLost(): boolean {
+    return this.node.report.tail.lostUpTo !== undefined;
+  }
+
+  /** Before `start`: why the node can never serve without other nodes, or null. */
+  whyHelpless(directory: string): ThemisError | null {
+    return whyHelpless(this.node, this.#machine.own, directory);
   }
 
   get isRunning(): boolean {

@@ -31,7 +31,7 @@ import {
   stateSpaceOf,
   superblockPath,
 } from '../wal/index.js';
-import { lastBootOf, setAside } from './lost-nodes.js';
+import { lastBootOf, requireMovable, setAside } from './lost-nodes.js';
 import type { NodeMachine } from './node-machine.js';
 import { type ClusterPorts, portsOf } from './sealed-file.js';
 
@@ -142,6 +142,15 @@ export class NodeFolder {
       return lastBootOf(portsOf(this.#machine), this.directory);
     } catch (error) {
       throw systemFailure(`Reading ${superblockPath(this.directory)}`, error);
+    }
+  }
+
+  /** See requireMovable. Also throws THEMIS_IO. */
+  requireClearable(why: string): void {
+    try {
+      requireMovable(this.#machine, this.directory, why);
+    } catch (error) {
+      throw systemFailure(`Reading ${this.directory}`, error);
     }
   }
 

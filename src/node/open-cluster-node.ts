@@ -80,10 +80,11 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
     const setting = settingOf(options, identity, group);
     const journal = recovered.get(group);
     const found = prepared[group] ?? null;
+    if (found === null) refuseMissingState(setting, journal);
     // If the log begins after the state's applied index, a snapshot covers the gap.
     const isWhole = found && found.prepared.meta.appliedIndex >= (journal?.baseIndex ?? 0);
     const whole =
-      isWhole || journal === undefined || !hasEntries(journal)
+      found === null || isWhole || journal === undefined || !hasEntries(journal)
         ? found
         : await prepareReplicaState(backend, setting, journal.baseIndex);
     return createHost(options, shared, { setting, prepared: whole }, group, { log, report });
@@ -105,6 +106,15 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
   });
 }
 
+/** Makes no folder in the place of one that may be put back. */
+function refuseMissingState({ directory }: ComputeTarget, journal?: RecoveredGroup): void {
+  if (journal === undefined || journal.baseIndex === 0) return;
+  const message =
+    `${directory} is missing, and the log begins after entry ${journal.baseIndex}. Put the ` +
+    'missing files back or mount their drive, and start again.';
+  throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
+}
+
 /** Recovers the groups from their journals. Throws THEMIS_LOG_CORRUPT when one is lost. */
 function recoveredGroups(
   { directory, completeGroups }: ClusterNodeOptions,
@@ -113,7 +123,8 @@ function recoveredGroups(
   const found = new Map<number, RecoveredGroup>();
   for (const { group, recovered, lost } of journals) {
     if (lost !== null) {
-      throw new ThemisError('THEMIS_LOG_CORRUPT', [lost, ...damages.map(damageText)].join(' '));
+      const where = damages.map((damage) => `${damageText(damage)}.`);
+      throw new ThemisError('THEMIS_LOG_CORRUPT', [lost, ...where].join(' '));
     }
     if (recovered !== null) found.set(group, reviveGroup(recovered));
     else if (group < completeGroups) {

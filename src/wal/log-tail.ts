@@ -22,4 +22,9 @@ export interface LogTail {
   readonly current: ReadonlyMap<number, number>;
   /** Last indexes in the whole log, where the next records must follow; none after damage. */
   readonly lastIndexes: ReadonlyMap<number, number>;
+  /**
+   * Of a log that lost its end: the position that it had reached. The first batch begins a segment
+   * after it, so that every later start detects the gap. Until then the lost files can be put back.
+   */
+  readonly lostUpTo?: number;
 }

@@ -85,6 +85,8 @@ export class LogWriter {
   #unwrittenBytes = 0;
   /** The next segment may already be named, so the current one accepts no more batches. */
   #isRotating = false;
+  /** See LogTail; 0 when there is no gap to leave. */
+  readonly #lostUpTo: number;
 
   /** `tail` comes from recoverLog. Throws THEMIS_IO when the segment cannot be opened. */
   constructor(deps: LogWriterDeps, tail: LogTail) {
@@ -98,6 +100,7 @@ export class LogWriter {
     this.#chain = tail.chain;
     this.#number = tail.batchNumber;
     this.#syncedPosition = tail.syncedPosition;
+    this.#lostUpTo = tail.lostUpTo ?? 0;
     try {
       this.#store = new SegmentStore(deps);
       const path = this.#store.path(tail.sequence);
@@ -358,6 +361,7 @@ export class LogWriter {
   #begin(recordsBytes: number): void {
     assert(recordsBytes <= this.batchBytesMax, 'a batch fits its segment and the staging memory');
     const bytes = batchBlockBytes(batchHeaderBytes + recordsBytes);
+    if (this.#lostUpTo > this.position) this.#rotate(bytes);
     while (this.#isRotating || this.#offset + bytes > this.#fileBytes) this.#rotate(bytes);
     this.#sealer.begin({
       segmentTag: this.#tag,
@@ -386,13 +390,15 @@ export class LogWriter {
   /** Starts a new segment. After a transient failure the next batch repeats the missing steps. */
   #rotate(bytes: number): void {
     const { identity } = this.#deps;
-    const sequence = this.#sequence + 1;
+    const isGap = this.#lostUpTo > this.position;
+    const last = isGap ? Math.floor(this.#lostUpTo / this.#store.segmentBytes) : this.#sequence;
+    const sequence = last + 1;
     if (!this.#isRotating) {
       this.#syncFile();
       const header = {
         identity,
         sequence,
-        syncedPosition: this.position,
+        syncedPosition: Math.max(this.position, this.#lostUpTo),
         chain: this.#chain,
         segmentBytes: this.#store.segmentBytes,
         batchNumber: this.#number,

@@ -25,7 +25,13 @@ import {
 } from './recovery-repair.js';
 import { RecoveryScan, type ScanStop } from './recovery-scan.js';
 import { logDirectory } from './reserve.js';
-import { encodeSegmentHeader, type LogIdentity, segmentDataOffset, segmentTag } from './segment.js';
+import {
+  encodeSegmentHeader,
+  type LogIdentity,
+  segmentDataOffset,
+  segmentSequence,
+  segmentTag,
+} from './segment.js';
 import { type FoundSegment, findSegments } from './segment-files.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
@@ -39,11 +45,8 @@ export interface RecoverLogDeps extends SegmentStoreDeps {
   readonly keptDamages?: number;
   /** Ends the log before its first record and moves all records aside. Default false. */
   readonly dropsAll?: boolean;
-  /**
-   * The caller refuses a log that lost its end, so it gets no new segment: the missing ones can
-   * be put back. Default false.
-   */
-  readonly refusesLostEnd?: boolean;
+  /** Ends the error for a log without segments: the ways out besides putting them back. */
+  readonly adviceWithoutFiles?: string;
   /** From the superblock: a log that ends before this position lost its end. Default 0. */
   readonly reachedPosition?: number;
   /** Every intact record in order, marks excepted; the record is valid during the call. */
@@ -78,8 +81,8 @@ export interface RecoveredLog {
 /**
  * Recovers the log in `<directory>/log`, or makes a new one. Throws THEMIS_FOLDER_FOREIGN,
  * THEMIS_FORMAT_NEWER, THEMIS_INCARNATION_STALE, THEMIS_CONFIG_INVALID (other segment size),
- * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord. With
- * `refusesLostEnd`, THEMIS_LOG_CORRUPT when all segments are missing.
+ * THEMIS_DISK_FULL, and THEMIS_IO for any other failed call; and the errors of onRecord. Without
+ * `acceptLoss`, THEMIS_LOG_CORRUPT when all segments are missing.
  */
 export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
   try {
@@ -90,12 +93,22 @@ export function recoverLog(deps: RecoverLogDeps): RecoveredLog {
 }
 
 function recover(deps: RecoverLogDeps): RecoveredLog {
+  if (deps.acceptLoss !== true && isShort(0, deps)) requireSegments(deps);
   const store = new SegmentStore(deps);
   try {
     return recoverFrom(store, deps);
   } finally {
     store.close();
   }
+}
+
+/** Before anything is written: the folder may be the mount point of a drive that comes back. */
+function requireSegments({ fileSystem, directory, adviceWithoutFiles = '' }: RecoverLogDeps): void {
+  const folder = logDirectory(directory);
+  const names = fileSystem.stat(folder) === null ? [] : fileSystem.list(folder);
+  if (names.some((name) => segmentSequence(name) !== null)) return;
+  const message = `${folder} has no log files. Put the missing files back${adviceWithoutFiles}.`;
+  throw new ThemisError('THEMIS_LOG_CORRUPT', message);
 }
 
 function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
@@ -119,12 +132,7 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   const { identity } = deps;
   const { segmentBytes } = store;
   const isLost = isShort(0, deps);
-  if (isLost && deps.refusesLostEnd === true) {
-    const advice = "Put the missing files back, or open with recovery: 'accept-loss'.";
-    const message = `${logDirectory(deps.directory)} has no log files. ${advice}`;
-    throw new ThemisError('THEMIS_LOG_CORRUPT', message);
-  }
-  const sequence = isLost && keepsGap(deps) ? sequenceAfter(store, deps) : 1;
+  const sequence = 1;
   const place = { chain: 0, batchNumber: 1 };
   store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
   const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
@@ -147,18 +155,8 @@ function startOf(sequence: number, segmentBytes: number, identity: LogIdentity) 
   };
 }
 
-/** The sequence of the first segment after the position that the log had reached. */
-function sequenceAfter(store: SegmentStore, { reachedPosition = 0 }: RecoverLogDeps): number {
-  return Math.floor(reachedPosition / store.segmentBytes) + 1;
-}
-
 function isShort(end: number, { reachedPosition = 0 }: RecoverLogDeps): boolean {
   return end < reachedPosition;
-}
-
-/** Whether a log that lost its end is written to, with a gap that stays detectable. */
-function keepsGap({ acceptLoss, refusesLostEnd }: RecoverLogDeps): boolean {
-  return acceptLoss !== true && refusesLostEnd !== true;
 }
 
 function lostEnd(file: string, offset: number): Omit<Damage, 'lost'> {
@@ -217,7 +215,6 @@ function repairAll(
   if (from < offset) rewriteRegion(fileSystem, segment.path, from, offset);
   const isLost = stop.end.kind !== 'cut' && isShort(start + offset, deps);
   if (isLost) scan.ledger.add(lostEnd(segment.path, offset));
-  const behind = isLost && keepsGap(deps) ? continueAfterLoss(scan, store, deps) : null;
   const damages = scan.ledger.finish();
   const streams = scan.ledger.streams();
   const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);
@@ -231,9 +228,10 @@ function repairAll(
     sealed: scan.extents.slice(0, -1),
     current: scan.extents.at(-1)?.lastIndexes ?? new Map(),
     lastIndexes: new Map(damages.length === 0 ? lasts : []),
+    ...(isLost && deps.acceptLoss !== true && { lostUpTo: deps.reachedPosition ?? 0 }),
   };
   return {
-    tail: behind ?? tail,
+    tail,
     streams,
     damages,
     isEndLost: isLost,
@@ -255,19 +253,6 @@ function renewHeader(
   const place = { chain, batchNumber: number + 1, syncedPosition: 0 };
   const header = { identity, sequence, segmentBytes, fileBytes, ...place };
   repairBlock(fileSystem, { path, offset: 0, bytes: encodeSegmentHeader(header, kernel) });
-}
-
-/**
- * Continues the log in a segment after any that it ever had, so that every later start also detects
- * the gap.
- */
-function continueAfterLoss(scan: RecoveryScan, store: SegmentStore, deps: RecoverLogDeps): LogTail {
-  const { identity, reachedPosition = 0 } = deps;
-  const { segmentBytes } = store;
-  const sequence = sequenceAfter(store, deps);
-  const place = { chain: scan.chain, batchNumber: scan.number + 1 };
-  store.take({ identity, sequence, syncedPosition: reachedPosition, segmentBytes, ...place });
-  return { ...startOf(sequence, segmentBytes, identity), ...place, sealed: scan.extents };
 }
 
 /** Saves aside and removes the bytes after the end of the log. Null when there are none. */

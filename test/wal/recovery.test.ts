@@ -1,6 +1,7 @@
 /** Recovery end to end: tails, damage, marks, headers, loss that was accepted. */
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
+import { LogWriter } from '../../src/wal/log-writer.js';
 import { segmentDataOffset, segmentName } from '../../src/wal/segment.js';
 import { FaultyFileSystem } from '../doubles/index.js';
 import { codeThrown } from '../fixtures/failures.js';
@@ -12,6 +13,7 @@ import {
   identity,
   namesOf,
   openLog,
+  optionsOf,
   recover,
   run,
   segmentBytes,
@@ -151,20 +153,13 @@ test('a log that ends before the position that it reached has lost its end', () 
       },
       1,
     ],
-    [
-      'all of it is gone',
-      (files) => {
-        for (const sequence of [1, 2]) files.unlink(file(sequence));
-      },
-      0,
-    ],
   ];
   for (const [what, lose, kept] of losses) {
     const files = fs.clone();
     lose(files);
     const again = recover(files.clone(), { reachedPosition: reached });
     assert.is(again.found.length, kept, what);
-    const lost = kept === 0 ? [] : [{ stream: 1, firstIndex: kept + 1, lastIndex: null }];
+    const lost = [{ stream: 1, firstIndex: kept + 1, lastIndex: null }];
     assert.equal(
       again.recovered.damages.map((damage) => [damage.kind, damage.blind, damage.lost]),
       [['corrupt', true, lost]],
@@ -173,6 +168,37 @@ test('a log that ends before the position that it reached has lost its end', () 
     const accepted = recover(files, { reachedPosition: reached, acceptLoss: true });
     assert.is(accepted.recovered.damages.length, 1, what);
   }
+  const empty = folder();
+  assert.throws(() => recover(empty, { reachedPosition: reached }), /has no log files/);
+  assert.equal(empty.list(dir), [], 'nothing is written');
+  const accepted = recover(empty, { reachedPosition: reached, acceptLoss: true });
+  assert.is(accepted.recovered.damages.length, 1);
+});
+
+test('the lost end of a log can be put back until a batch is written, which leaves a gap', () => {
+  const fs = folder();
+  let reachedPosition = 0;
+  const reached = (position: number) => (reachedPosition = position);
+  const first = openLog(fs, { reached });
+  for (let index = 1; index <= 25; index++) append(first.writer, run(1, index, [3000]));
+  first.writer.close();
+  fs.rename(file(2), `${dir}/away`);
+  const reopened = (files: typeof fs) =>
+    new LogWriter(
+      optionsOf(files, { reached }),
+      recover(files, { reachedPosition }).recovered.tail,
+    );
+  reopened(fs).close();
+  const back = fs.clone();
+  back.rename(`${dir}/away`, file(2));
+  const whole = recover(back, { reachedPosition });
+  assert.equal([whole.found.length, whole.recovered.damages], [25, []]);
+  const writer = reopened(fs);
+  append(writer, run(1, 30, [10]));
+  writer.close();
+  assert.is(reachedPosition, 3 * segmentBytes + segmentDataOffset);
+  const { damages } = recover(fs, { reachedPosition }).recovered;
+  assert.equal(damages[0]?.lost, [{ stream: 1, firstIndex: 15, lastIndex: 29 }]);
 });
 
 test('acceptLoss cuts before the first damaged record and keeps the ones before it', () => {

@@ -22,6 +22,7 @@ import {
   type NodeTelemetry,
   portsOf,
   refuseForks,
+  requireMovable,
   setAside,
 } from '../../node/index.js';
 import { type Backend, lostName, nodeFileName } from '../../store/index.js';
@@ -221,6 +222,7 @@ export class ClusterStart {
     const node = this.#add(attempt, number);
     node.lostBecause = why;
     await node.start(async () => {
+      requireMovable(backend, nodeFolder(options.location, number), why);
       // Without these files the folder stays lost, wherever the move is interrupted.
       this.#unlink(number, [memberName, nodeFileName]);
       setAside(backend, nodeFolder(options.location, number));

@@ -112,6 +112,7 @@ export function prepareFolder({ fileSystem }: FolderPorts, options: FolderOption
     throw invalid(location, 'is not a folder. Choose another location.');
   }
   const names = found === null ? [] : writable(location, () => fileSystem.list(location));
+  refuseDeadLinks(fileSystem, location, names);
   const exists = names.includes(identityName);
   if (exists && options.errorIfExists) {
     throw invalid(location, 'already exists, and errorIfExists is true. Choose another location.');
@@ -198,6 +199,16 @@ export function isNameOfData(name: string): boolean {
 /** False for a file. A mount point with its `lost+found` counts as empty. */
 export function isEmptyFolder(fileSystem: FileSystem, path: string): boolean {
   return fileSystem.stat(path)?.kind === 'directory' && fileSystem.list(path).every(isIgnoredName);
+}
+
+/** THEMIS_IO, as for any drive that is away: the data may be intact. */
+function refuseDeadLinks(fileSystem: FileSystem, location: string, names: readonly string[]): void {
+  for (const name of ['log', 'shards', 'snapshots']) {
+    const path = `${location}/${name}`;
+    if (!names.includes(name) || writable(location, () => fileSystem.stat(path)) !== null) continue;
+    const message = `${path} is a link that leads nowhere. Is its drive mounted and its folder made?`;
+    throw new ThemisError('THEMIS_IO', message);
+  }
 }
 
 /** Refuses a folder without identity that holds anything but the remains of its creation. */

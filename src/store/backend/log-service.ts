@@ -117,7 +117,7 @@ export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 *
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
   const { options, recovered, reportOf } = readUsable(start, deps);
   const writer = new LogWriter(options, recovered.tail);
-  const promised = beginRun(start, deps, writer, recovered.damages.length > 0);
+  const promised = beginRun(start, deps, writer, recovered);
   const loop = new LogLoop({
     memory: deps.memory,
     control: deps.control,
@@ -189,7 +189,10 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     ...positionKeeping(start, deps),
     acceptLoss: start.acceptLoss,
     ...cut,
-    refusesLostEnd: refusesLoss(start),
+    adviceWithoutFiles:
+      start.journals === undefined
+        ? ", or open with recovery: 'accept-loss'"
+        : ' or mount their drive, and start again',
     reachedPosition: before.logPosition,
     onRecord: (record: LogRecord) => {
       if (reading.kind === 'commands') {
@@ -255,11 +258,13 @@ function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
 }
 
 /** Makes the ballot of this run durable. The writer is closed when that fails. */
-function beginRun(start: LogStart, deps: LogDeps, writer: LogWriter, isDamaged: boolean): Promises {
+function beginRun(start: LogStart, deps: LogDeps, writer: LogWriter, log: RecoveredLog): Promises {
+  const isDamaged = log.damages.length > 0;
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
     if (!isDamaged) writer.forceMark();
-    const position = isDamaged && refusesLoss(start) ? null : writer.position;
+    const isKept = log.tail.lostUpTo !== undefined || (isDamaged && refusesLoss(start));
+    const position = isKept ? null : writer.position;
     return typed(start, () => raiseBallot(start, deps, position));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
