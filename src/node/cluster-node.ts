@@ -322,6 +322,7 @@ export class ClusterNode {
       const own = this.#recovered.get(group);
       if (own !== undefined) this.#recovered.set(group, { ...own, blocks: [] });
     }
+    await this.largeValues.fragments.admit();
     // Opening states keeps the disk busy: a node that led meanwhile would lose its groups again.
     for (const join of joins) join();
     this.#isStarted = true;

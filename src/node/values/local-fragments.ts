@@ -46,6 +46,7 @@ export class LocalFragments implements FragmentNode {
   #opening: Promise<DeviceSet> | null = null;
   #opened: DeviceSet | null = null;
   #isClosed = false;
+  #isAdmitted = false;
   /** The highest ballot of each shard under which fragments were repaired. */
   readonly #fences = new Map<number, number>();
   readonly recent: RecentValues;
@@ -314,12 +315,22 @@ export class LocalFragments implements FragmentNode {
       volumeBytes: backend.volumeBytes,
     });
     this.#opened = devices;
+    if (this.#isAdmitted) await this.#remakeMissing(devices);
+    return devices;
+  }
+
+  /** The node participates. Until then a missing device can be put back, so none is replaced. */
+  async admit(): Promise<void> {
+    this.#isAdmitted = true;
+    if (this.#opened !== null) await this.#remakeMissing(this.#opened);
+  }
+
+  async #remakeMissing(devices: DeviceSet): Promise<void> {
     for (const { number, role, state } of devices.devices) {
       if (role !== 'active' || state !== 'failed') continue;
       // It lies in the node's folder, so a missing one is gone rather than not mounted.
       await devices.remakeDevice(number).catch(() => null); // `findings` reports the device.
     }
-    return devices;
   }
 }
 

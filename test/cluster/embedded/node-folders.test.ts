@@ -311,6 +311,26 @@ test('a device without its identity is to be kept, and serves again with it', as
   await store.close();
 });
 
+test('a refused open replaces no device, so that missing ones can be put back', async () => {
+  const disk = newDisk();
+  const first = await openOnDisk(disk, clusterOptions());
+  await first.put(bytes('a'), Buffer.alloc(2 * MiB, 'a'));
+  await first.close();
+  const { fileSystem } = disk;
+  const [one, two, three] = [1, 2, 3].map((node) => nodeFolder('/cluster', node));
+  const paths = [`${one}/device-0`, `${two}/log`, `${two}/ends`, `${three}/log`, `${three}/ends`];
+  for (const [at, path] of paths.entries()) fileSystem.rename(path, `/away-${at}`);
+  assert.is(await codeOfFailure(openOnDisk(disk, clusterOptions())), 'THEMIS_UNAVAILABLE');
+  assert.is(fileSystem.stat(`${one}/device-0`), null);
+  for (const [at, path] of paths.entries()) {
+    fileSystem.removeTree(path);
+    fileSystem.rename(`/away-${at}`, path);
+  }
+  const store = await openOnDisk(disk, clusterOptions());
+  assert.equal(store.health().findings, []);
+  await store.close();
+});
+
 test('a log that ends in zeros after a close does not pass for a short one', async () => {
   const disk = await closedCluster(1);
   const only = nodeFolder('/cluster', 1);
