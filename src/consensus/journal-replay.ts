@@ -313,7 +313,6 @@ function contradiction(why: string): ThemisError {
   return new ThemisError(
     'THEMIS_LOG_CORRUPT',
     `The journal of a group contradicts itself: ${why}. What this replica accepted is not known ` +
-      'any more; remove it from its group and let it join as a new member. Keep its folder: ' +
-      'it may hold the only copy.',
+      'any more. Keep its folder: it may hold the only copy.',
   );
 }
