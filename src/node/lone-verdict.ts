@@ -15,7 +15,7 @@ export function whyHelpless(
   if (host === undefined) return null;
   const damages = node.report.damages.map((damage) => ` ${damageText(damage)}.`).join('');
   const message =
-    `${shardTitle(host.group)} can get no leader: its log may lack acknowledged writes.${damages} ` +
+    `${shardTitle(host.group)} gets no leader: its log may lack acknowledged writes.${damages} ` +
     `Put the missing files back, or go on from what is left: themis cluster recover ${directory}.`;
   return new ThemisError('THEMIS_LOG_UNKNOWN', message);
 }

@@ -317,8 +317,11 @@ test('a refused open replaces no device, so that missing ones can be put back', 
   await first.put(bytes('a'), Buffer.alloc(2 * MiB, 'a'));
   await first.close();
   const { fileSystem } = disk;
-  const [one, two, three] = [1, 2, 3].map((node) => nodeFolder('/cluster', node));
-  const paths = [`${one}/device-0`, `${two}/log`, `${two}/ends`, `${three}/log`, `${three}/ends`];
+  const folders = [1, 2, 3].map((node) => nodeFolder('/cluster', node));
+  const one = folders.find((folder) => fileSystem.stat(`${folder}/device-0`) !== null);
+  const paths = folders.flatMap((folder) => {
+    return folder === one ? [`${one}/device-0`] : [`${folder}/log`, `${folder}/ends`];
+  });
   for (const [at, path] of paths.entries()) fileSystem.rename(path, `/away-${at}`);
   assert.is(await codeOfFailure(openOnDisk(disk, clusterOptions())), 'THEMIS_UNAVAILABLE');
   assert.is(fileSystem.stat(`${one}/device-0`), null);
