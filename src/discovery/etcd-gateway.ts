@@ -108,10 +108,13 @@ export class EtcdGateway {
       if (done !== true) return { first: value, rest };
       throw new ThemisError('THEMIS_UNAVAILABLE', `${url.host} closed the connection.`);
     };
-    if (login === null || this.#token !== undefined) {
+    const kept = this.#token;
+    if (login === null || kept !== undefined) {
       try {
-        return await post(request.path, request.body, this.#token);
+        return await post(request.path, request.body, kept);
       } catch (error) {
+        // An etcd that was restored from a backup does not refuse a later token: it never answers.
+        if (this.#token === kept) this.#token = undefined;
         // Tokens expire, and a member that restarts drops them.
         if (login === null || !isRefusal(error)) throw error;
       }

@@ -21,6 +21,8 @@ class Etcd {
   readonly discovery: Discovery;
   listed = 'n1:1';
   token = 'first';
+  /** A token from after the backup that etcd was restored from. */
+  awaited: string | null = null;
   /** Ends the connections of all watches. */
   cut = new AbortController();
 
@@ -39,7 +41,7 @@ class Etcd {
   }
 
   async *#post(url: URL, _: object, signal: AbortSignal, { token }: JsonAccess) {
-    const state = this.members[Number(url.hostname.slice(1))];
+    const state = token === this.awaited ? 'hangs' : this.members[Number(url.hostname.slice(1))];
     const path = url.pathname.replace(/.*\//, '');
     this.asked.push(`${url.hostname} ${path}`);
     if (state === 'hangs') {
@@ -88,7 +90,16 @@ test('a watch whose member is lost moves on, with a new token if it needs one', 
   etcd.members[0] = 'is down';
   cut.abort();
   await etcd.time.pass(2 * limits.discoveryMsMin);
-  assert.equal(etcd.asked, ['e0 range', 'e1 range', 'e1 authenticate', 'e1 range', 'e1 watch']);
+  assert.equal(etcd.asked, ['e0 range', 'e1 authenticate', 'e1 range', 'e1 watch']);
+  assert.equal(etcd.found, ['n1:1', 'n2:1']);
+  etcd.discovery.stop();
+});
+
+test('a token that a restored etcd leaves unanswered is given up', async () => {
+  const etcd = new Etcd(['serves', 'serves'], '?user=themis&passwordFile=/password');
+  await etcd.discovery.start();
+  Object.assign(etcd, { listed: 'n2:1', token: 'second', awaited: 'first' });
+  await etcd.time.pass(3 * limits.discoveryMs + limits.discoveryTimeoutMs);
   assert.equal(etcd.found, ['n1:1', 'n2:1']);
   etcd.discovery.stop();
 });
