@@ -7,6 +7,7 @@ import {
   RemoteThemis,
   type Themis,
 } from '../engine/index.js';
+import { readingFrom, workingFolder } from '../io/index.js';
 import type { SignalOptions } from '../level/index.js';
 import type { StoreContents } from '../shard/index.js';
 import { type ConnectOptions, validateConnectOptions } from './connect-options.js';
@@ -68,9 +69,13 @@ function clientOf<K, V>(
   }
   const { keyEncoding, valueEncoding, registry, tracing } = options;
   const own = { keyEncoding, valueEncoding, registry, tracing };
+  // Certificates and the files of a source of nodes are read again and again.
+  const folder = workingFolder();
   return new ClusterClient(endpoints.join(','), own, async () => {
     // Loaded only now: embedded stores need none of it.
-    const { openClientStore } = await import('./open-client-store.js');
-    return openClientStore(endpoints, options, waitMs);
+    const { openClientStore, thisMachine } = await import('./open-client-store.js');
+    const machine = thisMachine();
+    const files = readingFrom(folder, machine.files);
+    return openClientStore(endpoints, options, waitMs, { ...machine, files });
   });
 }

@@ -18,6 +18,7 @@ import {
 } from '../recovery/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
+import { databaseOptions } from '../store/index.js';
 import { existsIn, openAnyStore } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
 import { Themis } from './themis.js';
@@ -48,7 +49,9 @@ export async function restore<K, V>(
   given: RestoreOptions = {},
 ): Promise<RestoreReport> {
   checkTarget(target, given);
-  const options = given.store ? { ...given, store: ownStoreOptions(given.store) } : { ...given };
+  const into = typeof target === 'string' ? wholePath(target) : target;
+  const own = typeof into === 'string' && given.store && ownStoreOptions(into, given.store);
+  const options = own ? { ...given, store: own } : { ...given };
   refuseArchive(backup);
   const location = wholePath(backup);
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
@@ -56,7 +59,7 @@ export async function restore<K, V>(
   try {
     refuseHalfRestored(await unfinishedRestore(store));
     const report = await withOwnErrors(options, (guarded) => {
-      return restoreFrom(sourceOfStore(store, location), target, guarded);
+      return restoreFrom(sourceOfStore(store, location), into, guarded);
     });
     return { ...report, findings: (await store.health()).findings };
   } finally {
@@ -65,8 +68,9 @@ export async function restore<K, V>(
 }
 
 /** The new store is opened long after the call. The options must be valid. */
-function ownStoreOptions(store: ThemisOptions): ThemisOptions {
-  const { devices, spares, redundancy, redundancyByPrefix, slo } = store;
+function ownStoreOptions(folder: string, store: ThemisOptions): ThemisOptions {
+  const { devices, spares } = databaseOptions(folder, store);
+  const { redundancy, redundancyByPrefix, slo } = store;
   return { ...store, ...structuredClone({ devices, spares, redundancy, redundancyByPrefix, slo }) };
 }
 

@@ -389,6 +389,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const own = ownOptions(options);
     optionNames.other.warnOf(own);
     refuseUrl(folder);
+    const whole = absolute(folder);
     // An open store takes the backup's snapshot during this call.
     if (this.status === 'opening') await abortable(options.signal, () => this.#deferred());
     const { redundancy, redundancyByPrefix, kernel, coder, computeThreads } = this.#options;
@@ -396,7 +397,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     const ports = { openStore: openAnyStore, fileSystem, clock, timers };
     const source = { store: this[openedStore](), location: wholePath(this.#location) };
     const target = {
-      folder: wholePath(folder),
+      folder: wholePath(whole),
       options: { redundancy, redundancyByPrefix, kernel, coder, computeThreads },
     };
     return withOwnErrors(own, (guarded) => backUp(ports, source, target, guarded));

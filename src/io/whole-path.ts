@@ -1,11 +1,30 @@
-/** The path of a folder that may not exist yet, without links. */
+/** Paths that do not depend on the working directory. */
 import { realpathSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, join, resolve } from 'node:path';
 import { codeOf } from '../base/index.js';
+import type { BackgroundFiles } from './background-files.js';
 
+/** The path of a folder that may not exist yet, without links. */
 export function wholePath(folder: string): string {
   const path = resolve(folder);
   return real(path) ?? join(real(dirname(path)) ?? dirname(path), basename(path));
+}
+
+/** Null if it was removed; absolute paths need none. */
+export function workingFolder(): string | null {
+  try {
+    return process.cwd();
+  } catch (error) {
+    if (codeOf(error) === undefined) throw error;
+    return null;
+  }
+}
+
+/** Reads relative paths from `folder`, wherever the process works by then. */
+export function readingFrom(folder: string | null, files: BackgroundFiles): BackgroundFiles {
+  if (folder === null) return files;
+  const whole = (path: string): string => (isAbsolute(path) ? path : `${folder}/${path}`);
+  return { ...files, read: (path, bytesMax) => files.read(whole(path), bytesMax) };
 }
 
 function real(path: string): string | null {

@@ -1,6 +1,7 @@
 /** The public way to make this process a node. */
 import type { NodeOptions, RunningNode } from '../cluster/index.js';
-import { absolute } from '../store/index.js';
+import { workingFolder } from '../io/index.js';
+import { absolute, wholePaths } from '../store/index.js';
 
 /**
  * Starts a node in this process, and resolves when it listens; `whenReady` resolves when it serves.
@@ -10,18 +11,24 @@ import { absolute } from '../store/index.js';
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const own = withWholePaths(options);
+  const folder = workingFolder();
   // Loaded lazily: embedded stores need no gRPC.
   const { startWithSockets } = await import('./start-with-sockets.js');
-  return startWithSockets(own);
+  return startWithSockets(own, folder);
 }
 
 /** The process may change its working directory. Other faults are refused later. */
 function withWholePaths(options: NodeOptions): NodeOptions {
   if (typeof options !== 'object' || options === null) return options;
-  const { directory, certificates } = options;
+  const { directory, certificates, engine, fenceAgent, fenceOptions } = options;
+  // Without a slash it is a name on the PATH.
+  const isPath = typeof fenceAgent === 'string' && fenceAgent.includes('/');
   return {
     ...options,
     directory: absolute(directory),
     certificates: certificates && absolute(certificates),
+    ...(engine === undefined ? {} : { engine: wholePaths(engine) }),
+    ...(isPath ? { fenceAgent: absolute(fenceAgent) } : {}),
+    ...(fenceOptions === undefined ? {} : { fenceOptions: absolute(fenceOptions) }),
   };
 }

@@ -17,6 +17,7 @@ import {
   nodeClock,
   nodeJsonCalls,
   nodeTimers,
+  readingFrom,
   systemNames,
   systemRandom,
 } from '../io/index.js';
@@ -29,7 +30,11 @@ import { GrpcLinks } from './grpc-links.js';
 import { nodeAdmin } from './node-admin.js';
 import { powerPolicyOf } from './power-policy.js';
 
-export async function startWithSockets(options: NodeOptions): Promise<RunningNode> {
+/** `folder`: where the relative paths inside `announce` begin. */
+export async function startWithSockets(
+  options: NodeOptions,
+  folder: string | null,
+): Promise<RunningNode> {
   // Loaded before the node serves: at the first scrape it would hold up calls.
   await import('prom-client');
   const clock = nodeClock();
@@ -38,7 +43,7 @@ export async function startWithSockets(options: NodeOptions): Promise<RunningNod
   const auditPath = join(resolve(directory), auditFileName);
   const { callFailed = () => undefined } = options;
   const machine = nodeMachine(engine?.kernel);
-  const { files } = machine;
+  const files = readingFrom(folder, machine.files);
   const etcd = etcdAddressOf(options.announce ?? '');
   // Files that cannot be used refuse the start; an etcd that does not answer never does.
   if (etcd !== null) await readEtcdSecrets(etcd, files);

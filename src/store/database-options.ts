@@ -1,6 +1,7 @@
 /** Validates the options of a database and makes their paths absolute. */
 import { resolve } from 'node:path';
 import {
+  isUrl,
   optionTable,
   type ThemisOptions,
   type ValidatedOptions,
@@ -9,16 +10,22 @@ import {
 
 /** Drops unknown options. Throws THEMIS_CONFIG_INVALID. */
 export function databaseOptions(location: string, options: ThemisOptions): ValidatedOptions {
-  return wholePaths(validateOptions(absolute(location), knownOptions(options)));
+  return Object.freeze(wholePaths(validateOptions(absolute(location), knownOptions(options))));
 }
 
-function wholePaths(options: ValidatedOptions): ValidatedOptions {
-  const { devices, spares } = options;
-  return Object.freeze({
+type PathOptions = Pick<ThemisOptions, 'devices' | 'spares' | 'archive' | 'archiveKeyFile'>;
+
+/** Values of a wrong type are left to the validation. */
+export function wholePaths<Options extends PathOptions>(options: Options): Options {
+  if (typeof options !== 'object' || options === null) return options;
+  const { devices, spares, archive, archiveKeyFile } = options;
+  return {
     ...options,
-    ...(devices === undefined ? {} : { devices: devices.map(absolute) }),
-    ...(spares === undefined ? {} : { spares: spares.map(absolute) }),
-  });
+    ...(Array.isArray(devices) ? { devices: devices.map(absolute) } : {}),
+    ...(Array.isArray(spares) ? { spares: spares.map(absolute) } : {}),
+    ...(typeof archive === 'string' && !isUrl(archive) ? { archive: absolute(archive) } : {}),
+    ...(archiveKeyFile === undefined ? {} : { archiveKeyFile: absolute(archiveKeyFile) }),
+  };
 }
 
 /** Paths are made absolute because the process may change its working directory. */

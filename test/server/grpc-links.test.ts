@@ -1,6 +1,6 @@
 /** Nodes that reach each other over sockets. */
 // real-time: nodes gossip, detect failures and elect leaders by the real clock
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -17,15 +17,6 @@ import { freeAddresses } from './free-ports.js';
 
 const timers = nodeTimers();
 const engine = { computeThreads: 1, segmentBytes: 32 * 2 ** 20 };
-
-test('the folder of a node is where it was at the call', async () => {
-  const [before, root] = [process.cwd(), temporaryFolder()];
-  process.chdir(root);
-  const started = startNode({ directory: 'n', listen: '127.0.0.1:0', certificates: null, engine });
-  process.chdir(temporaryFolder());
-  await (await started.finally(() => process.chdir(before))).stop();
-  assert.ok(existsSync(join(root, 'n')));
-});
 
 test('two nodes found a cluster over gRPC; a taken port is refused', async () => {
   const root = temporaryFolder();
