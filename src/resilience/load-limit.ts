@@ -2,12 +2,13 @@
  * Refuses calls to a peer past its saturation, before they cost it anything. A queue is unlimited
  * until it has kept growing for half a second: bursts and deep pipelines pass. From then on it
  * takes as many calls as the peer answers within a short wait (Little's law), until a second has
- * passed without a refusal.
+ * passed without a refusal. If calls wait long even so, a DepthProbe finds out whether more fit.
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { Counter } from '../telemetry/index.js';
+import { DepthProbe } from './depth-probe.js';
 import { QueueTrend } from './queue-trend.js';
 
 export interface LoadLimitDeps {
@@ -24,7 +25,9 @@ export interface LoadLimitDeps {
 interface Overload {
   /** Answers per millisecond, smoothed. */
   readonly capacity: number;
-  readonly callsMax: number;
+  /** Calls that are answered within the allowed wait. */
+  readonly calls: number;
+  readonly probe: DepthProbe;
   /**
    * Shared by the refusals of an interval. A stack trace costs more than a call; so do a throw, and
    * a rejection that has no handler yet.
@@ -84,10 +87,10 @@ export class LoadLimit {
     this.#judgedAnswers = this.#own.answers;
     const { clock, all, refusals } = this.#deps;
     const nowMs = clock.monotonicMs();
-    const longMs = limits.overloadWaitMs + 2 * this.usualMs;
+    const longMs = this.#longMs;
     all.advance(nowMs, longMs);
     if (this.#own.advance(nowMs, longMs)) this.#adjust(nowMs);
-    if (this.#overload === null || this.#own.open < this.#overload.callsMax) return null;
+    if (this.#overload === null || this.#own.open < callsMaxOf(this.#overload)) return null;
     this.#refusedMs = nowMs;
     if (!mayRefuse) return null;
     refusals.inc();
@@ -98,7 +101,11 @@ export class LoadLimit {
     const { clock, all, busy } = this.#deps;
     all.began();
     this.#own.began();
-    if (this.#own.open > 1) return;
+    const [overload, { open }] = [this.#overload, this.#own];
+    if (overload !== null && !overload.probe.isTiming && open === callsMaxOf(overload)) {
+      overload.probe.time(clock.monotonicMs(), open);
+    }
+    if (open > 1) return;
     // Under overload a whole batch enters the empty queue, and its time would raise the limit.
     this.#busyMs = this.#overload === null ? clock.monotonicMs() : null;
     busy();
@@ -108,11 +115,21 @@ export class LoadLimit {
   ended(): void {
     this.#deps.all.ended();
     this.#own.ended();
+    if (this.#overload?.probe.answered()) {
+      const { probe, calls } = this.#overload;
+      // While the capacity sets the limit, it shortens a wait that is a little too long.
+      const expectedMs = calls > probe.depth ? this.#longMs : this.#allowedMs;
+      probe.judge(this.#deps.clock.monotonicMs(), expectedMs);
+    }
     if (this.#busyMs === null) return;
     const tookMs = this.#deps.clock.monotonicMs() - this.#busyMs;
     const usualMs = this.#usualMs ?? tookMs;
     this.#usualMs = Math.min(tookMs, usualMs + (tookMs - usualMs) * riseShare);
     this.#busyMs = null;
+  }
+
+  get #longMs(): number {
+    return limits.overloadWaitMs + 2 * this.usualMs;
   }
 
   get #allowedMs(): number {
@@ -134,6 +151,9 @@ export class LoadLimit {
     const { all, name } = this.#deps;
     const isSaturated = isGrowing && all.isGrowing;
     const lasts = this.#overload !== null && nowMs - this.#refusedMs < limits.overloadEndsMs;
+    const wayMs = lasts ? 0 : (this.#overload?.probe.wayMs ?? 0);
+    // A queue on a long way is never empty, so nothing else measures it.
+    if (wayMs > this.usualMs) this.#usualMs = wayMs;
     if (!isSaturated && !lasts) {
       this.#overload = null;
       this.#followOrdinary();
@@ -149,8 +169,13 @@ export class LoadLimit {
     refusal.catch(() => undefined); // Refused callers get it.
     this.#overload = {
       capacity,
-      callsMax: Math.max(limits.overloadedCallsMin, capacity * this.#allowedMs),
+      calls: Math.ceil(capacity * this.#allowedMs),
+      probe: this.#overload?.probe ?? new DepthProbe(),
       refusal,
     };
   }
+}
+
+function callsMaxOf({ calls, probe }: Overload): number {
+  return Math.max(calls, probe.depth);
 }

@@ -157,6 +157,54 @@ test('rising traffic to a far peer is not refused', () => {
   }
 });
 
+test('refusals end after the way to a peer has become longer gradually', () => {
+  for (const [everyMs, calls, rampMs] of [
+    [12, 1, 2_000],
+    [12, 1, 5_000],
+    [1, 2, 3_000],
+  ] as const) {
+    const { run, peer } = world();
+    let passedMs = 0;
+    const offered = () => [++passedMs % everyMs === 0 ? calls : 0];
+    run(1_000, offered);
+    run(rampMs, () => {
+      peer.tripMs += 1_200 / rampMs;
+      return offered();
+    });
+    run(12_000, offered);
+    run(5_000, offered);
+    assert.is(peer.refused, 0, `${calls} in ${everyMs} ms, within ${rampMs} ms`);
+    run(5_000, () => offered().map((one) => 3 * one));
+    assert.is(peer.refused, 0, 'the new round trip is the usual one');
+  }
+});
+
+test('so do those of an overload during which the way has become longer', () => {
+  const { run, peer } = world();
+  run(1_000, () => [capacity / 2]);
+  run(4_000, () => [3 * capacity]);
+  peer.tripMs = 200;
+  run(20_000, () => [capacity / 2]);
+  run(1_000, () => [capacity / 2]);
+  assert.is(peer.refused, 0);
+});
+
+test('an overloaded peer that becomes slower is not taken for a far one', () => {
+  const { run, peer } = world();
+  run(1_000, () => [capacity / 2]);
+  run(4_000, () => [3 * capacity]);
+  let passedMs = 0;
+  const offered = () => {
+    peer.perMs = ++passedMs % 10 === 0 ? 1 : 0;
+    return [1];
+  };
+  run(60_000, offered);
+  run(10_000, offered);
+  assert.is(peer.waits.length, 1_000);
+  // The shortest queue, of 32 calls, takes 320 ms.
+  assert.ok(Math.max(...peer.waits) <= 2 * 320, `${Math.max(...peer.waits)} ms`);
+});
+
 test('calls that pile up during an election are not refused', () => {
   const { run, peer } = world();
   run(1_000, () => [capacity / 2]);
