@@ -11,6 +11,7 @@ import {
   nodeTimers,
   pause,
   type Random,
+  runTimers,
   systemNames,
   systemRandom,
   type Timers,
@@ -76,7 +77,7 @@ export async function openClientStore(
     signal: stop.signal,
     failed,
   });
-  return within(timers, deadlineMs, opening, () => {
+  return within(runTimers(timers), deadlineMs, opening, () => {
     const message = `The cluster of ${places.join(', ')} did not answer within ${deadlineMs} ms. ${advice}`;
     stop.abort(
       new ThemisError(isRefused ? 'THEMIS_UNAUTHENTICATED' : 'THEMIS_UNAVAILABLE', message),

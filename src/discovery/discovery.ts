@@ -4,7 +4,7 @@
  */
 import { ThemisError, untilAborted } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { RandomStream, TimerHandle, Timers } from '../io/index.js';
+import { type RandomStream, RunDeadline, type TimerHandle, type Timers } from '../io/index.js';
 import type { Endpoint, Resolver } from './endpoint.js';
 
 export interface DiscoveryOptions {
@@ -93,7 +93,7 @@ export async function lookUp(
   controller = new AbortController(),
 ): Promise<Endpoint[]> {
   const { signal } = controller;
-  const timer = timers.after(limits.discoveryTimeoutMs, () => controller.abort());
+  const timer = new RunDeadline(timers, limits.discoveryTimeoutMs, () => controller.abort());
   try {
     // A DNS lookup cannot be cancelled; after an abort its result is dropped.
     const endpoints = await untilAborted(signal, resolver.resolve(signal));

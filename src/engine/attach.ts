@@ -9,6 +9,7 @@ import {
   holdProcess,
   nodeClock,
   nodeTimers,
+  RunDeadline,
   socketFramePort,
 } from '../io/index.js';
 import { ask, callerOver, RemoteStore } from '../session/index.js';
@@ -60,7 +61,7 @@ export async function attach(folder: string): Promise<Themis | Unattached> {
 /** Resolves with the id of the owner's store. */
 async function greet(caller: Caller, answered: () => void): Promise<string | null> {
   let isSilent = false;
-  const timer = timers.after(limits.ownerAnswerMs, () => {
+  const timer = new RunDeadline(timers, limits.ownerAnswerMs, () => {
     isSilent = true;
     caller.close();
   });

@@ -4,7 +4,7 @@
  */
 import { ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { FramePort, Timers } from '../io/index.js';
+import { type FramePort, RunDeadline, type Timers } from '../io/index.js';
 import type { BodyReader } from './body-reader.js';
 import type { BodyWriter } from './body-writer.js';
 import { Connection, type ConnectionDeps } from './connection.js';
@@ -145,12 +145,15 @@ export class Caller {
     let answers = 0;
     let answersBefore = -1;
     await new Promise<void>((resolve) => {
-      const ticker = this.#timers.every(limits.closeStalledMs, () => {
-        if (answers === answersBefore) end();
-        answersBefore = answers;
-      });
+      const wait = (): RunDeadline =>
+        new RunDeadline(this.#timers, limits.closeStalledMs, () => {
+          if (answers === answersBefore) end();
+          else deadline = wait();
+          answersBefore = answers;
+        });
+      let deadline = wait();
       const end = (): void => {
-        ticker.cancel();
+        deadline.cancel();
         resolve();
       };
       const answered = (): void => {

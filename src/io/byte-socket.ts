@@ -28,6 +28,15 @@ export interface ByteSocket {
   unref(): unknown;
 }
 
+/**
+ * The encrypted bytes that have arrived; 0 without TLS. TLS passes data on in records of up to
+ * 16 KiB, which take seconds on a narrow link, and Node has no public count below it.
+ */
+export function encryptedBytesRead(socket: ByteSocket): number {
+  const { _handle } = socket as { _handle?: { _parent?: { bytesRead?: number } } | null };
+  return _handle?._parent?.bytesRead ?? 0;
+}
+
 export interface ByteServer {
   maxConnections: number;
   address(): { readonly port: number } | string | null;

@@ -24,7 +24,13 @@ export { alignedTimers } from './aligned-timers.js';
 export type { BackgroundFiles } from './background-files.js';
 export { backgroundFilesOver } from './background-files-memory.js';
 export { nodeBackgroundFiles } from './background-files-node.js';
-export { type ByteServer, type ByteSocket, type ServeBytes, serveSockets } from './byte-socket.js';
+export {
+  type ByteServer,
+  type ByteSocket,
+  encryptedBytesRead,
+  type ServeBytes,
+  serveSockets,
+} from './byte-socket.js';
 export { type Clock, heldPause, pause, type TimerHandle, type Timers, within } from './clock.js';
 export { machineMs, nodeClock } from './clock-node.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
@@ -61,7 +67,7 @@ export type { Random, RandomStream } from './random.js';
 export { systemRandom } from './random-node.js';
 export { seededRandom } from './random-seeded.js';
 export { atEndOfTick, queueMicrotask, setImmediate } from './real-timers.js';
-export { RunDeadline } from './run-deadline.js';
+export { RunDeadline, runTimers } from './run-deadline.js';
 export { findProgram, type ProgramEnd, programAt, type RunProgram } from './run-program.js';
 export { peerOf, SilentSockets } from './silent-sockets.js';
 export { SystemError, type SystemErrorCode } from './system-error.js';

@@ -7,6 +7,11 @@ import type { TimerHandle, Timers } from './clock.js';
 /** A standstill counts as so many milliseconds at most. */
 const stepMs = 250;
 
+/** Timers for limits on the silence of others: each delay is a RunDeadline. */
+export function runTimers(timers: Timers): Pick<Timers, 'after'> {
+  return { after: (delayMs, passed) => new RunDeadline(timers, delayMs, passed) };
+}
+
 export class RunDeadline {
   readonly #timers: Timers;
   readonly #passed: () => void;

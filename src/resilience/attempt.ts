@@ -1,6 +1,9 @@
-/** One attempt of a call: it settles by its deadline, whatever the peer does. */
+/**
+ * One attempt of a call: it settles by its deadline, whatever the peer does. Time in which this
+ * process does not run is added.
+ */
 import { ThemisError } from '../base/index.js';
-import type { Timers } from '../io/index.js';
+import { RunDeadline, type Timers } from '../io/index.js';
 import type { Deadline } from './deadline.js';
 
 export class CallAttempt {
@@ -47,7 +50,7 @@ export class CallAttempt {
         return;
       }
       const answer = send(this);
-      const timer = timers.after(delayMs, late);
+      const timer = new RunDeadline(timers, delayMs, late);
       const settle = <V>(pass: (value: V) => void) => {
         return (value: V): void => {
           timer.cancel();

@@ -396,7 +396,7 @@ export class ShardLeader {
     const reads = policy.newLimit(`Reads of shard ${groupOf(this.group)}`, busy);
     const writes = policy.newLimit(`Writes to shard ${groupOf(this.group)}`, busy);
     const awaited = new AwaitedAnswers(policy.timers, busy);
-    const silence = new SilenceWatch(policy.timers, [reads, writes, awaited], (silentMs) => {
+    const silence = new SilenceWatch(policy, [reads, writes, awaited], (silentMs) => {
       void this.#hedge(policy, silentMs);
     });
     return { reads: new OpenReads(reads), writes, awaited, silence };

@@ -7,7 +7,13 @@
  */
 import { isThemisError, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import { type FramePort, noListener, type TimerHandle, type Timers } from '../io/index.js';
+import {
+  type FramePort,
+  noListener,
+  RunDeadline,
+  type TimerHandle,
+  type Timers,
+} from '../io/index.js';
 import { foreignCause } from '../shard/index.js';
 import { checkIdentity, identityIn, type NodeIdentity } from './node-identity.js';
 
@@ -85,7 +91,9 @@ export class CheckedPort<Route extends NodeRoute> implements FramePort {
     const at = this.#begun++;
     this.#nextRoute?.cancel();
     const isLast = this.#begun === routes.length;
-    this.#nextRoute = isLast ? null : timers.after(limits.relayAfterMs, () => this.#tryNext());
+    this.#nextRoute = isLast
+      ? null
+      : new RunDeadline(timers, limits.relayAfterMs, () => this.#tryNext());
     try {
       const route = routes[at] as Route;
       this.#try(at, route, route.open());

@@ -5,6 +5,7 @@ import { codeOf } from '../../src/base/index.js';
 import { openClientStore, thisMachine } from '../../src/client/open-client-store.js';
 import { limits } from '../../src/config/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
+import { BusyLoop } from '../resilience/busy-loop.js';
 
 test('connect fails at its deadline though a step of it never ends', async () => {
   const clock = new ManualClock();
@@ -34,6 +35,17 @@ test('connect fails at its deadline though a step of it never ends', async () =>
   assert.is(outcome, 'waits');
   await pass(limits.clientLeadersMs + 250);
   assert.equal([outcome, holds], ['THEMIS_UNAVAILABLE', 0]);
+});
+
+test('time in which the process does not run is not part of it', async () => {
+  const loop = new BusyLoop();
+  const real = thisMachine();
+  const files = new Proxy(real.files, { get: () => () => new Promise(() => undefined) });
+  const machine = { ...real, ...loop, files, hold: () => () => undefined };
+  const opening = openClientStore(['127.0.0.1:25001'], { certificates: '/certs' }, 0, machine);
+  const outcome = opening.catch(codeOf);
+  await loop.run(20, 2_500);
+  assert.is(await Promise.race([outcome, 'waits']), 'waits');
 });
 
 test('at its deadline connect names what kept it waiting', async () => {

@@ -5,6 +5,7 @@ import { codeOf } from '../../src/base/index.js';
 import { limits } from '../../src/config/index.js';
 import { Discovery, lookUp } from '../../src/discovery/discovery.js';
 import { seededRandom } from '../../src/io/index.js';
+import { BusyLoop } from '../resilience/busy-loop.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
 type Answer = readonly string[] | 'fails' | 'hangs';
@@ -55,6 +56,15 @@ test('a lookup has time for six round trips of 1.5 s', async () => {
   const endpoints = [{ address: 'a:1', zone: null }];
   const resolve = () => time.after(6 * 1_500).then(() => endpoints);
   assert.equal(await time.until(lookUp({ resolve }, time.timers)), endpoints);
+});
+
+test('and for a process that was suspended meanwhile', async () => {
+  const loop = new BusyLoop();
+  const endpoints = [{ address: 'a:1', zone: null }];
+  const resolve = () => new Promise<void>((read) => loop.answer(read)).then(() => endpoints);
+  const found = lookUp({ resolve }, loop.timers).catch(codeOf);
+  await loop.run(2, 60_000);
+  assert.equal(await found, endpoints);
 });
 
 test('changes are found by looking again, and failures take nothing away', async () => {

@@ -14,6 +14,7 @@ import {
 import { type FramePort, memoryFramePorts } from '../../src/io/index.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
 import { codeOfFailure } from '../fixtures/failures.js';
+import { BusyLoop } from '../resilience/busy-loop.js';
 
 interface Line {
   readonly caller: Caller;
@@ -293,6 +294,21 @@ test('a burst of calls lets the event loop turn, and keeps its order', async () 
   turn();
   assert.equal(begun, methods);
   assert.ok(most <= 2_048, `${most} calls in one turn`);
+});
+
+test('a close does not give writes up for the time in which the process did not run', async () => {
+  const loop = new BusyLoop();
+  const [near] = memoryFramePorts(loop.timers);
+  const caller = new Caller(near, { timers: loop.timers, keep: () => undefined });
+  caller.begin(3);
+  const write = caller.write().catch(codeOf);
+  const written = caller.written().then(() => 'given up');
+  await loop.run(4, limits.closeStalledMs);
+  assert.is(await Promise.race([written, 'waits']), 'waits');
+  await loop.run(60, 250);
+  assert.is(await written, 'given up');
+  caller.close();
+  await write;
 });
 
 test.run();

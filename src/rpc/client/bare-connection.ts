@@ -1,7 +1,7 @@
 /** The client's end of a connection that speaks `themis/1`. Idle, it keeps no process alive. */
 import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { ByteSocket, Timers } from '../../io/index.js';
+import { type ByteSocket, encryptedBytesRead, RunDeadline, type Timers } from '../../io/index.js';
 import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
 import { RecordWriter } from '../bare/record-writer.js';
 import { checkLength, headersBody, malformed, recordKinds, statusOfBody } from '../bare/records.js';
@@ -17,13 +17,14 @@ import {
 export class BareClientConnection implements ClientConnection, RecordTaker {
   readonly #socket: ByteSocket;
   readonly #address: string;
+  readonly #timers: Timers;
   readonly #owner: ConnectionOwner;
   readonly #reader = new RecordReader(this);
   readonly #writer: RecordWriter;
   /** Until its status has come, even if it was cancelled. */
   #call: ClientCall | null = null;
-  /** Something came since the last beat. */
-  #isAlive = true;
+  /** From a beat until something comes. */
+  #silence: RunDeadline | null = null;
   /** Consecutive looks that sent no beat, since no call waited. */
   #restingLooks = 0;
   #isPaused = false;
@@ -33,11 +34,11 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   constructor(socket: ByteSocket, address: string, timers: Timers, owner: ConnectionOwner) {
     this.#socket = socket;
     this.#address = address;
+    this.#timers = timers;
     this.#owner = owner;
     this.#writer = new RecordWriter(socket, timers);
-    // Deferred: a process that was suspended first reads what came meanwhile.
     const looks = timers.every(limits.rpcKeepaliveMs, () => {
-      if (!this.#skipsLook()) timers.defer(() => this.#look());
+      if (!this.#skipsLook()) this.#look();
     });
     socket.on('data', (chunk) => this.push(chunk));
     socket.on('drain', () => this.#call?.drained());
@@ -50,7 +51,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   }
 
   push(chunk: Buffer): void {
-    this.#isAlive = true;
+    this.#endSilence();
     try {
       if (!this.#isClosed) this.#reader.push(chunk);
     } catch (error) {
@@ -82,7 +83,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   pause(isPaused: boolean): void {
     if (isPaused === this.#isPaused) return;
     this.#isPaused = isPaused;
-    this.#isAlive = true;
+    this.#endSilence();
     if (isPaused) this.#socket.pause();
     else this.#socket.resume();
   }
@@ -90,6 +91,7 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   close(reason?: Error): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#endSilence();
     this.#socket.destroy();
     this.#owner.closed(this, reason ?? null);
     this.#call?.lose(this.#address, reason ?? null);
@@ -129,15 +131,33 @@ export class BareClientConnection implements ClientConnection, RecordTaker {
   }
 
   #skipsLook(): boolean {
-    const isResting = this.#call === null && this.#isAlive;
+    const isResting = this.#call === null && this.#silence === null;
     return isResting && ++this.#restingLooks < limits.rpcIdleBeatMs / limits.rpcKeepaliveMs;
   }
 
   #look(): void {
     if (this.#isClosed) return;
     this.#restingLooks = 0;
-    if (!this.#isAlive && !this.#isPaused) this.close(silentFor(limits.rpcKeepaliveMs));
-    else if (this.#writer.hasRoom) this.#writer.write(recordKinds.beat);
-    this.#isAlive = false;
+    if (this.#silence === null && !this.#isPaused) this.#awaitSign();
+    if (this.#writer.hasRoom) this.#writer.write(recordKinds.beat);
+  }
+
+  /** A busy process needs several turns of its event loop to send a beat and read the answer. */
+  #awaitSign(): void {
+    const bytes = encryptedBytesRead(this.#socket);
+    const judge = (): void => {
+      if (this.#silence !== silence) return;
+      if (encryptedBytesRead(this.#socket) > bytes) this.#awaitSign();
+      else this.close(silentFor(limits.rpcKeepaliveMs));
+    };
+    // Deferred: a process that was suspended first reads what came meanwhile.
+    const passed = (): void => this.#timers.defer(judge);
+    const silence: RunDeadline = new RunDeadline(this.#timers, limits.rpcKeepaliveMs, passed);
+    this.#silence = silence;
+  }
+
+  #endSilence(): void {
+    this.#silence?.cancel();
+    this.#silence = null;
   }
 }

@@ -7,7 +7,13 @@
  */
 import { messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import { type FramePort, noListener, type TimerHandle, type Timers } from '../../io/index.js';
+import {
+  type FramePort,
+  noListener,
+  RunDeadline,
+  type TimerHandle,
+  type Timers,
+} from '../../io/index.js';
 import type { CallHeaders } from '../server-stream.js';
 
 /** Carries one call at a time. */
@@ -53,7 +59,7 @@ export class ClientCall implements FramePort {
   }
 
   expireAfter(timeoutMs: number, timers: Timers): void {
-    this.#deadline = timers.after(timeoutMs, () => {
+    this.#deadline = new RunDeadline(timers, timeoutMs, () => {
       const message = `The server did not answer within ${timeoutMs} ms.`;
       this.cancel(new ThemisError('THEMIS_DEADLINE_EXCEEDED', message));
     });

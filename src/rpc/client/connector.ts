@@ -155,7 +155,7 @@ export class Connector implements ConnectionOwner {
 
   /** grpc-js opens a socket of its own. */
   #changeToGrpc(): void {
-    const { address } = this.#options;
+    const { address, timers } = this.#options;
     const { remoteAddress: host = '', remotePort: port } = this.#socket;
     const target = isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
     this.#phase = 'changing';
@@ -163,7 +163,8 @@ export class Connector implements ConnectionOwner {
     // grpc-js does not keep the process alive while it connects.
     this.#release = holdProcess();
     const secure = (socket: Socket): Promise<Socket> => this.#secure(socket);
-    const options = { address, target, isEncrypted: this.#tls !== null, secure, owner: this };
+    const isEncrypted = this.#tls !== null;
+    const options = { address, target, isEncrypted, secure, timers, owner: this };
     import('./grpc-connection.js')
       .then(({ GrpcClientConnection }) => {
         if (this.#phase === 'changing') this.#connection = new GrpcClientConnection(options);

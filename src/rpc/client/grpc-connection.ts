@@ -12,9 +12,15 @@ import {
 } from '@grpc/grpc-js';
 import { bufferOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
+import type { TimerHandle, Timers } from '../../io/index.js';
 import { detailsHeader, errorOf } from '../error-status.js';
 import { statusCodes } from '../status-codes.js';
-import type { ClientCall, ClientConnection, ConnectionOwner } from './client-call.js';
+import {
+  type ClientCall,
+  type ClientConnection,
+  type ConnectionOwner,
+  silentFor,
+} from './client-call.js';
 
 export interface GrpcConnectionOptions {
   /** host:port, as the caller named it. */
@@ -24,6 +30,7 @@ export interface GrpcConnectionOptions {
   readonly isEncrypted: boolean;
   /** Resolves with the socket, or with TLS over it. */
   readonly secure: (socket: Socket) => Promise<Socket>;
+  readonly timers: Timers;
   readonly owner: ConnectionOwner;
 }
 
@@ -34,6 +41,11 @@ const brokenCodes: ReadonlySet<number> = new Set([
   statusCodes.RESOURCE_EXHAUSTED,
   statusCodes.UNAVAILABLE,
 ]);
+
+/** The pause between pings, and the time for the answer to one. */
+const silentMsMax = limits.rpcKeepaliveMs + limits.rpcConnectMs;
+/** Silence is counted in looks, so that time in which the process did not run does not count. */
+const lookMs = silentMsMax / 12;
 
 type GrpcCall = ClientDuplexStream<Uint8Array, Buffer>;
 
@@ -63,7 +75,8 @@ export class GrpcClientConnection implements ClientConnection {
       'grpc.enable_retries': 0,
       'grpc.use_local_subchannel_pool': 1,
       'grpc.keepalive_time_ms': limits.rpcKeepaliveMs,
-      'grpc.keepalive_timeout_ms': limits.rpcConnectMs,
+      // See #watch: grpc-js would count the time in which this process is busy.
+      'grpc.keepalive_timeout_ms': limits.callTimeoutMsMax,
       'grpc.max_receive_message_length': limits.rpcMessageBytesMax,
       'grpc-node.flow_control_window': limits.rpcWindowBytes,
     });
@@ -76,11 +89,13 @@ export class GrpcClientConnection implements ClientConnection {
     for (const [name, value] of Object.entries(headers)) if (value) metadata.set(name, value);
     const stream: GrpcCall = this.#client.makeBidiStreamRequest(path, bufferOf, bufferOf, metadata);
     this.#open = { call, stream };
+    const looks = this.#watch();
     stream.on('metadata', () => call.accepted());
     stream.on('data', (message) => call.receive(message));
     stream.on('drain', () => call.drained());
     stream.on('error', () => undefined); // `status` follows.
     stream.on('status', (status: StatusObject) => {
+      looks.cancel();
       // Messages that wait come first, even if the caller has paused.
       this.#open = null;
       stream.on('end', () => this.#ended(call, status)).resume();
@@ -109,6 +124,16 @@ export class GrpcClientConnection implements ClientConnection {
     this.#retire();
     this.#open?.call.lose(this.#options.address, this.#cause ?? null);
     this.#socket?.destroy();
+  }
+
+  /** Ends the connection when no bytes arrive, not even answers to the pings of grpc-js. */
+  #watch(): TimerHandle {
+    let [bytes, silentMs] = [this.#socket?.bytesRead, 0];
+    return this.#options.timers.every(lookMs, () => {
+      silentMs = this.#socket?.bytesRead === bytes ? silentMs + lookMs : 0;
+      bytes = this.#socket?.bytesRead;
+      if (silentMs === silentMsMax) this.close(silentFor(silentMsMax));
+    });
   }
 
   /** One channel of grpc-js is one connection: the next one asks for `themis/1` again. */

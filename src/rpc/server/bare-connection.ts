@@ -7,7 +7,7 @@
  */
 import { messageOf, ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
-import type { ByteSocket } from '../../io/index.js';
+import { type ByteSocket, encryptedBytesRead } from '../../io/index.js';
 import { RecordReader, type RecordTaker } from '../bare/record-reader.js';
 import { RecordWriter } from '../bare/record-writer.js';
 import {
@@ -42,6 +42,8 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
   #isHalfClosed = false;
   #isPaused = false;
   #silentLooks = 0;
+  /** At the last look. */
+  #encryptedBytes = 0;
   /** Since the last look. */
   #hasWritten = false;
   /** Reserved for the record that has not arrived whole. */
@@ -89,6 +91,9 @@ export class BareServerConnection implements ServerConnection, RecordTaker {
   }
 
   look(): void {
+    const encryptedBytes = encryptedBytesRead(this.#socket);
+    if (encryptedBytes > this.#encryptedBytes) this.#silentLooks = 0;
+    this.#encryptedBytes = encryptedBytes;
     // The client's beats wait behind data that is not read, or that travels slowly.
     if (!this.#hasWritten && (this.#isPaused || this.#silentLooks === 0)) this.#beat();
     this.#hasWritten = false;

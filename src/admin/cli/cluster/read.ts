@@ -12,7 +12,7 @@ import {
 import { ClusterObserver, isSourceOfNodes, noAnswer } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
 import { addressesAt } from '../../../discovery/index.js';
-import { backgroundFilesOver, pause, type Timers, within } from '../../../io/index.js';
+import { backgroundFilesOver, pause, runTimers, type Timers, within } from '../../../io/index.js';
 import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
@@ -230,7 +230,7 @@ async function firstCluster(
       if (isThemisError(error) && finalCodes.has(error.code)) throw error;
       return undefined;
     });
-    const found = await within(timers, limits.metadataCallMs, ended);
+    const found = await within(runTimers(timers), limits.metadataCallMs, ended);
     if (found !== undefined) return found;
   }
   return Promise.any(asked).catch(({ errors }: AggregateError) => {
