@@ -30,8 +30,16 @@ export const nodeStopMs = 5_000;
 
 /** Longest message of a gRPC call: a batch of the longest command, with its framing. */
 export const rpcMessageBytesMax = commandBytesMax + 1 * MiB;
-/** Connections that a node serves at once. */
+/** Connections of clients that a node serves at once, if it has the file descriptors. */
 export const rpcConnectionsMax = 16_384;
+/** Further connections, which are kept for other nodes and for operators. */
+export const rpcReserveMax = 4_096;
+/** Connections that the socket in the folder of a store serves at once. */
+export const folderConnectionsMax = 64;
+/** File descriptors that a small node needs for its threads, its files and the links it makes. */
+export const ownDescriptorsMin = 192;
+/** A limit of file descriptors from which on it lowers no bound. */
+export const descriptorsAmple = 65_536;
 /** How long the handshake of TLS may take, and the first bytes after it, in milliseconds. */
 export const rpcHandshakeMs = 10_000;
 /** Time for a client to read the last answers of a connection that ends, in milliseconds. */
@@ -52,7 +60,7 @@ export const idempotencyKeyBytesMax = 128;
 export const idempotencyMs = 10 * 60_000;
 /** Failed calls that are reported in one second. */
 export const rpcFailuresReportedMax = 10;
-/** The same refusal of a certificate is reported once in so many milliseconds. */
+/** The same refusal of a certificate, or of connections, is reported once in so many milliseconds. */
 export const rpcRefusalReportMs = 60_000;
 /** Upper bound on the deadline of a unary call. */
 export const rpcTimeoutMs = 60_000;

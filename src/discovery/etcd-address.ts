@@ -9,7 +9,7 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { decodeFileText, messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { BackgroundFiles } from '../io/index.js';
+import { type BackgroundFiles, transientFailure } from '../io/index.js';
 import { isReachable } from './endpoint.js';
 
 const parameterNames = ['user', 'passwordFile', 'ca', 'cert', 'key'] as const;
@@ -92,7 +92,8 @@ export async function readEtcdSecrets(
 
 async function textOf(files: BackgroundFiles, path: string): Promise<string> {
   const bytes = await files.read(path, limits.certificateFileBytesMax).catch((error: unknown) => {
-    throw invalid(`names ${path}, which cannot be read (${messageOf(error)})`, error);
+    const why = `names ${path}, which cannot be read (${messageOf(error)})`;
+    throw transientFailure(`Reading ${path}`, error) ?? invalid(why, error);
   });
   if (bytes === null) throw invalid(`names ${path}, which does not exist`);
   return decodeFileText(bytes);

@@ -7,14 +7,15 @@
  */
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
-import type { BackgroundFiles } from '../io/index.js';
+import { type BackgroundFiles, transientFailure } from '../io/index.js';
 import { type Endpoint, isReachable, type Resolver } from './endpoint.js';
 
 export function fileResolver(files: BackgroundFiles, path: string): Resolver {
   return {
     async resolve() {
       const bytes = await files.read(path, limits.endpointsFileBytesMax).catch((error) => {
-        throw invalid(`${path} cannot be read (${messageOf(error)}); name a file of endpoints.`);
+        const why = `${path} cannot be read (${messageOf(error)}); name a file of endpoints.`;
+        throw transientFailure(`Reading ${path}`, error) ?? invalid(why);
       });
       if (bytes === null) throw invalid(`${path} does not exist.`);
       return endpointsIn(path, new TextDecoder().decode(bytes));

@@ -38,15 +38,12 @@ export function encryptedBytesRead(socket: ByteSocket): number {
 }
 
 export interface ByteServer {
-  maxConnections: number;
   address(): { readonly port: number } | string | null;
   listen(
     place: { readonly host: string; readonly port: number; readonly exclusive: boolean },
     done: () => void,
   ): unknown;
   on(event: 'error', listener: (error: Error) => void): unknown;
-  /** There were `maxConnections` already. */
-  on(event: 'drop', listener: () => void): unknown;
   close(done: () => void): unknown;
 }
 

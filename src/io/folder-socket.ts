@@ -11,15 +11,13 @@ import * as fs from 'node:fs';
 import { connect, Server, type Socket } from 'node:net';
 import { join } from 'node:path';
 import { codeOf } from '../base/index.js';
+import { connectionBounds } from './connection-bounds.js';
 
 const socketName = 'socket';
 /** Private to the owner, like everything in a data folder. */
 const socketMode = 0o600;
 /** Longest address of a Unix socket on every system, in bytes; Linux takes four more. */
 const addressBytesMax = 103;
-
-/** Connections that are served at once; further ones are ended. */
-const connectionsMax = 64;
 
 /**
  * Passes each connection to `answer` until the returned function is called. Does not keep the
@@ -72,7 +70,7 @@ function listenIn(
   const address = addressIn(folder);
   if (address === null) return onEnd;
   const server = new Server();
-  server.maxConnections = connectionsMax;
+  server.maxConnections = connectionBounds().folderSocket;
   let connections = 0;
   let isOver = false;
   const end = (): void => {

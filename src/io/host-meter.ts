@@ -3,6 +3,7 @@ import { readdir, readFile, statfs } from 'node:fs/promises';
 import { performance } from 'node:perf_hooks';
 import type { BackgroundFiles } from './background-files.js';
 import { nodeBackgroundFiles } from './background-files-node.js';
+import { descriptorLimitIn } from './connection-bounds.js';
 import { folderBytes } from './folder-size.js';
 
 export interface DiskSpace {
@@ -60,8 +61,8 @@ async function processUse(): Promise<ProcessUse> {
 }
 
 async function descriptors(): Promise<ProcessUse['descriptors']> {
-  const max = /^Max open files\s+(\d+)/m.exec(await readFile('/proc/self/limits', 'utf8'))?.[1];
+  const max = descriptorLimitIn(await readFile('/proc/self/limits', 'utf8'));
   // The listing includes its own descriptor.
   const open = (await readdir('/proc/self/fd')).length - 1;
-  return { open, max: Number(max ?? Number.POSITIVE_INFINITY) };
+  return { open, max };
 }

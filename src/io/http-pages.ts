@@ -8,6 +8,7 @@ import type { Socket } from 'node:net';
 import { codeOf, messageOf, must, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { ByteSocket } from './byte-socket.js';
+import { connectionBounds } from './connection-bounds.js';
 import { SilentSockets } from './silent-sockets.js';
 
 export interface HttpReply {
@@ -96,6 +97,7 @@ class Connections {
   secure: ((socket: Socket) => void) | null = null;
   readonly serve: (socket: Socket) => void;
   readonly #open = new Set<ByteSocket>();
+  readonly #openMax = connectionBounds().http;
 
   constructor(server: Server) {
     const listeners = server.listeners('connection');
@@ -112,7 +114,7 @@ class Connections {
     this.#open.add(socket);
     socket.once('close', () => this.#open.delete(socket));
     // Idle connections must not keep a probe out. If all others have asked, the newest goes.
-    if (this.#open.size > limits.metricConnectionsMax) {
+    if (this.#open.size > this.#openMax) {
       this.#open.delete(must(this.silent.destroyOldest(), 'the newest one is silent'));
     }
     if (socket.destroyed) return;

@@ -33,6 +33,11 @@ export {
 } from './byte-socket.js';
 export { type Clock, heldPause, pause, type TimerHandle, type Timers, within } from './clock.js';
 export { machineMs, nodeClock } from './clock-node.js';
+export {
+  type ConnectionBounds,
+  connectionBounds,
+  connectionBoundsOf,
+} from './connection-bounds.js';
 export { hasDescriptors, withDescriptors } from './descriptors.js';
 export { EventLoopHold, type EventLoopHoldDeps } from './event-loop-hold.js';
 export { type FileLockCall, isLockedHere, lockFile } from './file-lock.js';
@@ -76,6 +81,7 @@ export {
   systemFailure,
   type TransientCode,
   type TransientFailure,
+  transientFailure,
 } from './system-failure.js';
 export { holdProcess, nodeTimers } from './timers-node.js';
 export {

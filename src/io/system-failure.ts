@@ -43,3 +43,9 @@ export function systemFailure(what: string, error: unknown): unknown {
   const message = `${what} failed (${messageOf(error)}); ${advice[typed]}.`;
   return new ThemisError(typed, message, error);
 }
+
+/** Null unless the failure passes by itself, so that nothing is wrong with the file. */
+export function transientFailure(what: string, error: unknown): TransientFailure | null {
+  const failure = systemFailure(what, error);
+  return isTransient(failure) ? failure : null;
+}

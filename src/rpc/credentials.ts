@@ -30,7 +30,7 @@ import {
   tlsContextOf,
 } from '../security/index.js';
 import { ResumedChains } from './resumed-chains.js';
-import type { Peer } from './server-stream.js';
+import type { Peer, Standing } from './server-stream.js';
 
 export type Certificates = Pick<
   CertificateFolder,
@@ -162,13 +162,14 @@ export function certifiedPeer(
   certificates: Certificates,
   timers: Timers,
   end: (reason: ThemisError) => void,
-): Pick<Peer, 'name' | 'authorize'> {
+): Pick<Peer, 'name' | 'authorize'> & { readonly standing: Standing } {
   try {
     const { identity, checkExpiry, release } = admitClient(socket, certificates, end);
     socket.once('close', release);
     const name = identityText(identity);
     return {
       name,
+      standing: standingOf(identity),
       authorize(method) {
         checkExpiry();
         if (mayCall(identity, method)) return;
@@ -185,11 +186,17 @@ export function certifiedPeer(
     socket.once('close', () => timer.cancel());
     return {
       name: null,
+      standing: 'client',
       authorize() {
         throw refusal;
       },
     };
   }
+}
+
+function standingOf(identity: CertificateIdentity): Standing {
+  if (identity.kind === 'node') return 'node';
+  return identity.roles.has('admin') ? 'operator' : 'client';
 }
 
 /** Throws THEMIS_UNAUTHENTICATED unless both TLS and the folder accept the client. */

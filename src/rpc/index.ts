@@ -29,6 +29,7 @@ export type { RpcChannel } from './client/rpc-channel.js';
 export { RpcClient } from './client/rpc-client.js';
 export { certifiedPeer, followCertificates, serverTls } from './credentials.js';
 export { GrpcNetwork } from './network/grpc-network.js';
+export { fullText } from './server/admission.js';
 export { auditing, sessionGuard } from './server/audit.js';
 export { callMetrics } from './server/call-metrics.js';
 export type { Interceptor } from './server/call-runner.js';

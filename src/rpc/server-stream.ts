@@ -10,6 +10,9 @@ export interface Peer {
   authorize(method: string): void;
 }
 
+/** Decides which of a node's places a connection may take. */
+export type Standing = 'node' | 'operator' | 'client';
+
 /** Describes a peer, for messages. */
 export function peerText({ name, address }: Pick<Peer, 'name' | 'address'>): string {
   return name === null ? address : `${name} (${address})`;

@@ -170,6 +170,10 @@ export function rolesFor(method: string): readonly Role[] {
   return typeof right === 'object' ? right : [];
 }
 
+export function isForNodes(method: string): boolean {
+  return rights.get(method) === 'node';
+}
+
 /** Calls that change the cluster itself belong in the audit log. */
 export function isAdministrative(method: string): boolean {
   return rights.get(method)?.includes('admin') ?? false;

@@ -2,6 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { messageOf, ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
+import { transientFailure } from '../io/index.js';
 
 export interface TextFile {
   readonly path: string;
@@ -52,5 +53,6 @@ export function invalidFile(
 }
 
 export function unreadableFile(path: string, cause: unknown): ThemisError {
-  return invalidFile({ path }, `cannot be read (${messageOf(cause)}); correct that`, cause);
+  const why = `cannot be read (${messageOf(cause)}); correct that`;
+  return transientFailure(`Reading ${path}`, cause) ?? invalidFile({ path }, why, cause);
 }

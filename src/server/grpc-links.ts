@@ -2,11 +2,13 @@
 
 import { hostPortOf, must } from '../base/index.js';
 import type { NodeHandlers, NodeLinks } from '../cluster/index.js';
+import { limits } from '../config/index.js';
 import type { EventRecorder } from '../events/index.js';
 import type { CallFailure } from '../frames/index.js';
 import type {
   BackgroundFiles,
   Clock,
+  ConnectionBounds,
   FramePort,
   Network,
   ServeBytes,
@@ -18,6 +20,7 @@ import {
   callMetrics,
   type Dial,
   failureLog,
+  fullText,
   GrpcNetwork,
   healthService,
   leaseService,
@@ -53,6 +56,8 @@ export interface GrpcLinksOptions {
   readonly timers: Timers;
   readonly files: BackgroundFiles;
   readonly events?: EventRecorder;
+  /** Default: those of a process with ample file descriptors. */
+  readonly bounds?: ConnectionBounds;
   /** Default: sockets of this machine. */
   readonly dial?: Dial;
   readonly serve?: ServeBytes;
@@ -68,6 +73,7 @@ export class GrpcLinks implements NodeLinks {
   readonly #arena = new MetricsArena();
   readonly #expiry: Gauge | null;
   readonly #refused: Counter;
+  #refusalReportedMs = Number.NEGATIVE_INFINITY;
   #server: RpcServer | null = null;
   #handlers: NodeHandlers | null = null;
   #places: NodePlaces | null = null;
@@ -121,7 +127,7 @@ export class GrpcLinks implements NodeLinks {
 
   async listen(address: string, handlers: NodeHandlers): Promise<string> {
     const { host, port } = must(hostPortOf(address), 'the address was checked');
-    const { clock, timers, callFailed, serve } = this.#options;
+    const { clock, timers, callFailed, serve, bounds } = this.#options;
     this.#handlers = handlers;
     const methods = [
       ...metadataService(handlers),
@@ -143,6 +149,7 @@ export class GrpcLinks implements NodeLinks {
       port,
       certificates: this.#certificates,
       serve,
+      bounds,
       clock,
       timers,
       interceptors: [
@@ -152,7 +159,7 @@ export class GrpcLinks implements NodeLinks {
         givenUpCalls(handlers.store),
       ],
       methods,
-      refused: () => this.#refused.inc(),
+      refused: () => this.#noteRefusal(),
     });
     return port === 0 ? address.replace(/0$/, String(this.#server.port)) : address;
   }
@@ -208,6 +215,15 @@ export class GrpcLinks implements NodeLinks {
     await this.#server?.stop();
     this.#certificates?.close();
     await this.#audit.flush();
+  }
+
+  #noteRefusal(): void {
+    const { bounds, clock, events } = this.#options;
+    this.#refused.inc();
+    const nowMs = clock.monotonicMs();
+    if (bounds === undefined || nowMs - this.#refusalReportedMs < limits.rpcRefusalReportMs) return;
+    this.#refusalReportedMs = nowMs;
+    events?.record('warn', 'connections refused', fullText(bounds), { bound: bounds.rpcClients });
   }
 }
 

@@ -13,6 +13,7 @@ import { etcdAddressOf, readEtcdSecrets, waitForHost } from '../discovery/index.
 import { EventLog } from '../events/index.js';
 import {
   alignedTimers,
+  connectionBounds,
   holdProcess,
   nodeClock,
   nodeJsonCalls,
@@ -61,6 +62,7 @@ export async function startWithSockets(
   if (options.onEvent !== undefined) events.subscribe(options.onEvent);
   const links = await GrpcLinks.open({
     auditPath,
+    bounds: connectionBounds(),
     certificates,
     callFailed,
     clock,

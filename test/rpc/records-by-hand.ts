@@ -83,7 +83,6 @@ export function fedListener(): { readonly serve: ServeBytes; connect(): FedSocke
     serve: (own) => {
       accept = own;
       return {
-        maxConnections: 0,
         address: () => ({ port: 0 }),
         listen: (_, done) => done(),
         on: () => undefined,

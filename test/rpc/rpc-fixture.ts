@@ -2,6 +2,7 @@
 import { codeOf } from '../../src/base/index.js';
 import {
   type Clock,
+  type ConnectionBounds,
   type FramePort,
   nodeClock,
   nodeTimers,
@@ -70,6 +71,7 @@ export interface FixtureOptions {
   /** Beside those of the fixture. */
   readonly methods?: readonly Method[];
   readonly serve?: ServeBytes;
+  readonly bounds?: ConnectionBounds;
   readonly refused?: () => void;
 }
 
@@ -81,6 +83,7 @@ export async function startFixture({
   interceptors = [],
   methods = [],
   serve,
+  bounds,
   refused,
 }: FixtureOptions = {}): Promise<Fixture> {
   const health = new ServingStatus();
@@ -94,6 +97,7 @@ export async function startFixture({
     timers,
     interceptors,
     serve,
+    bounds,
     refused,
     methods: [...sharding, ...healthService(health, sharding), ...methods],
   });

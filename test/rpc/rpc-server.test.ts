@@ -44,7 +44,7 @@ test('a value that was put is returned, and a key that is not there has none', a
 test('connections that cannot be accepted are counted, and end no others', async () => {
   const listening = createServer({ noDelay: true });
   let refused = 0;
-  const { channel, close, server } = await startFixture({
+  const { channel, close } = await startFixture({
     serve: (accept) => listening.on('connection', accept),
     refused: () => {
       refused++;
@@ -53,10 +53,8 @@ test('connections that cannot be accepted are counted, and end no others', async
   const peer = await channel();
   await peer.check(timeoutMs);
   for (let i = 0; i < 2; i++) listening.emit('error', new Error('accept EMFILE'));
-  listening.maxConnections = 1;
-  await once(connect(server.port, '127.0.0.1'), 'close');
   await peer.check(timeoutMs);
-  assert.is(refused, 3);
+  assert.is(refused, 2);
   await close();
 });
 

@@ -9,6 +9,8 @@ import { limits } from '../../config/index.js';
 import {
   type ByteServer,
   type ByteSocket,
+  type ConnectionBounds,
+  connectionBoundsOf,
   peerOf,
   type ServeBytes,
   SilentSockets,
@@ -18,6 +20,8 @@ import {
 import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
 import { bareProtocol } from '../bare/records.js';
 import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.js';
+import { statusOf } from '../error-status.js';
+import { Admission, standingByCall } from './admission.js';
 import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
 import type { GrpcCarrier } from './grpc-carrier.js';
@@ -32,6 +36,8 @@ export interface RpcServerOptions extends CallRunnerOptions {
   readonly certificates: Certificates | null;
   /** Sockets of a simulation, for plaintext and `themis/1`. Default: those of this machine. */
   readonly serve?: ServeBytes | undefined;
+  /** Default: those of a process with ample file descriptors. */
+  readonly bounds?: ConnectionBounds | undefined;
   /**
    * Called for each connection that was not accepted: there are too many, or accept(2) failed.
    * While all file descriptors are in use, libuv closes most connections silently.
@@ -53,6 +59,7 @@ export class RpcServer {
   readonly #accepted = new Set<AcceptedSocket>();
   /** Sockets in their TLS handshake. */
   readonly #handshakes = new SilentSockets();
+  readonly #admission: Admission;
   readonly #looks: TimerHandle;
   readonly #partialMessages = new PartialMessages();
   readonly #unfollow: () => void = () => undefined;
@@ -72,14 +79,19 @@ export class RpcServer {
 
   private constructor(options: RpcServerOptions, grpc: GrpcCarrier | null) {
     const { certificates, timers, serve = serveSockets } = options;
+    const { bounds = connectionBoundsOf(Number.POSITIVE_INFINITY), refused } = options;
     this.#options = options;
+    this.#admission = new Admission(bounds, () => refused?.());
     this.#grpc = grpc;
     this.#runner = new CallRunner(options);
     this.#looks = timers.every(limits.rpcKeepaliveMs / 2, () => {
       for (const { connection } of this.#accepted) connection?.look();
     });
     if (certificates === null) {
-      this.#server = serve((socket) => this.#accept(socket));
+      this.#server = serve((socket) => {
+        this.#admission.arrive(socket);
+        this.#accept(socket);
+      });
     } else {
       const tls = {
         ...serverTls(certificates),
@@ -90,11 +102,13 @@ export class RpcServer {
         this.#handshakes.heard(socket);
         this.#accept(socket);
       });
-      server.on('connection', (socket: ByteSocket) => this.#awaitHandshake(socket));
+      server.on('connection', (socket: ByteSocket) => {
+        this.#awaitHandshake(socket);
+        this.#admission.arrive(socket);
+      });
       this.#unfollow = followCertificates(certificates, server);
       this.#server = server;
     }
-    this.#server.maxConnections = limits.rpcConnectionsMax;
   }
 
   get port(): number {
@@ -132,7 +146,6 @@ export class RpcServer {
         this.#server.listen({ host, port, exclusive: true }, resolve);
       });
       this.#server.on('error', refused);
-      this.#server.on('drop', refused);
     } catch (error) {
       this.#release();
       const code = codeOf(error) === 'EADDRINUSE' ? 'it is taken' : messageOf(error);
@@ -187,15 +200,25 @@ export class RpcServer {
     const { socket } = accepted;
     const { certificates, timers } = this.#options;
     const address = peerOf(socket);
-    const peer =
+    const { standing, ...peer } =
       certificates === null
-        ? { name: null, authorize: () => undefined }
+        ? { name: null, standing: null, authorize: () => undefined }
         : certifiedPeer(socket, certificates, timers, (reason) => endConnection(accepted, reason));
+    let isPlaced = false;
     return {
       peer: { address, ...peer },
       timers,
       partialMessages: this.#partialMessages,
-      onCall: (stream) => this.#runner.run(stream),
+      onCall: (stream) => {
+        const refusal = isPlaced
+          ? null
+          : this.#admission.place(socket, standing ?? standingByCall(stream.headers));
+        isPlaced = refusal === null;
+        if (refusal === null) return this.#runner.run(stream);
+        // In this order a client of `themis/1` learns that its call has not begun.
+        endConnection(accepted, refusal);
+        stream.finish(statusOf(refusal));
+      },
     };
   }
 }

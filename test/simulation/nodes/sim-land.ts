@@ -138,7 +138,6 @@ export class SimLand implements SocketLinks {
     const { timers } = listening.life;
     let own = '';
     return {
-      maxConnections: Number.POSITIVE_INFINITY,
       address: () => ({ port: Number(own.split(':')[1]) }),
       listen: ({ host, port }, done) => {
         own = `${host}:${port}`;
