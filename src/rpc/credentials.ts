@@ -30,7 +30,7 @@ import {
   tlsContextOf,
 } from '../security/index.js';
 import { ResumedChains } from './resumed-chains.js';
-import type { Peer, Standing } from './server-stream.js';
+import type { CallerStanding, Peer } from './server-stream.js';
 
 export type Certificates = Pick<
   CertificateFolder,
@@ -162,7 +162,7 @@ export function certifiedPeer(
   certificates: Certificates,
   timers: Timers,
   end: (reason: ThemisError) => void,
-): Pick<Peer, 'name' | 'authorize'> & { readonly standing: Standing } {
+): Pick<Peer, 'name' | 'authorize'> & { readonly standing: CallerStanding } {
   try {
     const { identity, checkExpiry, release } = admitClient(socket, certificates, end);
     socket.once('close', release);
@@ -194,7 +194,7 @@ export function certifiedPeer(
   }
 }
 
-function standingOf(identity: CertificateIdentity): Standing {
+function standingOf(identity: CertificateIdentity): CallerStanding {
   if (identity.kind === 'node') return 'node';
   return identity.roles.has('admin') ? 'operator' : 'client';
 }

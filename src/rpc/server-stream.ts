@@ -11,7 +11,7 @@ export interface Peer {
 }
 
 /** Decides which of a node's places a connection may take. */
-export type Standing = 'node' | 'operator' | 'client';
+export type CallerStanding = 'node' | 'operator' | 'client';
 
 /** Describes a peer, for messages. */
 export function peerText({ name, address }: Pick<Peer, 'name' | 'address'>): string {

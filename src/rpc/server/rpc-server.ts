@@ -21,9 +21,9 @@ import { readFirstBytes, type Spoken } from '../bare/first-bytes.js';
 import { bareProtocol } from '../bare/records.js';
 import { type Certificates, certifiedPeer, followCertificates, serverTls } from '../credentials.js';
 import { statusOf } from '../error-status.js';
-import { Admission, standingByCall } from './admission.js';
 import { BareServerConnection } from './bare-connection.js';
 import { CallRunner, type CallRunnerOptions } from './call-runner.js';
+import { ConnectionPlaces, standingByCall } from './connection-places.js';
 import type { GrpcCarrier } from './grpc-carrier.js';
 import { PartialMessages } from './partial-messages.js';
 import type { ServerConnection, ServerConnectionDeps } from './server-connection.js';
@@ -59,7 +59,7 @@ export class RpcServer {
   readonly #accepted = new Set<AcceptedSocket>();
   /** Sockets in their TLS handshake. */
   readonly #handshakes = new SilentSockets();
-  readonly #admission: Admission;
+  readonly #places: ConnectionPlaces;
   readonly #looks: TimerHandle;
   readonly #partialMessages = new PartialMessages();
   readonly #unfollow: () => void = () => undefined;
@@ -81,7 +81,7 @@ export class RpcServer {
     const { certificates, timers, serve = serveSockets } = options;
     const { bounds = connectionBoundsOf(Number.POSITIVE_INFINITY), refused } = options;
     this.#options = options;
-    this.#admission = new Admission(bounds, () => refused?.());
+    this.#places = new ConnectionPlaces(bounds, () => refused?.());
     this.#grpc = grpc;
     this.#runner = new CallRunner(options);
     this.#looks = timers.every(limits.rpcKeepaliveMs / 2, () => {
@@ -89,7 +89,7 @@ export class RpcServer {
     });
     if (certificates === null) {
       this.#server = serve((socket) => {
-        this.#admission.arrive(socket);
+        this.#places.arrive(socket);
         this.#accept(socket);
       });
     } else {
@@ -104,7 +104,7 @@ export class RpcServer {
       });
       server.on('connection', (socket: ByteSocket) => {
         this.#awaitHandshake(socket);
-        this.#admission.arrive(socket);
+        this.#places.arrive(socket);
       });
       this.#unfollow = followCertificates(certificates, server);
       this.#server = server;
@@ -212,7 +212,7 @@ export class RpcServer {
       onCall: (stream) => {
         const refusal = isPlaced
           ? null
-          : this.#admission.place(socket, standing ?? standingByCall(stream.headers));
+          : this.#places.place(socket, standing ?? standingByCall(stream.headers));
         isPlaced = refusal === null;
         if (refusal === null) return this.#runner.run(stream);
         // In this order a client of `themis/1` learns that its call has not begun.

@@ -11,9 +11,9 @@ import { ThemisError } from '../../base/index.js';
 import { limits } from '../../config/index.js';
 import { type ByteSocket, type ConnectionBounds, SilentSockets } from '../../io/index.js';
 import { isAdministrative, isForNodes } from '../../security/index.js';
-import { type CallHeaders, type Standing, startHeader } from '../server-stream.js';
+import { type CallerStanding, type CallHeaders, startHeader } from '../server-stream.js';
 
-export class Admission {
+export class ConnectionPlaces {
   readonly #bounds: ConnectionBounds;
   readonly #refused: () => void;
   /** With TLS, the sockets below it. */
@@ -39,7 +39,7 @@ export class Admission {
   }
 
   /** Returns null if the connection has got a place, and otherwise the reason for its client. */
-  place(socket: ByteSocket, standing: Standing): ThemisError | null {
+  place(socket: ByteSocket, standing: CallerStanding): ThemisError | null {
     if (standing !== 'node') {
       const { rpcClients, rpcOperators } = this.#bounds;
       if (this.#taken.size >= (standing === 'operator' ? rpcOperators : rpcClients)) {
@@ -55,7 +55,7 @@ export class Admission {
 }
 
 /** Without certificates, a caller is believed. */
-export function standingByCall(headers: CallHeaders): Standing {
+export function standingByCall(headers: CallHeaders): CallerStanding {
   if (headers[startHeader] !== undefined || isForNodes(headers[':path'])) return 'node';
   return isAdministrative(headers[':path']) ? 'operator' : 'client';
 }
