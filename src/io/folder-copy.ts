@@ -25,7 +25,8 @@ const hole = Buffer.alloc(holeBytes);
 /**
  * Copies a folder recursively; durable when it resolves. Immutable files become hard links; other
  * files share blocks where the file system can (btrfs, XFS). Follows symbolic links, so that the
- * copy is self-contained. `gapBytesOf` bounds the zeros that may lie before more data of a file.
+ * copy is self-contained, and private to its owner.
+ * `gapBytesOf` bounds the zeros that may lie before more data of a file.
  */
 export async function copyFolder(
   source: string,
@@ -33,7 +34,7 @@ export async function copyFolder(
   isNeverChanged: (name: string) => boolean,
   gapBytesOf: (name: string) => number = () => Infinity,
 ): Promise<void> {
-  await mkdir(target);
+  await mkdir(target, { mode: 0o700 });
   for (const name of await readdir(source)) {
     const [from, to] = [join(source, name), join(target, name)];
     const found = await stat(from);

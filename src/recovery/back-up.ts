@@ -288,6 +288,8 @@ async function scrubLarge(store: PublicStore): Promise<void> {
 /** Adds to an error how the copy can be continued. */
 function unfinished(error: unknown, folder: string): unknown {
   if (!isThemisError(error) || error.code === 'THEMIS_FOLDER_INVALID') return error;
+  // Another call may be working there.
+  if (error.code === 'LEVEL_LOCKED') return error;
   const next = `The next call goes on from here; ${givingUp(folder, 'to give up')}.`;
   const isFull = error.code === 'THEMIS_DISK_FULL' && error.message.includes(workFolderOf(folder));
   const message = isFull ? `The disk of ${folder} is full; make room on it.` : error.message;

@@ -6,7 +6,7 @@
  *   <folder>.themis-new/store       the copy in progress; the next call continues it
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  */
-import { dirname, relative, sep } from 'node:path';
+import { basename, dirname, relative, sep } from 'node:path';
 import { MiB, ThemisError } from '../base/index.js';
 import { isUrl, limits } from '../config/index.js';
 import {
@@ -140,7 +140,10 @@ function checkFolder({ fileSystem, source, folder, replaces }: PlaceOptions): vo
     throw invalid(folder, 'lies in a folder that does not exist');
   }
   const found = fileSystem.stat(folder);
-  if (found === null) return;
+  if (found === null) {
+    if (!fileSystem.list(parent).includes(basename(folder))) return;
+    throw invalid(folder, 'is a link that leads nowhere, perhaps to a drive that is not mounted');
+  }
   if (found.kind !== 'directory') throw invalid(folder, 'is not a folder');
   if (fileSystem.space(folder).fileSystemId !== fileSystem.space(parent).fileSystemId) {
     throw invalid(folder, 'is a drive of its own; a folder on the drive will do');

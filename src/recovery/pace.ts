@@ -1,7 +1,7 @@
 /** The options that backups and restores share: rate, signal and progress. */
 import { ThemisError, untilAborted } from '../base/index.js';
 import { ByteRate } from '../blob/index.js';
-import type { Clock, Timers } from '../io/index.js';
+import { type Clock, holdProcess, type Timers } from '../io/index.js';
 
 /** Counts the user's entries, not the records of sagas and leases. */
 export interface MirrorProgress {
@@ -52,10 +52,13 @@ export class Pace {
   }
 
   in(phase: BackupProgress['phase']) {
-    const { bytesPerSecond = Number.POSITIVE_INFINITY, signal, onProgress } = this.#options;
+    const { bytesPerSecond, signal, onProgress } = this.#options;
     return {
       pace: async (bytes: number) => {
-        await this.#rate.take(bytes, bytesPerSecond);
+        // No timer keeps the process alive.
+        if (bytesPerSecond !== undefined) {
+          await this.#rate.take(bytes, bytesPerSecond).finally(holdProcess());
+        }
         checkAborted(signal);
       },
       onProgress: (progress: MirrorProgress) => onProgress?.({ ...progress, phase }),

@@ -100,7 +100,8 @@ export function listSnapshots(
   const folder = folderOf(dir);
   const valid: SnapshotFile[] = [];
   const setAside: SnapshotSetAside[] = [];
-  for (const name of fs.list(folder).reverse()) {
+  // A copy through object storage has no empty folders, and a read-only open makes none.
+  for (const name of fs.stat(folder) === null ? [] : fs.list(folder).reverse()) {
     if (snapshotIndex(name) === null) continue;
     const path = `${folder}/${name}`;
     try {

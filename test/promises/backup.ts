@@ -1,5 +1,5 @@
 /** docs/BACKUP.md, without the command line. */
-import { existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, rmdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as assert from 'uvu/assert';
 import { codeOf, ThemisError } from '../../src/base/index.js';
@@ -7,6 +7,7 @@ import { type BackupProgress, open, restore, type Themis } from '../../src/index
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { steady } from './forms.js';
 import { engine } from './nodes.js';
+import { runChild } from './run-child.js';
 import {
   all,
   failure,
@@ -127,6 +128,31 @@ export const backup: Topic = {
       assert.is(await db.backup(newFolder(), { onProgress }).catch((thrown) => thrown), error);
       assert.is(await db.scrub({ onProgress }).catch((thrown) => thrown), error);
     }
+  },
+
+  'a program that waits for nothing else stays alive during long calls': marked(
+    { forms: steady },
+    async (trial) => assert.equal((await runChild(trial, 'long calls')).lines, ['done']),
+  ),
+
+  'a renewed one is private, and is restored without its empty folders': async (trial) => {
+    const [{ db, keys }, folder] = [trial, newFolder()];
+    await fill(db, keys, 'v');
+    await db.backup(folder);
+    await db.backup(folder);
+    assert.is(statSync(folder).mode & 0o077, 0);
+    for (const name of readdirSync(folder)) {
+      const path = join(folder, name);
+      if (statSync(path).isDirectory() && readdirSync(path).length === 0) rmdirSync(path);
+    }
+    assert.is(await (await restored(trial, folder)).get(keys[0]), 'v');
+  },
+
+  'a link that leads nowhere is refused as its folder': async ({ db }) => {
+    const link = newFolder();
+    symlinkSync(`${link}-not-mounted`, link);
+    await refused(invalid, db.backup(link));
+    assert.not(existsSync(`${link}.themis-new`));
   },
 
   'a folder that holds something else is refused, and so are bad options': async ({ db }) => {

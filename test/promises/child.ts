@@ -1,10 +1,12 @@
 /** A program that uses a store until it is killed: `child.js <job as JSON>`. */
+import { restore } from '../../src/index.js';
+import { temporaryFolder } from '../fixtures/temporary-folder.js';
 import { type Access, openBy } from './forms.js';
-import { fill, gate } from './trial.js';
+import { fill, gate, large } from './trial.js';
 
 export interface Job {
   readonly access: Access;
-  readonly work: 'batches' | 'saga' | 'one put';
+  readonly work: 'batches' | 'saga' | 'one put' | 'long calls';
   readonly name: string;
   readonly keys: readonly string[];
 }
@@ -15,6 +17,18 @@ if (work === 'one put') await fill(db, keys.slice(0, 1));
 for (let round = 1; work === 'batches'; round++) {
   await fill(db, keys, `${round}`);
   console.log(round);
+}
+if (work === 'long calls') {
+  const folder = temporaryFolder();
+  await fill(db, keys, large);
+  const { bytes } = await db.backup(`${folder}/first`);
+  const slowly = { bytesPerSecond: 4 * bytes };
+  await db.backup(`${folder}/second`, slowly);
+  await restore(`${folder}/second`, `${folder}/restored`, slowly);
+  await db.scrub();
+  await db.repair();
+  await db.takeSnapshot();
+  console.log('done');
 }
 if (work === 'saga') {
   db.registerSaga(name, {
