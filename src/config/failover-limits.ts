@@ -31,3 +31,5 @@ export const powerOffGapMs = 10 * 60_000;
 export const fenceOptionsBytesMax = 64 * KiB;
 /** Characters kept from the end of a program's output. */
 export const programOutputMax = 300;
+/** How long the rest of that output is awaited after the program's exit. */
+export const programOutputMs = 100;

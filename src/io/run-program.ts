@@ -1,6 +1,7 @@
 /** Runs other programs, for a bounded time and with bounded output. */
 import { spawn } from 'node:child_process';
 import { accessSync, constants, statSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { delimiter, resolve } from 'node:path';
 import { limits, searchPath } from '../config/index.js';
 
@@ -9,7 +10,7 @@ export type ProgramEnd =
   | { readonly kind: 'exited'; readonly code: number; readonly output: string }
   | { readonly kind: 'failed'; readonly why: string };
 
-/** Never rejects. `signal` kills the program and all that it has started. */
+/** Never rejects. Until the program exits, `signal` kills it and all that it has started. */
 export type RunProgram = (input: string, signal: AbortSignal) => Promise<ProgramEnd>;
 
 /** The absolute path of an executable file, or null. Services often lack sbin in their PATH. */
@@ -52,10 +53,17 @@ export function programAt(path: string): RunProgram {
       child.on('error', ({ message }) =>
         end({ kind: 'failed', why: `did not start (${message})` }),
       );
-      child.once('close', (code, killedBy) => {
+      child.once('exit', (code, killedBy) => {
         signal.removeEventListener('abort', kill);
-        if (code === null) end({ kind: 'failed', why: `ended by ${killedBy}` });
-        else end({ kind: 'exited', code, output: output.trim() });
+        const report = (): void => {
+          clearTimeout(timer);
+          for (const stream of [child.stdout, child.stderr]) (stream as Socket).unref();
+          if (code === null) end({ kind: 'failed', why: `ended by ${killedBy}` });
+          else end({ kind: 'exited', code, output: output.trim() });
+        };
+        // A child that stays, such as a master of ssh, keeps the streams open.
+        const timer = setTimeout(report, limits.programOutputMs);
+        child.once('close', report);
       });
       for (const stream of [child.stdout, child.stderr]) {
         stream.setEncoding('utf8').on('data', (text: string) => {

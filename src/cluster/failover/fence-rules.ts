@@ -31,7 +31,9 @@ export function needOf(
 ): NodeNeed | null {
   const current = answers.filter((answer) => isCurrent(answer, topology));
   const able = current.flatMap(({ membership, vitals }) => {
-    const isAble = membership?.self.node !== node && vitals?.isStalled !== true;
+    // As in the verdict of the health: a full disk stores nothing, although it takes deletes.
+    const isStoring = vitals?.isStalled !== true && vitals?.isDiskFull !== true;
+    const isAble = membership?.self.node !== node && isStoring;
     return isAble && membership !== null ? [membership.self] : [];
   });
   const led = current.flatMap((answer) => answer.led).sort((a, b) => b.epoch - a.epoch);

@@ -91,6 +91,19 @@ test('an agent that hangs is killed with its children', async () => {
   while (isRunning()) await new Promise(setImmediate);
 });
 
+test('the exit of an agent counts, although its child keeps the output open', async () => {
+  const start = `#!/bin/sh\nsleep 60 &\necho $! >> ${folder}/lingering\n`;
+  const fenceAgent = file('leaves', `${start}echo busy\ngrep -q action=off`);
+  const call = await agentOf({ fenceAgent, fenceTimeoutSeconds: 5 });
+  try {
+    assert.is(await call('off'), 'off');
+    assert.is(await call('status'), 'leaves (status) exited with 1: busy');
+  } finally {
+    const children = readFileSync(join(folder, 'lingering'), 'utf8').trim().split('\n');
+    for (const child of children) process.kill(Number(child), 'SIGKILL');
+  }
+});
+
 test('failures of an agent are reported briefly, and without passwords', async () => {
   const fenceOptions = file('secret', 'plug={node}\npassword=hunter2\n');
   const scripts: [string, RegExp][] = [
