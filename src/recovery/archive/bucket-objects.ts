@@ -23,6 +23,7 @@ interface BucketRequest {
 
 interface BucketAnswer {
   readonly status: number;
+  readonly headers: Headers;
   readonly body: Buffer;
 }
 
@@ -68,7 +69,6 @@ export class BucketObjects implements ObjectStore {
     const names = new Set<string>();
     for (let path = first; ; ) {
       const page = (await this.#request({ method: 'GET', path })).body.toString();
-      if (!page.includes('</ListBucketResult>')) throw failed('the answer is no list of objects');
       for (const key of [...textsOf(page, 'Key'), ...textsOf(page, 'Prefix')]) {
         if (key.length > prefix.length) names.add(key.slice(prefix.length).replace(/\/$/, ''));
       }
@@ -88,8 +88,12 @@ export class BucketObjects implements ObjectStore {
   async #request(request: BucketRequest): Promise<BucketAnswer> {
     const { timers, random, signal } = this.#deps;
     for (let attempt = 1; ; attempt++) {
-      const answer = await this.#send(request).catch(reasonOf);
-      if (typeof answer !== 'string' && isAnswer(answer, request)) return answer;
+      let answer = await this.#send(request).catch(reasonOf);
+      if (typeof answer !== 'string' && isAnswer(answer, request)) {
+        const doubt = doubtOf(answer, request);
+        if (doubt === null) return answer;
+        answer = `${refusalOf(answer)} ${doubt}; check the endpoint and any gateway before it`;
+      }
       const isTransient = typeof answer === 'string' || transient.has(answer.status);
       if (!isTransient || attempt === attemptsMax || signal.aborted) {
         throw failed(typeof answer === 'string' ? answer : refusalOf(answer));
@@ -120,7 +124,8 @@ export class BucketObjects implements ObjectStore {
       const response = await fetch(url + path, { ...options, body: body ?? null });
       timer.cancel();
       timer = timers.after(bodyMs, end);
-      return { status: response.status, body: Buffer.from(await response.arrayBuffer()) };
+      const bytes = Buffer.from(await response.arrayBuffer());
+      return { status: response.status, headers: response.headers, body: bytes };
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', end);
@@ -131,6 +136,24 @@ export class BucketObjects implements ObjectStore {
 function isAnswer({ status, body }: BucketAnswer, { accepts }: BucketRequest): boolean {
   if (status >= 200 && status < 300) return true;
   return status === accepts && !body.includes('NoSuchBucket');
+}
+
+/** Why a good status proves nothing: a gateway may send it with a page, and S3 with an error. */
+function doubtOf(answer: BucketAnswer, { method, path }: BucketRequest): string | null {
+  const { status, headers, body } = answer;
+  // No object of an archive begins with markup.
+  const start = body.toString('utf8', 0, 512).trim();
+  const isPage =
+    /^(<\?xml[^>]*>\s*)?<(!doctype|!--|html|head|body)/i.test(start) ||
+    (method === 'HEAD' && status < 300 && /^text\/html/.test(headers.get('content-type') ?? ''));
+  if (isPage) return 'with a web page';
+  if (status >= 300) return null;
+  if (path.startsWith('?')) {
+    return body.includes('</ListBucketResult>') ? null : 'without a list of objects';
+  }
+  if (/^(<\?xml[^>]*>\s*)?<Error[\s>]/.test(start)) return 'with an error';
+  if (method !== 'GET' && start !== '') return 'with an unexpected body';
+  return method === 'DELETE' || headers.has('etag') ? null : 'without an ETag';
 }
 
 function refusalOf({ status, body }: BucketAnswer): string {

@@ -7,7 +7,7 @@ import { KiB, messageOf } from '../../../src/base/index.js';
 import { openArchive, rehearse, restorePointAt } from '../../../src/recovery/index.js';
 import { runCli } from '../../admin/cli/spawn-cli.js';
 import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.js';
-import { type Fault, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
+import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
 
 type At = (name: string) => string;
 
@@ -61,6 +61,26 @@ async function throughRelease(at: At): Promise<void> {
   assert.equal(await stateAt(archive, null), { n: 'stale' });
 }
 
+async function throughImpostors(bucket: TestBucket): Promise<void> {
+  const { store } = await openArchive('s3://backups/released');
+  for (const fault of Object.keys(impostors) as Fault[]) {
+    const once = <T>(call: () => Promise<T>): Promise<T> => {
+      const faults = [fault];
+      bucket.faultOf = () => faults.pop() ?? 'none';
+      return call();
+    };
+    // To a write or a list, 404 is a refusal.
+    const unlessRefused = fault === 'no route' ? <T>(call: () => Promise<T>) => call() : once;
+    assert.ok(await unlessRefused(() => store.create('other/one', bytes(fault))), fault);
+    assert.is(String(await once(() => store.get('other/one'))), fault);
+    assert.equal(await unlessRefused(() => store.list('other')), ['one'], fault);
+    // Some servers confirm a removal with an empty 200.
+    await (fault === 'empty' ? store.remove('other/one') : once(() => store.remove('other/one')));
+    assert.not(await store.has('other/one'), fault);
+    if (fault === 'page') assert.not(await once(() => store.has('other/one')));
+  }
+}
+
 async function refusals(bucket: TestBucket, at: At): Promise<void> {
   const failureOf = (location: string) => openArchive(location).then(() => '', messageOf);
   assert.match(await failureOf('s3://absent/shop'), /NoSuchBucket|has no archive/);
@@ -95,6 +115,7 @@ test('it ships, restores, expires, fences and releases through faults, and names
     try {
       await throughFaults(bucket, at);
       await throughRelease(at);
+      await throughImpostors(bucket);
       await refusals(bucket, at);
     } finally {
       await bucket.close();

@@ -16,11 +16,22 @@ export const isReal = process.env['THEMIS_TEST_S3'] === 'weed';
 export const keys = { accessKeyId: 'themis', secretAccessKey: 'only for this test' };
 const client = new AwsClient({ ...keys, service: 's3', region: 'us-east-1', retries: 0 });
 
-type Reply = readonly [status: number, body?: string | Buffer];
+type Reply = readonly [status: number, body?: string | Buffer, etag?: string | undefined];
 type Handler = (incoming: IncomingMessage, body: Buffer) => Promise<Reply | 'cut'>;
 
 /** `lose`: the server does it, and the answer is lost. `overwrite`: conditions are ignored. */
-export type Fault = 'none' | 'throttle' | 'fail' | 'lose' | 'hang' | 'deny' | 'overwrite';
+export type Fault =
+  | ('none' | 'throttle' | 'fail' | 'lose' | 'hang' | 'deny' | 'overwrite')
+  | keyof typeof impostors;
+
+/** Answers that look like success or absence, to requests that the server has not carried out. */
+export const impostors = {
+  page: [200, '<html>maintenance</html>'],
+  'tagged page': [200, '\n<!DOCTYPE html><title>maintenance</title>', '"page"'],
+  'error body': [200, '<Error><Code>InternalError</Code></Error>', '"error"'],
+  empty: [200],
+  'no route': [404, '<html>not found</html>'],
+} as const satisfies Record<string, Reply>;
 
 export interface TestBucket {
   /** Of the proxy. */
@@ -38,11 +49,12 @@ export async function startBucket(folder: string): Promise<TestBucket> {
     const fault = bucket.faultOf(method);
     if (fault === 'hang') return new Promise(() => undefined);
     if (fault === 'throttle') return [503, '<Error><Code>SlowDown</Code></Error>'];
+    if (fault in impostors) return impostors[fault as keyof typeof impostors];
     if (fault === 'fail') return [500];
     if (fault === 'deny') return [403, '<Error><Code>AccessDenied</Code></Error>'];
     const reply = await forward(upstream.endpoint, incoming, body);
     if (fault === 'lose') return 'cut';
-    if (fault === 'overwrite' && reply[0] === 412) return [200];
+    if (fault === 'overwrite' && reply[0] === 412) return [200, '', '"replaced"'];
     if (reply[0] !== 200 || !url.includes('list-type')) return reply;
     // The server has checked the signature; the smaller page needs a new one.
     const page = await (await client.fetch(`${upstream.endpoint}${url}&max-keys=2`)).text();
@@ -60,7 +72,8 @@ async function listen(handle: Handler) {
       .then((body) => handle(incoming, body))
       .catch(() => 'cut' as const);
     if (reply === 'cut') response.destroy();
-    else response.writeHead(reply[0]).end(reply[1]);
+    else
+      response.writeHead(reply[0], reply[2] === undefined ? {} : { etag: reply[2] }).end(reply[1]);
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   return {
@@ -73,7 +86,7 @@ async function forward(endpoint: string, incoming: IncomingMessage, body: Buffer
   const { method, headers, url } = incoming;
   const sent = request(endpoint + url, { method, headers }).end(body);
   const [answer] = (await once(sent, 'response')) as [IncomingMessage];
-  return [answer.statusCode ?? 500, await buffer(answer)];
+  return [answer.statusCode ?? 500, await buffer(answer), answer.headers.etag];
 }
 
 function memoryBucket(): Handler {
@@ -84,10 +97,11 @@ function memoryBucket(): Handler {
     const key = decodeURIComponent(pathname.slice('/backups/'.length));
     if (query.has('list-type')) return [200, listOf([...objects.keys()], query)];
     if (method === 'DELETE') return [objects.delete(key) ? 204 : 404];
-    if (method !== 'PUT') return objects.has(key) ? [200, objects.get(key) as Buffer] : [404];
+    if (method !== 'PUT')
+      return objects.has(key) ? [200, objects.get(key) as Buffer, '"tag"'] : [404];
     if (headers['if-none-match'] === '*' && objects.has(key)) return [412];
     objects.set(key, body);
-    return [200];
+    return [200, '', '"tag"'];
   };
 }
 
