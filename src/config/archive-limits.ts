@@ -25,6 +25,11 @@ export const archiveRecordMs = 2_000;
 export const archiveStartsKept = 16;
 /** A writer that has added no segment for this long has stopped. */
 export const archiveSilenceMs = 15_000;
+/** Interval at which the writer lists its newest base and segments. */
+export const archiveLookMs = 10_000;
+/** It lists all that the newest moment needs after one such interval for this many names. */
+export const archiveLookNames = 1_000;
+export const archiveLookAllMsMax = 600_000;
 /** Size at which an object is written. A longer command is not split. */
 export const archiveObjectBytes = 4 * MiB;
 /** Newest commands that a store without replicas keeps for its archive; the rest is read from disk. */

@@ -227,6 +227,14 @@ export function archiveCorrupt(location: string, what: string): ThemisError {
   return new ThemisError('THEMIS_ARCHIVE_CORRUPT', message);
 }
 
+/** The remedy for a damaged base or log. */
+export function newBaseAdvice(location: string): string {
+  return (
+    'If its store still exists, run it with this archive: it writes a new base by itself when an ' +
+    `object is missing, and after "themis archive release ${location}" when one is altered.`
+  );
+}
+
 export function missing(location: string, name: string): ThemisError {
   return archiveCorrupt(location, `${name} is missing`);
 }

@@ -59,7 +59,7 @@ export async function restorePointAt(
 ): Promise<RestorePoint> {
   const contents = await readContents(archive);
   const { head } = contents;
-  const atMs = chosenMs ?? (contents.damage === null ? restoredMsOf(contents) : null);
+  const atMs = chosenMs ?? (contents.isEndDamaged ? null : restoredMsOf(contents));
   const span = spanAt(archive.location, contents, atMs);
   if (takesOver && contents.damage !== null && head?.number !== contents.newest) {
     const advice = 'Restore with --copy, and give the restored store a new archive.';

@@ -7,9 +7,11 @@ import { floorOf, versionFloorKey } from '../../state/index.js';
 import { commandOperationBytes } from '../../transaction/index.js';
 import { type ArchiveObjects, archiveAway, archiveCorrupt } from './archive-objects.js';
 import { BaseKeeper, type BaseKeeperDeps } from './base-keeper.js';
+import type { BaseName } from './bases.js';
+import { type ChainBreak, ChainWatch } from './chain-watch.js';
 import { type Standing, StoreHistories } from './histories.js';
 import { fencedByCopy, requireOwner, sharedWithCopy } from './ownership.js';
-import { type ArchiveSegment, readHead, segmentName } from './segments.js';
+import { type ArchiveHeader, type ArchiveSegment, readHead, segmentName } from './segments.js';
 import { Shipper } from './shipper.js';
 import { type ArchivedStore, type CutVersions, HeldCut, logsOf } from './store-cuts.js';
 
@@ -22,23 +24,29 @@ export interface ArchiveWriterDeps extends BaseKeeperDeps {
   readonly open: () => Promise<ArchiveObjects>;
   /** Called when changes are lost to the archive, with the reason. */
   readonly gap: (why: string) => void;
+  /** Called when moments that were shipped turn out to be lost. */
+  readonly broken: (found: ChainBreak) => void;
 }
 
 interface ArchiveLink {
   readonly archive: ArchiveObjects;
   readonly shipper: Shipper;
-  /** When the newest segment was last seen in the archive. */
+  /** When the newest segment was last seen. Numbers are free again once they have expired. */
   seenMs: number;
+  /** A look at the chain has failed. */
+  isDoubted?: boolean;
 }
 
-/** Interval of that look. Numbers are free again once another writer has expired them. */
-const lookMs = 10_000;
 /** Other writers that one remembers. */
 const followedMax = 16;
+const endIsLost = 'the newest segments of its log are missing';
 
 export class ArchiveWriter {
   readonly keeper: BaseKeeper;
   readonly term: number;
+  /** The look at the chain that runs beside the shipping. */
+  looking: Promise<void> | null = null;
+  readonly #watch: ChainWatch;
   readonly #deps: ArchiveWriterDeps;
   readonly #id = randomUUID();
   readonly #cutting = new SerialQueue();
@@ -46,7 +54,9 @@ export class ArchiveWriter {
   #cuts: CutVersions[] = [];
   #link: ArchiveLink | null = null;
   #hasWritten = false;
-  /** A chain that the store's logs cannot continue. */
+  /** Since the last segment that it wrote. */
+  #isLossTold = false;
+  /** A chain that the store's logs cannot continue, or that has lost an object. */
   #brokenChain: number | null = null;
   #histories: StoreHistories | null = null;
   /** The other writers after whose segments this one has written. */
@@ -62,6 +72,7 @@ export class ArchiveWriter {
     this.#deps = deps;
     this.term = deps.term;
     this.keeper = new BaseKeeper(deps);
+    this.#watch = new ChainWatch(deps.clock);
   }
 
   get head(): ArchiveSegment | null {
@@ -70,7 +81,12 @@ export class ArchiveWriter {
 
   /** Whether the moments that it writes can be restored. */
   get hasBase(): boolean {
-    return this.#link !== null && this.keeper.hasBase(this.#link.shipper.chain);
+    return this.#link !== null && !this.isBroken && this.keeper.hasBase(this.#link.shipper.chain);
+  }
+
+  /** Whether its next round begins a new chain. */
+  get isBroken(): boolean {
+    return this.#link?.shipper.chain === this.#brokenChain;
   }
 
   /** Takes a cut for a later round, so that a slow or absent archive gets every second, too. */
@@ -87,7 +103,9 @@ export class ArchiveWriter {
     try {
       if (this.#link !== null && !(await this.#isCurrent(this.#link))) this.#link = null;
       this.#link ??= await this.#attach();
-      return await this.#ship(this.#link, isLast);
+      const timeMs = await this.#ship(this.#link, isLast);
+      this.#lookIfDue(this.#link);
+      return timeMs;
     } catch (error) {
       const chain = this.#link?.shipper.chain ?? null;
       this.#link = null;
@@ -102,10 +120,37 @@ export class ArchiveWriter {
     }
   }
 
+  #lookIfDue(link: ArchiveLink): void {
+    const { head, chain } = link.shipper;
+    const base = this.keeper.bases.at(-1);
+    if (this.looking !== null || !this.#watch.isDue || !this.hasBase) return;
+    if (head === null || base === undefined) return;
+    const ended = (found: ChainBreak | null): void => {
+      this.looking = null;
+      // After a newer base, the retention may have removed what was looked for.
+      if (found === null || this.keeper.bases.at(-1)?.segment !== base.segment) return;
+      if (this.#deps.leads()) this.#break(chain, found);
+    };
+    this.looking = this.#watch.look(link.archive, base, head.number).then(ended, () => {
+      this.looking = null;
+      // The next round attaches again, and reports a failure that lasts.
+      link.isDoubted = true;
+    });
+  }
+
+  #break(chain: number, found: ChainBreak): void {
+    if (chain === this.#brokenChain) return;
+    this.#brokenChain = chain;
+    this.keeper.hurry();
+    this.#deps.broken(found);
+    this.#deps.gap(found.why);
+  }
+
   async #isCurrent(link: ArchiveLink): Promise<boolean> {
+    if (this.isBroken || link.isDoubted === true) return false;
     const nowMs = this.#deps.clock.monotonicMs();
     const { head } = link.shipper;
-    if (head === null || nowMs - link.seenMs < lookMs) return true;
+    if (head === null || nowMs - link.seenMs < limits.archiveLookMs) return true;
     link.seenMs = nowMs;
     return link.archive.store.has(segmentName(head.number));
   }
@@ -119,20 +164,41 @@ export class ArchiveWriter {
     this.#histories ??= new StoreHistories(logs, kernel, archive.id);
     const histories = this.#histories;
     await histories.load();
-    const head = await readHead(archive);
+    let head = await readHead(archive);
     requireOwner(archive.location, head, owner);
-    if ((this.keeper.bases.at(-1)?.segment ?? 0) > (head?.number ?? 0)) {
-      throw archiveCorrupt(archive.location, 'the newest segments of its log are missing');
-    }
-    const last = head?.header;
     const standing = head === null ? 'lacks' : await this.#standing(archive, head, histories);
+    const author = { owner, writer: this.#id, term };
+    const base = this.keeper.bases.at(-1);
+    if (base !== undefined && base.segment > (head?.number ?? 0)) {
+      if (head === null && !histories.isKnown) throw archiveCorrupt(archive.location, endIsLost);
+      head = standInFor(base, head, author);
+      this.#break(head.header.chain, { why: endIsLost, wholeMs: null });
+    } else this.#tellLosses(head, standing, histories);
+    const last = head?.header;
     const continues = standing === 'continues' && last?.chain !== this.#brokenChain;
     const sharesWrites = standing !== 'lacks';
     this.#cuts = this.#cuts.filter(({ timeMs }) => continues && timeMs > (last?.timeMs ?? 0));
     const { lacking } = this.keeper;
-    const author = { owner, writer: this.#id, term };
     const deps = { archive, logs, lacking, histories, sharesWrites, author, shipped };
-    return { archive, shipper: new Shipper(deps, head, continues), seenMs: clock.monotonicMs() };
+    const shipper = new Shipper(deps, head, continues);
+    // An archive that has lost its end gives the number of a chain out again.
+    if (shipper.chain === this.#brokenChain) this.#brokenChain = null;
+    return { archive, shipper, seenMs: clock.monotonicMs() };
+  }
+
+  /** Those that need no new chain: the rounds ship the log again, or write the base. */
+  #tellLosses(head: ArchiveSegment | null, standing: Standing, histories: StoreHistories): void {
+    const { keeper } = this;
+    const hasBase = head !== null && keeper.hasBase(head.header.chain);
+    const isCut = histories.isPast(head?.number ?? 0);
+    const goesOn = standing === 'continues' && head?.header.chain !== this.#brokenChain;
+    const lacksBase = goesOn && !hasBase && keeper.running === null && keeper.problem === null;
+    if (!isCut && !lacksBase) return;
+    const why = isCut ? endIsLost : 'its log has no base';
+    this.#deps.broken({ why, wholeMs: hasBase ? head.header.timeMs : null });
+    if (this.#isLossTold || !(lacksBase || head === null)) return;
+    this.#isLossTold = true;
+    this.#deps.gap(why);
   }
 
   /** Throws THEMIS_ARCHIVE_FENCED if another copy's history must stay. */
@@ -223,6 +289,7 @@ export class ArchiveWriter {
       this.#followed = [...this.#followed, last.writer].slice(-followedMax);
     }
     this.#hasWritten = true;
+    this.#isLossTold = false;
     return written;
   }
 
@@ -238,6 +305,19 @@ export class ArchiveWriter {
       }
     });
   }
+}
+
+/** Takes the place of the lost segment of a base, so that no number with a base is used again. */
+function standInFor(
+  { segment, timeMs }: BaseName,
+  head: ArchiveSegment | null,
+  author: Pick<ArchiveHeader, 'owner' | 'writer' | 'term'>,
+): ArchiveSegment {
+  const header = {
+    ...{ fenced: [], floor: null, previous: '', ...head?.header, ...author },
+    ...{ chain: segment, timeMs, chainBytes: 0, moments: [], shards: [], check: null },
+  };
+  return { number: segment, header, fingerprint: '' };
 }
 
 /** Drops every second cut when there are too many, or when their transactions are too large. */

@@ -35,6 +35,7 @@ import {
 } from './archive-objects.js';
 import { ArchiveWriter } from './archive-writer.js';
 import { type BaseName, listBases } from './bases.js';
+import { type ChainBreak, findBreak } from './chain-watch.js';
 import { requireOwner } from './ownership.js';
 import { readHead } from './segments.js';
 import type { ArchivedStore } from './store-cuts.js';
@@ -87,6 +88,10 @@ export class Archiver implements RunningArchive {
   #isLagging = false;
   /** Wall time up to which all writes can be restored; null until it was read or written. */
   #safeMs: number | null = null;
+  /** Why the newest moments are lost, until a new base is written. */
+  #break: ChainBreak | null = null;
+  /** The chain without a base for which a process that does not write has checked the one before. */
+  #checkedChain = 0;
   #startedMs: number;
   #known: { archivedMs: number | null; bases: readonly BaseName[] } = {
     archivedMs: null,
@@ -157,7 +162,11 @@ export class Archiver implements RunningArchive {
     const isRepeated = (this.#failure?.count ?? 0) > 1 || this.#archive === null;
     if (isThemisError(error, 'THEMIS_ARCHIVE_UNAVAILABLE') && isRepeated) problem = error.message;
     if (isLasting(error)) problem = messageOf(error);
-    else if (this.#isLate() && this.#subject !== null) {
+    else if (this.#break !== null) {
+      const lost = `The archive ${location} cannot restore its newest moments until it has a new base`;
+      const why = error === undefined ? problem : messageOf(error);
+      problem = `${lost}: ${this.#break.why}. ${why ?? ''}`.trim();
+    } else if (this.#isLate() && this.#subject !== null) {
       const why = error === undefined ? (problem ?? this.#whyLagging()) : messageOf(error);
       const bound = this.#safeMs === null ? 'at least ' : '';
       problem = `The archive lags by ${bound}${Math.floor(lagMs / 1_000)} s. ${why}`;
@@ -279,6 +288,7 @@ export class Archiver implements RunningArchive {
     const timeMs = await writer.round(isLast);
     const noted = (): void => {
       if (writer !== this.#writer || !writer.hasBase) return;
+      this.#break = null;
       this.#safeMs = Math.max(this.#safeMs ?? 0, timeMs);
       this.#known = { archivedMs: writer.head?.header.timeMs ?? null, bases: writer.keeper.bases };
     };
@@ -293,9 +303,28 @@ export class Archiver implements RunningArchive {
     requireOwner(archive.location, head, store().watches.storeId ?? '');
     this.#archive ??= archive;
     const bases = await listBases(archive);
-    if ((bases.at(-1)?.segment ?? 0) < head.header.chain) return;
+    const [base, { chain }] = [bases.at(-1), head.header];
+    if ((base?.segment ?? 0) < chain) return this.#checkBefore(archive, base, chain);
+    this.#break = null;
     this.#known = { archivedMs: head.header.timeMs, bases };
     this.#safeMs = Math.max(this.#safeMs ?? 0, head.header.timeMs);
+  }
+
+  /** The writer may have begun `chain` because the moments before it are lost. */
+  async #checkBefore(archive: ArchiveObjects, base: BaseName | undefined, chain: number) {
+    if (this.#safeMs === null || this.#checkedChain === chain) return;
+    const { found } =
+      base === undefined
+        ? { found: { why: 'its bases are missing', wholeMs: null } }
+        : await findBreak(archive, base, chain - 1);
+    this.#checkedChain = chain;
+    if (found !== null) this.#broken(found);
+  }
+
+  #broken(found: ChainBreak): void {
+    this.#break = found;
+    this.#safeMs = found.wholeMs;
+    this.#known = { ...this.#known, archivedMs: found.wholeMs };
   }
 
   #writerFor(subject: ArchiveSubject, term: number): ArchiveWriter {
@@ -307,6 +336,7 @@ export class Archiver implements RunningArchive {
       signal: this.#stop.signal,
       retentionMs: this.#retentionMs,
       shipped: (bytes) => this.#metrics.shippedBytes.add(bytes),
+      broken: (found) => this.#broken(found),
       gap: (why) => {
         this.#metrics.gaps.inc();
         events.record('warn', 'archive gap', `The archive continues from a new base: ${why}.`);
@@ -345,6 +375,8 @@ export class Archiver implements RunningArchive {
     if (isLasting(this.#failure?.error) || this.#stop.signal.aborted) return;
     this.#run(subject, true);
     await this.#running;
+    await writer.looking;
+    if (writer.isBroken) return this.#shipLast();
     if (!writer.hasBase) await writer.keeper.running;
   }
 

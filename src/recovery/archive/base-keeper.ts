@@ -75,6 +75,11 @@ export class BaseKeeper {
     return this.#newest !== null && this.#newest.segment >= chain;
   }
 
+  /** The chain has lost an object, so the next base waits for no earlier failure. */
+  hurry(): void {
+    this.#notBeforeMs = 0;
+  }
+
   checkOf(chain: number): StateCheck | null {
     return this.#checked.chain === chain ? this.#checked.check : null;
   }

@@ -57,6 +57,12 @@ export async function readBase(archive: ArchiveObjects, name: BaseName): Promise
   return JSON.parse((await archive.read(objectNameOf(name))).contents.toString());
 }
 
+/** The first part of a base that is not among the names in the folder `parts`. */
+export function missingPart({ run }: BaseDescriptor, listed: ReadonlySet<string>): string | null {
+  const names = run.firstKeys.map((_, at) => `${run.name}-${at}`);
+  return names.find((name) => !listed.has(name.slice('parts/'.length))) ?? null;
+}
+
 /** Whether the retention has removed a base that was listed, and so the log after it. */
 export async function hasExpired(archive: ArchiveObjects, base: BaseName): Promise<boolean> {
   const [oldest] = await listBases(archive);

@@ -78,6 +78,16 @@ export class StoreHistories {
     await Promise.all(read);
   }
 
+  /** Whether the store has ever written to this archive. */
+  get isKnown(): boolean {
+    return [...this.#shards.values()].some(({ recorded }) => recorded !== null);
+  }
+
+  /** Whether the store has written segments after this one. */
+  isPast(segment: number): boolean {
+    return this.#segment > segment;
+  }
+
   async standingAt({ number, header }: ArchiveSegment): Promise<Standing> {
     // These calls fail, and update the slot map, if it lacks a split.
     const asked = this.#logs.shardsOf({}).map(async (shard) => {
@@ -89,7 +99,7 @@ export class StoreHistories {
       const version = newest.get(group) ?? -1;
       const own = version < history.written ? null : await this.#withWritesOf(group, history);
       // This store has written segments that the archive has lost since.
-      if (own === null) return this.#segment > number ? 'newer' : 'lacks';
+      if (own === null) return this.isPast(number) ? 'newer' : 'lacks';
       const goesOn = version >= history.upTo && (await this.#endsAlike(group, own, history));
       this.#of(group).shared = goesOn ? history : own;
       found.push({ group, own, version, goesOn });

@@ -1,8 +1,8 @@
 /** Objects that are missing within the spans, as far as lists of names show them. */
 import { isThemisError, type ThemisError } from '../../base/index.js';
 import { type ArchiveObjects, missing } from './archive-objects.js';
-import { type BaseName, hasExpired, readBase } from './bases.js';
-import { readSegment, segmentName, segmentNumbers } from './segments.js';
+import { type BaseName, hasExpired, missingPart, readBase } from './bases.js';
+import { allSegments, readSegment, segmentName } from './segments.js';
 import type { ArchiveSpan } from './spans.js';
 
 export type TimeSpan = Pick<ArchiveSpan, 'fromMs' | 'toMs'>;
@@ -19,11 +19,8 @@ export async function wholeTimes(
   archive: ArchiveObjects,
   spans: readonly ArchiveSpan[],
 ): Promise<WholeTimes> {
-  const segments = new Set<number>();
-  for await (const numbers of segmentNumbers(archive, 'oldest first')) {
-    for (const number of numbers) segments.add(number);
-  }
-  const parts = new Set((await archive.store.list('parts')).map((name) => `parts/${name}`));
+  const segments = await allSegments(archive);
+  const parts = new Set(await archive.store.list('parts'));
   const times: TimeSpan[] = [];
   let damage: ThemisError | null = null;
   const add = (fromMs: number, toMs: number): void => {
@@ -31,9 +28,8 @@ export async function wholeTimes(
     times.push({ fromMs: before?.fromMs ?? fromMs, toMs });
   };
   const follow = async (base: BaseName, end: BaseName): Promise<void> => {
-    const { name, firstKeys } = (await readBase(archive, base)).run;
-    const part = firstKeys.map((_, at) => `${name}-${at}`).find((one) => !parts.has(one));
-    if (part !== undefined) throw missing(archive.location, part);
+    const part = missingPart(await readBase(archive, base), parts);
+    if (part !== null) throw missing(archive.location, part);
     let last = base.segment;
     while (last < end.segment && segments.has(last + 1)) last++;
     if (last === end.segment) return add(base.timeMs, end.timeMs);

@@ -9,7 +9,7 @@ import {
 } from '../../state/index.js';
 import { type CommandOperation, isInRange, nameOf } from '../../transaction/index.js';
 import type { RestoreSource } from '../restore-source.js';
-import { type ArchiveObjects, archiveCorrupt } from './archive-objects.js';
+import { type ArchiveObjects, archiveCorrupt, newBaseAdvice } from './archive-objects.js';
 import { type BaseDescriptor, type BaseName, causeOfFailure, readBase } from './bases.js';
 import { keysAmong, keysText, lackingNames, namingKey } from './lacking-values.js';
 import { manifestIn, readValue, valueNameOf } from './large-values.js';
@@ -55,7 +55,7 @@ export class ArchiveMoment {
   /** Reads and checks the log. Its reads throw THEMIS_ARCHIVE_CORRUPT, and _SPAN once it expires. */
   static async read(archive: ArchiveObjects, choice: MomentChoice): Promise<ArchiveMoment> {
     const base = await readBase(archive, choice.base).catch(async (error: unknown) => {
-      throw await causeOfFailure(archive, choice.base, error);
+      throw advised(archive, await causeOfFailure(archive, choice.base, error));
     });
     const log = new SortedLog(choice.range, choice.sortBytes ?? limits.archiveSortBytes);
     const moment = new ArchiveMoment(archive, base, log);
@@ -67,7 +67,7 @@ export class ArchiveMoment {
       const error = await causeOfFailure(archive, base, failure);
       if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
       const message = `${error.message} The log is whole up to ${timeText(moment.timeMs)}.`;
-      throw new ThemisError(error.code, message);
+      throw advised(archive, new ThemisError(error.code, `${message} Give that time to --at.`));
     }
   }
 
@@ -107,7 +107,7 @@ export class ArchiveMoment {
       yield* read;
     } catch (failure) {
       const error = await causeOfFailure(this.#archive, this.base, failure);
-      throw key === undefined ? error : namingKey(error, key);
+      throw key === undefined ? advised(this.#archive, error) : namingKey(error, key);
     }
   }
 
@@ -156,6 +156,11 @@ export class ArchiveMoment {
     }
     throw archiveCorrupt(archive.location, 'its log ends before the moment');
   }
+}
+
+function advised({ location }: ArchiveObjects, error: unknown): unknown {
+  if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) return error;
+  return new ThemisError(error.code, `${error.message} ${newBaseAdvice(location)}`);
 }
 
 function cursorOver(read: (range: KeyRange) => Run, range: KeyRange): StoreCursor {

@@ -106,9 +106,34 @@ export async function* segmentNumbers(
 ): AsyncGenerator<number[]> {
   const folders = (await store.list('log')).filter((name) => /^\d{9}$/.test(name));
   for (const folder of order === 'oldest first' ? folders : folders.reverse()) {
-    const names = (await store.list(`log/${folder}`)).filter((name) => /^\d{3}$/.test(name));
-    if (names.length > 0) yield names.map((name) => Number(folder + name));
+    const numbers = await numbersIn(store, folder);
+    if (numbers.length > 0) yield numbers;
   }
+}
+
+/** The numbers from `first` to `last` that have a segment, rising. */
+export async function* segmentsBetween(
+  { store }: ArchiveObjects,
+  first: number,
+  last: number,
+): AsyncGenerator<number> {
+  for (let start = first - (first % 1_000); start <= last; start += 1_000) {
+    const numbers = await numbersIn(store, digitsOf(start).slice(0, 9));
+    yield* numbers.filter((number) => number >= first && number <= last);
+  }
+}
+
+async function numbersIn(store: ArchiveObjects['store'], folder: string): Promise<number[]> {
+  const names = (await store.list(`log/${folder}`)).filter((name) => /^\d{3}$/.test(name));
+  return names.map((name) => Number(folder + name));
+}
+
+export async function allSegments(archive: ArchiveObjects): Promise<Set<number>> {
+  const all = new Set<number>();
+  for await (const numbers of segmentNumbers(archive, 'oldest first')) {
+    for (const number of numbers) all.add(number);
+  }
+  return all;
 }
 
 /** 0 in a new archive. */

@@ -1,8 +1,8 @@
 /** The times that an archive can restore. */
 import { isThemisError, ThemisError } from '../../base/index.js';
-import type { ArchiveObjects } from './archive-objects.js';
+import { type ArchiveObjects, newBaseAdvice } from './archive-objects.js';
 import { type BaseName, hasExpired, listBases } from './bases.js';
-import { type ArchiveSegment, newestNumber, readSegment } from './segments.js';
+import { type ArchiveSegment, allSegments, newestNumber, readSegment } from './segments.js';
 
 /** From the first base of a chain to its last moment. */
 export interface ArchiveSpan {
@@ -21,6 +21,8 @@ export interface ArchiveContents {
   readonly spans: readonly ArchiveSpan[];
   /** Of a segment that would have ended a span. */
   readonly damage: ThemisError | null;
+  /** Whether that segment is after the newest span, so that the newest moment is unknown. */
+  readonly isEndDamaged: boolean;
 }
 
 /** Reads the last segment of each chain, or the last one that is not damaged. */
@@ -41,7 +43,11 @@ async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promis
   const spans: ArchiveSpan[] = [];
   let head: ArchiveSegment | null = null;
   let damage: ThemisError | null = null;
+  let isEndDamaged = false;
+  // Listed after the first damage: a long run of missing segments is not asked for one by one.
+  let present: Set<number> | undefined;
   for (let number = newest; number >= (left[0]?.segment ?? Math.max(1, newest)); number--) {
+    if (present?.has(number) === false) continue;
     try {
       const { commands: _, ...last } = await readSegment(archive, number);
       const { chain, timeMs: toMs } = last.header;
@@ -53,9 +59,11 @@ async function contentsWith(archive: ArchiveObjects, listed: BaseName[]): Promis
     } catch (error) {
       if (!isThemisError(error, 'THEMIS_ARCHIVE_CORRUPT')) throw error;
       damage ??= error;
+      isEndDamaged ||= spans.length === 0;
+      present ??= await allSegments(archive);
     }
   }
-  return { head, newest, spans, damage };
+  return { head, newest, spans, damage, isEndDamaged };
 }
 
 /** The moment that the archive's owner was restored to, until that store has written a base. */
@@ -75,18 +83,22 @@ export function spanAt(
   contents: ArchiveContents,
   atMs: number | null,
 ): ArchiveSpan {
-  const { spans, damage } = contents;
+  const { spans, damage, isEndDamaged } = contents;
   const span = spans.findLast(({ fromMs, toMs }) => {
-    return atMs === null ? damage === null : atMs >= fromMs && atMs <= toMs;
+    return atMs === null ? !isEndDamaged : atMs >= fromMs && atMs <= toMs;
   });
   if (span !== undefined) return span;
   const texts = spans
     .slice(-5)
     .map(({ fromMs, toMs }) => `${timeText(fromMs)} to ${timeText(toMs)}`);
   const has = `It has ${texts.join(', ') || 'no complete base, so nothing can be restored'}.`;
-  if (damage !== null) throw new ThemisError(damage.code, `${damage.message} ${has}`);
+  if (damage !== null)
+    throw new ThemisError(damage.code, `${damage.message} ${has} ${newBaseAdvice(location)}`);
   const wanted = atMs === null ? 'a moment' : timeText(atMs);
-  const advice = spans.length === 0 ? '' : ' Choose such a time, or none for the newest moment.';
+  const advice =
+    spans.length === 0
+      ? ' Its store writes one when it runs with this archive.'
+      : ' Choose such a time, or none for the newest moment.';
   throw new ThemisError(
     'THEMIS_ARCHIVE_SPAN',
     `The archive ${location} cannot restore ${wanted}. ${has}${advice}`,
