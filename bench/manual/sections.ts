@@ -20,7 +20,9 @@ const sections = {
       workloads: ['readrandom', 'getsync', 'seekrandom'],
       writersOf: { readrandom: [1, 64] },
       peers: ['lmdb', 'better-sqlite3', 'better-sqlite3-tuned'],
-      warmupMs: 2_000,
+      // Until the caches are full.
+      warmupMs: 6_000,
+      peerWarmupMs: 2_000,
     },
   ],
   transfers: [{ ...grouped, workloads: ['transfer'], writers: [1, 64], warmupMs: 2_500 }],
