@@ -91,7 +91,7 @@ const registry = {
   THEMIS_REQUEST_TOO_LARGE: { retryable: false, status: 'INVALID_ARGUMENT' }, // The body of a call to the admin API is too long.
   THEMIS_RESOURCES_EXHAUSTED: { retryable: true, status: 'RESOURCE_EXHAUSTED' }, // The system is temporarily out of file descriptors or memory; nothing was lost.
   THEMIS_RESTORE_RUNNING: { retryable: false, status: 'FAILED_PRECONDITION' }, // Another restore is writing to the same store.
-  THEMIS_RESTORE_UNFINISHED: { retryable: true, status: 'FAILED_PRECONDITION' }, // A restore into the cluster is running or was interrupted, so entries are missing.
+  THEMIS_RESTORE_UNFINISHED: { retryable: true, status: 'FAILED_PRECONDITION' }, // A restore into the cluster, or a first copy into the folder, is running or was interrupted, so entries are missing.
   THEMIS_REVISION_COMPACTED: { retryable: false, status: 'OUT_OF_RANGE' }, // The revision was compacted; the message names the oldest one that is kept.
   THEMIS_REVISION_FUTURE: { retryable: true, status: 'OUT_OF_RANGE' }, // The revision is not committed here yet.
   THEMIS_SAGA_COMPENSATED: { retryable: false, status: 'ABORTED' }, // A step of a saga failed, and the earlier steps were compensated.
