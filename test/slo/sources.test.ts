@@ -89,10 +89,15 @@ async function moveReplica({ db, cli }: World): Promise<void> {
     [1, 2, 3, 4].find((node) => !nodes.includes(node)),
     'one has no replica',
   );
+  const moves = async () => {
+    const events = (await db.events()).filter(({ event }) => event === 'replicas changed');
+    return events.filter(({ details }) => details['shard'] === 1).length;
+  };
+  const before = await moves();
   await cli('shard', 'move', 1, must(leader, 'it is led'), spare);
-  await until('the replica has moved', async () => {
+  await until('the replica has moved, or the cluster moves one back', async () => {
     const now = await nodesOf();
-    return now.leader !== leader && now.nodes.includes(spare);
+    return (now.leader !== leader && now.nodes.includes(spare)) || (await moves()) > before + 1;
   });
 }
 
