@@ -1,5 +1,6 @@
 /** `db.sagas` and `db.transactions`: the lists of unfinished work, whose calls take a signal. */
 
+import { isThemisError, ThemisError } from '../base/index.js';
 import { abortable, ownOptions, type SignalOptions } from '../level/index.js';
 import type { SagaStatus, Sagas } from '../saga/index.js';
 import type {
@@ -25,9 +26,18 @@ export interface TransactionList {
 export function sagaList(sagas: Pick<Sagas<never>, keyof SagaList>): SagaList {
   return {
     list: (options) => abortable(options?.signal, () => sagas.list()),
-    get: (id, options) => abortable(options?.signal, () => sagas.get(id)),
-    resume: (id, options) => abortable(options?.signal, () => sagas.resume(id)),
+    get: (id, options) => abortable(options?.signal, () => sagas.get(id).catch(throwLate)),
+    resume: (id, options) => abortable(options?.signal, () => sagas.resume(id).catch(throwLate)),
   };
+}
+
+/** Records are read in a transaction, whose advice is about a callback. */
+function throwLate(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
+  const message =
+    "The shard with the saga's record did not answer in time. Nothing was done; see health(), " +
+    'and retry.';
+  throw new ThemisError('THEMIS_UNAVAILABLE', message, error);
 }
 
 export function transactionList(unfinished: UnfinishedTransactions): TransactionList {

@@ -72,7 +72,20 @@ export function checkedSteps<Tx>(
     names.add(step.name);
     checkStep(`step ${step.name} of saga ${saga}`, step);
   }
-  return definition.steps.map((step) => ({ ...step }));
+  return definition.steps.map(ownStep);
+}
+
+/** Reads by name, since a step may inherit its fields, as from a class. */
+function ownStep<Tx>(step: AnyStep<Tx>): AnyStep<Tx> {
+  const { name, run, compensate, attemptsMax, timeoutMs, isPivot } = step;
+  return {
+    name,
+    run: run.bind(step),
+    ...(compensate !== undefined && { compensate: compensate.bind(step) }),
+    ...(attemptsMax !== undefined && { attemptsMax }),
+    ...(timeoutMs !== undefined && { timeoutMs }),
+    ...(isPivot !== undefined && { isPivot }),
+  };
 }
 
 function checkStep<Tx>(where: string, step: AnyStep<Tx>): void {

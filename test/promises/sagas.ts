@@ -72,6 +72,23 @@ const afterKill: Check = async (trial) => {
 };
 
 export const sagas: Topic = {
+  'a step may be an instance of a class': async ({ db, prefix }) => {
+    class Reserve {
+      readonly name = 'reserve';
+      readonly calls: string[] = [];
+      run(): void {
+        this.calls.push('run');
+      }
+      compensate(): void {
+        this.calls.push('compensate');
+      }
+    }
+    const step = new Reserve();
+    db.registerSaga(prefix, { steps: [step, { name: 'charge', run: fail }] });
+    await refused(compensated, db.saga(prefix, null, { id: prefix }));
+    assert.equal([...new Set(step.calls)], ['run', 'compensate']);
+  },
+
   'a new process goes on after a kill, and repeats no transaction': marked(
     { forms: ['plain', 'replicas'] },
     afterKill,
