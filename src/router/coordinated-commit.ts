@@ -73,7 +73,11 @@ async function commitAtHome(
   if (parts.length === 1) {
     const operations = first.operations as readonly TransactionOperation[];
     return whileUnchanged(shard, first.reads, (check) => {
-      const options = { check, ticket: first.ticket ?? undefined };
+      const options = {
+        check,
+        ticket: first.ticket ?? undefined,
+        expiresMs: first.reads.expiresMs,
+      };
       return commits.write(ballot, options, (numbered) => shard.writeChecked(operations, numbered));
     });
   }

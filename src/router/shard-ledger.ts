@@ -15,6 +15,9 @@ export class ShardLedger implements Reads {
   /** All reads hold from `#since` up to this point. Null at a node of version 0.1. */
   #point: TrackedPoint | null;
   #since = 0;
+  /** The leader's time at the first read, and the latest expiry that a read has met. */
+  #wallMs = Number.POSITIVE_INFINITY;
+  #lapsedMs = 0;
   /** For a node of version 0.1: of each value, and the oldest one at which a range was read. */
   readonly #versions: VersionRead[] = [];
   #rangesVersion = Number.MAX_SAFE_INTEGER;
@@ -45,7 +48,9 @@ export class ShardLedger implements Reads {
     }
     if (point.version < this.#point.version) this.#point = point;
     this.#since = Math.max(this.#since, since);
-    return this.#since <= this.#point.version;
+    this.#wallMs = Math.min(this.#wallMs, read.wallMs);
+    this.#lapsedMs = Math.max(this.#lapsedMs, read.lapsedMs);
+    return this.#since <= this.#point.version && this.#lapsedMs <= this.#wallMs;
   }
 
   /** A range is read at this version of the shard. */

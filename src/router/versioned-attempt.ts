@@ -13,6 +13,7 @@ import { type KeyRange, readBy, type StoreCursor } from '../state/index.js';
 import {
   type AttemptDeps,
   endedError,
+  firstExpiry,
   isRefused,
   type KeySpan,
   keyOf,
@@ -29,6 +30,7 @@ import {
   withWritten,
   writeConflict,
   writesByShard,
+  writtenKeys,
 } from '../transaction/index.js';
 import type { HeldShard } from './held-shard.js';
 import { isLeaderLost } from './shard-leader.js';
@@ -73,7 +75,9 @@ export class VersionedAttempt implements RunningAttempt {
   readonly #held: HeldShard[] = [];
   readonly #cursors = new Set<StoreCursor>();
   #committed: readonly TransactionOperation[] = [];
-  /** When the first of the values that were read expires. */
+  /** When values that were read expire, by the names of their keys; null for none. */
+  #expiries: Map<string, number> | null = null;
+  /** The earliest of those times. */
   #expiresMs = Number.POSITIVE_INFINITY;
   /** The latest time at which a key was found absent. */
   #absentMs = 0;
@@ -158,7 +162,9 @@ export class VersionedAttempt implements RunningAttempt {
     // The cursor reads a later version than the keys before it, so each page is validated.
     return readBy(cursor, async (count) => {
       const entries = await this.#orConflict(cursor.nextv(count));
-      for (const [, , expiresMs = 0] of entries) this.#noteExpiry(expiresMs);
+      for (const [key, , expiresMs = 0] of entries) {
+        if (expiresMs > 0) this.#noteExpiry(nameOf(key), expiresMs);
+      }
       const spans = unchecked;
       unchecked = [];
       if (spans.length > 0) await this.#confirm(ledgers(), { keys: [], spans });
@@ -193,10 +199,12 @@ export class VersionedAttempt implements RunningAttempt {
     for (const { number, isEmpty } of this.#isSerializable ? this.#ledgers.values() : []) {
       if (!isEmpty && !written.has(number)) shards.push(number);
     }
+    const expiresMs = this.#commitBeforeMs(operations);
     const parts = shards.map((shard) => {
       const own = written.get(shard) ?? [];
       const guarded = this.#isSerializable ? undefined : writtenKeys(own);
-      const reads = this.#ledgers.get(shard)?.unchanged(guarded) ?? nothingRead;
+      const unchanged = this.#ledgers.get(shard)?.unchanged(guarded) ?? nothingRead;
+      const reads = expiresMs === undefined ? unchanged : { ...unchanged, expiresMs };
       return { shard, reads, operations: own, ticket: tickets.get(shard) ?? null };
     });
     try {
@@ -279,7 +287,7 @@ export class VersionedAttempt implements RunningAttempt {
       if (!ledger.add(keys, names, read)) throw writeConflict();
       for (const [at, name] of names.entries()) {
         const value = must(read.values[at], 'each key has an answer');
-        this.#noteExpiry(value.expiresMs);
+        if (value.expiresMs > 0) this.#noteExpiry(name, value.expiresMs);
         if (value.value === undefined) this.#absentMs = Math.max(this.#absentMs, read.wallMs);
         const known = this.#known.get(name);
         if (known === undefined) this.#known.set(name, value);
@@ -327,8 +335,17 @@ export class VersionedAttempt implements RunningAttempt {
     }
   }
 
-  #noteExpiry(expiresMs: number): void {
-    if (expiresMs > 0) this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
+  #noteExpiry(name: string, expiresMs: number): void {
+    this.#expiries ??= new Map();
+    this.#expiries.set(name, expiresMs);
+    this.#expiresMs = Math.min(this.#expiresMs, expiresMs);
+  }
+
+  /** Every shard validates before this time, so all locks are held before a value expires. */
+  #commitBeforeMs(operations: readonly TransactionOperation[]): number | undefined {
+    if (this.#expiries === null) return undefined;
+    const guarded = this.#isSerializable ? this.#ledgers.values() : [writtenKeys(operations)];
+    return firstExpiry(this.#expiries, guarded);
   }
 
   #byShard(keys: readonly Uint8Array[]): Map<number, Uint8Array[]> {
@@ -348,8 +365,4 @@ export class VersionedAttempt implements RunningAttempt {
 
 function withoutKeys(shards: readonly number[]): Map<number, readonly Uint8Array[]> {
   return new Map(shards.map((shard) => [shard, []]));
-}
-
-function writtenKeys(operations: readonly TransactionOperation[]): Reads {
-  return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
 }

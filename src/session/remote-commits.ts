@@ -43,9 +43,14 @@ const untrackedFields = {
 };
 const point = { ballot: varint, version: varint };
 const names = { keys: listOf(keyName), spans: listOf(keySpan) };
-const reads: Codec<VersionedReads> = fields({
+const expiry: Codec<number | undefined> = {
+  write: (body, expiresMs) => body.varint(expiresMs ?? 0),
+  read: (body) => body.varint() || undefined,
+};
+const reads = fields<VersionedReads>({
   ...untrackedFields,
   tracked: orNull(fields({ ...point, ...names })),
+  expiresMs: expiry,
 });
 const turnKeys: Codec<Reads> = fields({
   ...names,
@@ -54,7 +59,11 @@ const turnKeys: Codec<Reads> = fields({
 
 /** A field that version 0.1 does not have. */
 const absent: Codec<null> = { write: () => undefined, read: () => null };
-const untracked = fields<VersionedReads>({ ...untrackedFields, tracked: absent });
+const untracked = fields<VersionedReads>({
+  ...untrackedFields,
+  tracked: absent,
+  expiresMs: { write: () => undefined, read: () => undefined },
+});
 
 /** It becomes part of a key. */
 export const transactionName: Codec<string> = {
@@ -108,7 +117,12 @@ const trackRequest: Codec<TrackRequest> = fields({
   withVersions: flag,
   keepMs: varint,
 });
-const trackedHead = fields({ point: orNull(fields(point)), since: varint, wallMs: varint });
+const trackedHead = fields({
+  point: orNull(fields(point)),
+  since: varint,
+  wallMs: varint,
+  lapsedMs: varint,
+});
 
 const end: Codec<PartEnd> = fields({ transaction: text, isCommitted: flag });
 const shards = listOf(varint);
@@ -173,7 +187,8 @@ export function remoteCommits(answered: Answered, group: number): ShardCommits {
     ...shard,
     track: (wanted) => {
       return orIfUnknown(shard.track(wanted), async () => {
-        return { point: null, since: 0, wallMs: 0, values: await shard.read(wanted.keys) };
+        const values = await shard.read(wanted.keys);
+        return { point: null, since: 0, wallMs: 0, lapsedMs: 0, values };
       });
     },
     takeTurn: (keys) => orIfUnknown(shard.takeTurn(keys), async () => null),
@@ -182,8 +197,11 @@ export function remoteCommits(answered: Answered, group: number): ShardCommits {
       return orIfUnknown(shard.checkReads(read), otherLeader);
     },
     prepare: (name, part) => {
-      if (part.reads.tracked === null && part.ticket === null) return single.prepare(name, part);
-      return orIfUnknown(shard.prepare(name, part), otherLeader);
+      if (part.reads.tracked !== null || part.ticket !== null) {
+        return orIfUnknown(shard.prepare(name, part), otherLeader);
+      }
+      if (part.reads.expiresMs === undefined) return single.prepare(name, part);
+      return orIfUnknown(shard.prepare(name, part), () => single.prepare(name, part));
     },
     areCommitted: async (transactions) => {
       return (await inOneCall(transactions, shard.areCommitted, single.areCommitted)).flat();

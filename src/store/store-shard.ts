@@ -33,6 +33,7 @@ import type { StateClient } from './backend/state-client.js';
 import { noSpaceForState } from './backend/state-client.js';
 import type { StateReader } from './backend/state-reader.js';
 import type { Committer } from './committer.js';
+import { TimedCommits } from './timed-commits.js';
 
 interface ReadableStore {
   getMany(
@@ -64,6 +65,7 @@ export class StoreShard implements TransactionShard {
   readonly participant: Participant;
   readonly turns: LeaderTurns;
   readonly recorded: RecordedFor;
+  readonly timed: TimedCommits;
   #term: { readonly index: number; readonly sinceMs: number };
   #isOver = false;
   #floor: { ballot: number; writes: number; floor: number } | null = null;
@@ -75,6 +77,7 @@ export class StoreShard implements TransactionShard {
     this.#openedIndex = former?.openedIndex ?? log.committedIndex;
     this.#term = former === undefined ? this.#termFromNow() : former.#term;
     this.turns = former?.turns ?? new LeaderTurns(committer.locks, backend.timers);
+    this.timed = former?.timed ?? new TimedCommits(parts);
     this.recorded =
       former?.recorded ??
       new RecordedFor({
@@ -231,7 +234,10 @@ export class StoreShard implements TransactionShard {
 
   writeChecked(operations: readonly TransactionOperation[], check: WriteCheck): Promise<void> {
     try {
-      return this.#deps.writer.writeChecked(operations, check);
+      const { writer } = this.#deps;
+      if (check.expiresMs === undefined) return writer.writeChecked(operations, check);
+      const propose = (timed: WriteCheck) => writer.writeChecked(operations, timed);
+      return this.timed.write(check.expiresMs, check, propose);
     } catch (error) {
       // Leases and sagas write records of their own, which are no calls.
       throw operations.every(({ key }) => isReserved(key)) ? error : this.#counted(error);

@@ -32,6 +32,7 @@ import {
   type KeyRange,
   type StoreCursor,
   type StoredValue,
+  type ValueOrPromise,
   versionFloorKey,
 } from '../state/index.js';
 import type { Scrape } from '../telemetry/index.js';
@@ -253,11 +254,9 @@ export class Store {
     }
   }
 
-  async get(
-    key: Uint8Array,
-    version = this.#deps.log.committedIndex,
-    hasExpired?: HasExpired,
-  ): Promise<Buffer | undefined> {
+  async get(key: Uint8Array, at?: number, hasExpired?: HasExpired): Promise<Buffer | undefined> {
+    if (this.#mayWait(at)) return this.#inTime((...when) => this.get(key, ...when));
+    const version = at ?? this.committedIndex;
     this.#count.get.inc();
     const found = this.#deps.reader.get(key, version, hasExpired);
     const value = found instanceof Promise ? await found : found;
@@ -290,8 +289,7 @@ export class Store {
 
   /** The size and layout of a value; undefined if the key has none. */
   async stat(key: Uint8Array): Promise<ValueStat | undefined> {
-    this.#count.get.inc();
-    const value = await this.#deps.reader.get(key, this.#deps.log.committedIndex);
+    const value = await this.#stored(key);
     if (value === undefined) return undefined;
     if (value instanceof BlobReference) return this.#deps.blobs.stat(value);
     return { bytes: value.length, large: null };
@@ -307,36 +305,54 @@ export class Store {
   }
 
   /** Does not read a large value from its devices. */
-  async has(key: Uint8Array, version = this.#deps.log.committedIndex): Promise<boolean> {
+  async has(key: Uint8Array, at?: number): Promise<boolean> {
+    return (await this.#stored(key, at)) !== undefined;
+  }
+
+  #stored(key: Uint8Array, at?: number, hasExpired?: HasExpired): ValueOrPromise {
+    if (this.#mayWait(at)) return this.#inTime(async (...when) => this.#stored(key, ...when));
     this.#count.get.inc();
-    return (await this.#deps.reader.get(key, version)) !== undefined;
+    return this.#deps.reader.get(key, at ?? this.committedIndex, hasExpired);
+  }
+
+  /** Whether a read of the newest values has to go through `#inTime`. */
+  #mayWait(version: number | undefined): boolean {
+    return version === undefined && !this.transactionShard.timed.isEmpty;
+  }
+
+  #inTime<T>(read: (version: number, hasExpired: HasExpired) => Promise<T>): Promise<T> {
+    return this.transactionShard.timed.read((version) => this.#versions.hold(version), read);
   }
 
   /** Reads large values a few at a time, so that one call cannot overflow the read queue. */
   async getMany(
     keys: readonly Uint8Array[],
-    version = this.#deps.log.committedIndex,
+    at?: number,
     hasExpired?: HasExpired,
   ): Promise<(Buffer | undefined)[]> {
+    if (this.#mayWait(at)) return this.#inTime((...when) => this.getMany(keys, ...when));
+    const version = at ?? this.committedIndex;
     this.#count.get_many.inc();
     const values = await this.#deps.reader.getMany(keys, version, hasExpired);
     if (values.every(isInline)) return values;
     const whole = values.map((value) => (isInline(value) ? value : undefined));
-    await inLanes(keys.length, limits.getManyBlobsAtOnce, async (at) => {
-      const value = values[at];
-      const key = must(keys[at], 'a value for each key');
+    await inLanes(keys.length, limits.getManyBlobsAtOnce, async (place) => {
+      const value = values[place];
+      const key = must(keys[place], 'a value for each key');
       if (value instanceof BlobReference)
-        whole[at] = await this.#versions.readLarge(key, version, value);
+        whole[place] = await this.#versions.readLarge(key, version, value);
     });
     return whole;
   }
 
   async hasMany(
     keys: readonly Uint8Array[],
-    version = this.#deps.log.committedIndex,
+    at?: number,
+    hasExpired?: HasExpired,
   ): Promise<boolean[]> {
+    if (this.#mayWait(at)) return this.#inTime((...when) => this.hasMany(keys, ...when));
     this.#count.get_many.inc();
-    const values = await this.#deps.reader.getMany(keys, version);
+    const values = await this.#deps.reader.getMany(keys, at ?? this.committedIndex, hasExpired);
     return values.map((value) => value !== undefined);
   }
 

@@ -2,8 +2,10 @@
 import { groupBy, ThemisError } from '../base/index.js';
 import { staysWithShard } from '../state/index.js';
 import type { CommitProtocol } from './commit-protocol.js';
+import { nameOf } from './common/key-span.js';
 import type { Reads } from './common/recent-writes.js';
 import type { Attempt } from './transactions.js';
+import type { TransactionOperation } from './write-set.js';
 
 export interface AttemptDeps {
   readonly protocol: CommitProtocol;
@@ -73,4 +75,9 @@ export function withWritten(
 export function writeConflict(cause?: unknown): ThemisError {
   const message = 'A concurrent write conflicted; the transaction has to run again.';
   return new ThemisError('THEMIS_TRANSACTION_CONFLICT', message, cause);
+}
+
+/** Under snapshot isolation, only these must be unchanged at the commit. */
+export function writtenKeys(operations: readonly TransactionOperation[]): Reads {
+  return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
 }

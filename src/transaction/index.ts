@@ -23,6 +23,7 @@ export {
   withWritten,
   writeConflict,
   writesByShard,
+  writtenKeys,
 } from './attempts.js';
 export {
   type CommitProtocol,
@@ -52,6 +53,7 @@ export {
   rangeOf,
   spanOf,
 } from './common/key-span.js';
+export { firstExpiry } from './common/read-expiries.js';
 export { type Reader, type Reads, RecentWrites } from './common/recent-writes.js';
 export { recordKeys } from './common/record.js';
 export {

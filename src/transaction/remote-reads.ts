@@ -37,11 +37,12 @@ async function readOnce(
   const { ballot, recentWrites, wallMs, proposedVersion: version } = shard;
   shard.recorded.keep(keepMs);
   const expiries = new Map<string, number>();
+  let lapsedMs = 0;
   const hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
-    if (expiresMs <= wallMs) return true;
-    expiries.set(nameOf(key), expiresMs);
-    return false;
+    if (expiresMs <= wallMs) lapsedMs = Math.max(lapsedMs, expiresMs);
+    else expiries.set(nameOf(key), expiresMs);
+    return expiresMs <= wallMs;
   };
   const [values, versions] = await Promise.all([
     shard.getMany(keys, hasExpired),
@@ -54,6 +55,7 @@ async function readOnce(
     point: { ballot, version },
     since,
     wallMs: Math.floor(wallMs),
+    lapsedMs,
     values: names.map((name, at) => {
       return { value: values[at], version: versions[at] ?? 0, expiresMs: expiries.get(name) ?? 0 };
     }),
@@ -69,19 +71,20 @@ export function namesOf({ keys, ranges, tracked }: VersionedReads): Reads {
 
 /**
  * Calls `work`, at once if all reads are tracked. Its `check` throws THEMIS_TRANSACTION_CONFLICT if
- * any of the reads was overwritten or is locked.
+ * any of the reads was overwritten, is locked or has expired.
  */
 export async function whileUnchanged(
   shard: TransactionShard,
   reads: VersionedReads,
   work: (check: () => void) => Promise<void>,
 ): Promise<void> {
-  const { keys, ranges, tracked } = reads;
+  const { keys, ranges, tracked, expiresMs } = reads;
   const { recentWrites, locks, ballot } = shard;
   const names = namesOf(reads);
   const check = (): void => {
     // The caller may hold locks, too, so waiting for another transaction's could deadlock.
     if (shard.ballot !== ballot || !locks.isReadable(names)) throw changed();
+    if (expiresMs !== undefined && expiresMs <= shard.wallMs) throw changed();
     if (tracked === null) return;
     const isRecorded = ballot === tracked.ballot && recentWrites.floor <= tracked.version;
     if (!isRecorded || !recentWrites.isUnchanged(tracked.version, tracked)) throw changed();

@@ -16,9 +16,11 @@ import {
   withWritten,
   writeConflict,
   writesByShard,
+  writtenKeys,
 } from './attempts.js';
 import { isRefused } from './common/cross-shard-commit.js';
 import { keyOf, nameOf } from './common/key-span.js';
+import { firstExpiry } from './common/read-expiries.js';
 import type { Reads } from './common/recent-writes.js';
 import { LocalPart } from './local-part.js';
 import { MergedCursor } from './merged-cursor.js';
@@ -47,6 +49,8 @@ export class TransactionAttempt implements RunningAttempt {
   #expiries: Map<string, number> | null = null;
   /** The earliest of those times. */
   #expiresMs = Number.POSITIVE_INFINITY;
+  /** The earliest of those that the commit guards: every shard validates before it. */
+  #commitBeforeMs: number | undefined;
   /** When the callback last began at a shard: the time by which values expire. */
   #wallMs = 0;
   readonly #writes = new WriteSet();
@@ -194,6 +198,10 @@ export class TransactionAttempt implements RunningAttempt {
   commit(operations: readonly TransactionOperation[]): Promise<void> {
     this.#checkOpen();
     this.#committed = operations;
+    if (this.#expiries !== null && operations.length > 0) {
+      const guarded = this.#isSerializable ? this.#begun : [writtenKeys(operations)];
+      this.#commitBeforeMs = firstExpiry(this.#expiries, guarded);
+    }
     return this.#shards.several === undefined && operations.length > 0
       ? this.#commitWithin(onlyShard, operations)
       : this.#commitOverAll(operations);
@@ -229,17 +237,18 @@ export class TransactionAttempt implements RunningAttempt {
   async #commitWithin(number: number, operations: readonly TransactionOperation[]): Promise<void> {
     const begun = this.#begin(number);
     const reads = begun instanceof Promise ? await begun : begun;
-    const guarded = this.#guarded(reads, operations);
+    const guarded = this.#isSerializable ? reads : writtenKeys(operations);
     let isProposed = false;
     try {
       const check = () => {
-        this.#checkUnchanged(reads, guarded);
+        this.#checkGuarded(reads, guarded);
         this.#checkUnlocked(reads, guarded);
         this.#released();
         isProposed = true;
       };
       const ticket = this.#deps.tickets.get(number);
-      await this.#shards.write(number, reads.shard, operations, { check, ticket });
+      const expiresMs = this.#commitBeforeMs;
+      await this.#shards.write(number, reads.shard, operations, { check, ticket, expiresMs });
     } catch (error) {
       const isRefused =
         isThemisError(error, 'THEMIS_NOT_LEADER') || (!isProposed && this.#isLeaderLost(error));
@@ -287,16 +296,12 @@ export class TransactionAttempt implements RunningAttempt {
 
   readonly #checkGuarded = (begun: ShardReads, guarded: Reads): void => {
     this.#checkUnchanged(begun, guarded);
+    const beforeMs = this.#commitBeforeMs;
+    if (beforeMs !== undefined && beforeMs <= begun.shard.wallMs) throw this.#conflicted();
   };
 
   get #isSerializable(): boolean {
     return this.#deps.protocol.isolation === 'serializable';
-  }
-
-  /** The keys and ranges of a shard that must be unchanged when these writes commit. */
-  #guarded(reads: ShardReads, operations: readonly TransactionOperation[]): Reads {
-    if (this.#isSerializable) return reads;
-    return { keys: operations.map(({ key }) => nameOf(key)), spans: [] };
   }
 
   /** Confirms that the reads of these shards are committed and of one moment. */
@@ -307,7 +312,7 @@ export class TransactionAttempt implements RunningAttempt {
     for (const reads of begun) this.#checkUnchanged(reads, { keys: [], spans: [] });
   }
 
-  /** A value that expires while the attempt runs stays visible, or ends it in `#beginAt`. */
+  /** A value that expires while the attempt runs stays visible: see `#beginAt` and `commit`. */
   readonly #hasExpired = (expiresMs: number, key: Uint8Array): boolean => {
     if (expiresMs === 0) return false;
     if (expiresMs <= this.#wallMs) return true;

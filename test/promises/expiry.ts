@@ -1,5 +1,6 @@
 /** docs/EXPIRY.md. The table of options covers which methods take a time. */
 import { text } from 'node:stream/consumers';
+import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
 import {
@@ -9,6 +10,8 @@ import {
   hourMs,
   large,
   once,
+  outcome,
+  protocols,
   put,
   refused,
   type Topic,
@@ -25,9 +28,9 @@ async function putBrief(db: Themis, key: string, value = 'brief'): Promise<() =>
 }
 
 /** Replaces `Date.now`, as the fake timers of test runners do. */
-async function withClockOff<T>(offsetMs: number, work: () => Promise<T>): Promise<T> {
+async function withClock<T>(clock: { offsetMs: number }, work: () => Promise<T>): Promise<T> {
   const { now } = Date;
-  Date.now = () => now() + offsetMs;
+  Date.now = () => now() + clock.offsetMs;
   return work().finally(() => {
     Date.now = now;
   });
@@ -160,6 +163,88 @@ export const expiry: Topic = {
     assert.is(after, before);
   },
 
+  'a transaction that read a value does not commit after it has expired': async ({ db, keys }) => {
+    const [a, b] = keys;
+    const reads: Record<string, (tx: Transaction) => Promise<unknown>> = {
+      get: (tx) => tx.get(b),
+      getMany: async (tx) => (await tx.getMany([b, a]))[0],
+      has: (tx) => tx.has(b),
+      keys: async (tx) => (await tx.keys({ gte: b, lte: b }).all())[0],
+    };
+    const cases = Object.entries(reads).flatMap(([name, read]) =>
+      protocols.flatMap((protocol) => {
+        const written = protocol === 'percolator' ? [[b], keys] : [[b], [a], keys];
+        return written.map((some) => ({ name, read, protocol, some }));
+      }),
+    );
+    for (const { name, read, protocol, some } of cases) {
+      await db.put(b, 'v', { expiresMs: Date.now() + hourMs });
+      let runs = 0;
+      const work = async (tx: Transaction) => {
+        const isThere = Boolean(await read(tx));
+        if (isThere) await tx.batch(some.map((key) => put(key)));
+        if (runs++ === 0) clock.offsetMs = 2 * hourMs;
+        return isThere;
+      };
+      const clock = { offsetMs: 0 };
+      const saw = await withClock(clock, () => db.transaction(work, { protocol }));
+      assert.is(saw, false, `${name}, ${protocol}, ${some.length} written`);
+    }
+  },
+
+  'an expiry is no conflict where a write would be none': async ({ db, keys: [a, b], range }) => {
+    const works = {
+      'two-phase': (tx: Transaction) => tx.keys({ ...range, limit: 1 }).all(),
+      percolator: (tx: Transaction) => tx.get(b),
+    };
+    for (const protocol of ['two-phase', 'percolator'] as const) {
+      await db.batch([put(a), { ...put(b), expiresMs: Date.now() + hourMs }]);
+      const clock = { offsetMs: 0 };
+      const work = async (tx: Transaction) => {
+        await works[protocol](tx);
+        await tx.put(a, 'w');
+        clock.offsetMs = 2 * hourMs;
+      };
+      await withClock(clock, () => db.transaction(work, { protocol, attemptsMax: 1 }));
+    }
+  },
+
+  'a value that was read as expired is not renewed by its version': async ({
+    db,
+    keys: [a, b],
+  }) => {
+    for (let round = 0; round < 40; round++) {
+      const others = round % 2 === 0 ? [] : [put(b)];
+      await db.put(a, 'v', { expiresMs: Date.now() + hourMs });
+      const ifVersion = (await db.getEntry(a))?.version;
+      const clock = { offsetMs: 0 };
+      await withClock(clock, async () => {
+        const renewed = outcome(db.batch([{ ...put(a, 'renewed'), ifVersion }, ...others]));
+        // The value expires at another step of the commit each time.
+        for (let turn = 0; turn < round / 2; turn++) await setImmediate();
+        clock.offsetMs = 2 * hourMs;
+        const seen = await db.get(a);
+        assert.is(await renewed, seen === undefined ? 'THEMIS_VERSION_CONFLICT' : 'ok');
+      });
+    }
+  },
+
+  'a callback that sees an expiry sees the writes before it': async ({ db, prefix }) => {
+    const [hold, order] = [`{${prefix}}hold`, `{${prefix}}order`];
+    await db.put(hold, 'v', { expiresMs: Date.now() + hourMs });
+    const clock = { offsetMs: 0 };
+    const orderInTime = once(async () => {
+      await db.put(order, 'v');
+      clock.offsetMs = 2 * hourMs;
+    });
+    const read = async (tx: Transaction) => {
+      const isOrdered = await tx.has(order);
+      await orderInTime();
+      return isOrdered || tx.has(hold);
+    };
+    assert.ok(await withClock(clock, () => db.transaction(read)));
+  },
+
   'a callback sees values that expire together all or not at all': async ({ db, keys }) => {
     for (const protocol of ['two-phase', 'percolator'] as const) {
       const expiresMs = Date.now() + 300;
@@ -256,7 +341,7 @@ export const expiry: Topic = {
     keys: [a],
   }) => {
     await db.put(a, 'v', { ttlMs: hourMs });
-    assert.is(await withClockOff(2 * hourMs, () => db.get(a)), undefined);
+    assert.is(await withClock({ offsetMs: 2 * hourMs }, () => db.get(a)), undefined);
     assert.is(await db.get(a), 'v');
   },
 };

@@ -88,6 +88,15 @@ export class ReadBarriers {
     return this.#committer.whenCommitted(version);
   }
 
+  /** Whether `unlocked` would wait. */
+  isCommitting(keys: readonly Uint8Array[]): boolean {
+    if (!this.hasLocks) return false;
+    const { locks } = this.#committer;
+    const names = keys.map(nameOf);
+    const isLocked = names.some((name) => locks.isWritten(name));
+    return isLocked || locks.endOf(names) > this.#log.committedIndex;
+  }
+
   isCommittingIn(range: KeyRange): boolean {
     return this.#committer.locks.writesIn(range).length > 0;
   }

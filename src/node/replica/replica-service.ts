@@ -377,6 +377,11 @@ export class ReplicaService implements ShardService {
       if (replica.barriers.isBehindCut) await replica.barriers.caughtUp(keys);
       if (replica.barriers.hasLocks) await replica.barriers.unlocked(keys);
       await replica.confirm();
+      if (!replica.barriers.isCommitting(keys)) return work(replica.store);
+      // The key was locked during the confirmation, perhaps just before its value expired.
+      const result = await work(replica.store);
+      if ((Array.isArray(result) ? result[0] : result) !== undefined) return result;
+      await replica.barriers.unlocked(keys);
       return work(replica.store);
     });
   }

@@ -10,4 +10,6 @@ export interface WriteCheck {
   readonly number?: () => { readonly client: number; readonly sequence: number };
   /** The session of that number. */
   readonly session?: number;
+  /** When the first value expires that the write depends on; `check` throws from then on. */
+  readonly expiresMs?: number | undefined;
 }

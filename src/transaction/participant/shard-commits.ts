@@ -41,6 +41,8 @@ export interface TrackedRead {
   readonly since: number;
   /** The time by which values had expired, in milliseconds since 1970. */
   readonly wallMs: number;
+  /** The latest expiry of a value that was read as none; 0 for none. */
+  readonly lapsedMs: number;
   readonly values: readonly ValueRead[];
 }
 
@@ -61,6 +63,8 @@ export interface VersionedReads {
   readonly keys: readonly VersionRead[];
   readonly ranges: readonly RangeRead[];
   readonly tracked: ReadsAtPoint | null;
+  /** When the first value expires that a commit guards in any shard; it is refused then. */
+  readonly expiresMs?: number | undefined;
 }
 
 /** A shard's part of a transaction. */
