@@ -335,19 +335,20 @@ export const isolation: Topic = {
   ...forEach(
     { 'one shard': '{tag}', 'several shards': '' },
     (name) => `a transaction over ${name} gets its turn beside a constant writer`,
-    (tag) => async (trial) => {
-      const keys = trial.keys.map((key) => key + tag);
-      const other = await trial.another();
-      const writes: Promise<void>[] = [];
-      const work = async (tx: Transaction) => {
-        await tx.getMany(keys);
-        await tx.batch(keys.map((key) => put(key)));
-        const write = other.put(keys[0] ?? '', 'between');
-        writes.push(write);
-        await giveWay(write, 300);
-      };
-      await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
-    },
+    (tag) =>
+      marked({ hasOneMove: true }, async (trial) => {
+        const keys = trial.keys.map((key) => key + tag);
+        const other = await trial.another();
+        const writes: Promise<void>[] = [];
+        const work = async (tx: Transaction) => {
+          await tx.getMany(keys);
+          await tx.batch(keys.map((key) => put(key)));
+          const write = other.put(keys[0] ?? '', 'between');
+          writes.push(write);
+          await giveWay(write, 300);
+        };
+        await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
+      }),
   ),
 
   'a transaction gets its turn on a key that it reads only after a conflict': async (trial) => {

@@ -313,10 +313,10 @@ export const reads: Topic = {
     },
   ),
 
-  'health has no caveats where the addon runs': async ({ db }) => {
+  'health has no caveats where the addon runs': marked({ hasOneMove: true }, async ({ db }) => {
     const [{ kernel }, { caveats }] = [await db.info(), await db.health()];
     assert.is(caveats.length === 0, kernel.name.startsWith('addon/'));
-  },
+  }),
 
   'the verdict counts the nodes that may fail, and events tell of a clear': async ({
     db,
