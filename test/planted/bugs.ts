@@ -427,8 +427,10 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: 'a read sees what is not committed yet',
     file: 'src/store/store.js',
-    find: `async get(key, version = this.#deps.log.committedIndex, hasExpired) {`,
-    replace: `async get(key, version = this.#deps.log.committedIndex + 1000, hasExpired) {`,
+    find: `at ?? this.committedIndex;
+        this.#count.get.inc();`,
+    replace: `at ?? this.committedIndex + 1000;
+        this.#count.get.inc();`,
     test: clientKills,
     expects: 'clients over',
   },
@@ -485,8 +487,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'reads do not ask whether the leader leads still',
     file: 'src/node/replica/replica-service.js',
     find: `await replica.confirm();
-            return work(`,
-    replace: 'return work(',
+            if (!replica.barriers.isCommitting(`,
+    replace: 'if (!replica.barriers.isCommitting(',
     test: 'test/node/replica/replica-service.test.js',
     expects: 'a read asks the leader whether it leads still',
   },
