@@ -74,6 +74,7 @@ import { openWatch, type SublevelWatchOptions, type WatchOptions } from './open-
 import { withOwnErrors } from './own-errors.js';
 import { type ProgressOptions, type RepairOptions, runRepair } from './repair-options.js';
 import { readEntry, timedTransaction } from './run-transaction.js';
+import { warnOfSagaFields } from './saga-fields.js';
 import { sagaDatabase, sagasOf } from './saga-records.js';
 import { type SublevelOf, type SublevelOptionsOf, ThemisSublevel, ttlOf } from './sublevel.js';
 import { type Transaction, updating } from './transaction.js';
@@ -272,6 +273,7 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
     definition: SagaDefinition<Input, Results, Transaction<K, V>>,
   ): void {
     this.#sagasHere().register(name, definition);
+    warnOfSagaFields(definition);
   }
 
   /**

@@ -41,7 +41,7 @@ export {
   type Sublevel,
   storedKey,
 } from './levels.js';
-export { type OptionNames, optionNames } from './near-misses.js';
+export { OptionNames, optionNames, warnOnce } from './near-misses.js';
 export { keptKey, ownOptions } from './own-arguments.js';
 export { runOwnTransaction } from './own-transaction.js';
 export { callStore, ReportingLevel } from './reporting-level.js';

@@ -16,6 +16,7 @@ const synonyms: ReadonlyMap<string, readonly string[]> = new Map(
     signal: ['abortSignal'],
     timeoutMs: ['timeout'],
     attemptsMax: ['attempts', 'maxAttempts', 'retries', 'maxRetries'],
+    compensate: ['undo', 'rollback', 'revert', 'compensating', 'compensations'],
     lease: ['lock', 'fence', 'fencingToken', 'leaseToken'],
     waitMs: ['wait', 'timeout', 'timeoutMs'],
     bytesMax: ['maxBytes'],
@@ -66,15 +67,21 @@ export class OptionNames {
     }
   }
 
-  #adviceOn(name: string): string | null {
+  /** The options that this name probably stands for. */
+  meantBy(name: string): string[] {
     const meant = this.#names.filter((known) => synonyms.get(known)?.includes(name));
-    if (meant.length > 0) return `did you mean ${meant.join(' and ')}?`;
+    if (meant.length > 0) return meant;
     const isNear = (known: string) =>
       known.length >= misspelledLengthMin || known === name.toLowerCase();
     const nearest = nearestWord(name, this.#names.filter(isNear));
     // `version` and `absent` are words of their own, which hooks may use.
     const isWord = nearest?.toLowerCase() === `if${name}`;
-    return nearest === null || isWord ? null : `did you mean ${nearest}?`;
+    return nearest === null || isWord ? [] : [nearest];
+  }
+
+  #adviceOn(name: string): string | null {
+    const meant = this.meantBy(name);
+    return meant.length === 0 ? null : `did you mean ${meant.join(' and ')}?`;
   }
 }
 

@@ -18,7 +18,8 @@ export interface SagaContext<Input, Results, Tx> {
   readonly signal: AbortSignal;
   /**
    * Runs a transaction that takes effect once, however often this function is called, and returns
-   * its result. In `compensate` it runs only if that of `run` took effect. One for each function.
+   * its result; a repeated call gets that after a round trip through JSON. In `compensate` it runs
+   * only if that of `run` took effect. One for each function.
    */
   transaction<T>(work: (tx: Tx) => Promise<T> | T): Promise<T | undefined>;
 }

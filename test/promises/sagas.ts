@@ -89,6 +89,16 @@ export const sagas: Topic = {
     assert.equal([...new Set(step.calls)], ['run', 'compensate']);
   },
 
+  'the first call gets the result of its transaction, and a repeat its JSON': async (trial) => {
+    const seen: unknown[] = [];
+    const run: Step['run'] = async ({ transaction }) => {
+      seen.push(await transaction(() => new Date(0)));
+      return seen.length === 1 ? fail() : null;
+    };
+    await saga(trial.db, trial.prefix, { run, attemptsMax: 2 })();
+    assert.equal([seen[0], seen.at(-1)], [new Date(0), new Date(0).toJSON()]);
+  },
+
   'a new process goes on after a kill, and repeats no transaction': marked(
     { forms: ['plain', 'replicas'] },
     afterKill,
