@@ -1,7 +1,8 @@
 /**
  * Keeps a caller's later writes out of a read that has no moment yet. They wait for it, but for
- * `limits.readOrderMs` at most, and much less while cuts take that long: a lost shard must not stop
- * the writes to others. A read of several shards that they have overtaken is refused.
+ * `limits.readOrderMs` at most, and only until a shard has been silent for longer than an election:
+ * it must not stop the writes to others. A read of several shards that they have overtaken is
+ * refused.
  *
  * A cut holds back writes from its call on. Reads of keys are many, and few meet a write: they are
  * only noted, and the first write of such a key holds itself back.
@@ -9,17 +10,28 @@
 import { limits } from '../config/index.js';
 import { RunDeadline, type Timers } from '../io/index.js';
 import type { KeyRange } from '../state/index.js';
-import { type Attempt, keyOf, nameOf, type TransactionWork } from '../transaction/index.js';
+import {
+  type Attempt,
+  isInRange,
+  keyOf,
+  nameOf,
+  type TransactionWork,
+} from '../transaction/index.js';
 import { cutOvertaken } from './cut-errors.js';
 import { KeyReads, type ReadsOfKey } from './key-reads.js';
+import type { SilentShards } from './silent-shards.js';
 
 type Keys = KeyRange | readonly Uint8Array[];
 
-/** How long writes wait for a cut after one that took too long, in milliseconds. */
-const failingMs = 250;
+/**
+ * Milliseconds after which a read is late: the shards are probed then, and writes pass a cut that
+ * follows one that they have passed.
+ */
+const lateMs = 250;
 
 export interface ReadOrderDeps {
   readonly timers: Timers;
+  readonly silent: Pick<SilentShards, 'areElsewhere'>;
   /** Holds back later writes until its result is called. Null where callers have no order. */
   readonly holdWrites: ((keys: Keys) => () => void) | null;
 }
@@ -102,9 +114,9 @@ export class ReadOrder {
     let hasExpired = false;
     const release = this.#hold({
       keys: range,
-      concerns: () => true,
+      concerns: (written) => written.some((key) => isInRange(nameOf(key), range)),
       since: this.#transactions,
-      limitMs: this.#isFailing ? failingMs : limits.readOrderMs,
+      limitMs: this.#isFailing ? lateMs : limits.readOrderMs,
       expired: () => {
         this.#isFailing = true;
         hasExpired = true;
@@ -133,9 +145,9 @@ export class ReadOrder {
     this.#reads.take(all, release);
   }
 
-  /** Holds back writes until the result is called, or the time has passed. */
+  /** Holds back writes until the result is called, the time has passed, or a shard is lost. */
   #hold(hold: Hold): () => void {
-    const { timers, holdWrites } = this.#deps;
+    const { timers, holdWrites, silent } = this.#deps;
     if (holdWrites === null) return () => undefined;
     const releaseWrites = holdWrites(hold.keys);
     let resolve: () => void = () => undefined;
@@ -145,13 +157,19 @@ export class ReadOrder {
     this.#holding.set(hold, ended);
     const release = (): void => {
       deadline.cancel();
+      late.cancel();
       this.#holding.delete(hold);
       releaseWrites();
       resolve();
     };
-    const deadline = new RunDeadline(timers, hold.limitMs, () => {
+    const expire = (): void => {
+      if (!this.#holding.has(hold)) return;
       hold.expired();
       release();
+    };
+    const deadline = new RunDeadline(timers, hold.limitMs, expire);
+    const late = timers.after(lateMs, async () => {
+      if (await silent.areElsewhere(hold.keys)) expire();
     });
     return release;
   }

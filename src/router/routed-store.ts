@@ -51,6 +51,7 @@ import { routedTransactions, writeBlind } from './routed-transactions.js';
 import { RoutedValues, unnamedAt, wholeOf } from './routed-values.js';
 import type { ShardLeader } from './shard-leader.js';
 import { type Route, type RouteDeps, routeOf } from './shard-route.js';
+import { SilentShards } from './silent-shards.js';
 import { WaitingBatches } from './waiting-batches.js';
 
 export interface RoutedStoreDeps extends RouteDeps {
@@ -119,18 +120,19 @@ export class RoutedStore implements Routed {
     const { form, clock, timers, source } = deps;
     this.unfinished = unfinishedAt(() => this.leaders, timers);
     this.#commits = new RecentCommits(clock);
-    this.#order = new ReadOrder({
-      timers,
-      // The callers of a node send single calls, which have no order.
-      holdWrites: form === 'node' ? null : (keys) => this.#writer.holdWrites(keys),
-    });
     const shards = {
-      order: this.#order,
       places: () => this.#places,
       leaderOf: (shard: number) => this.routeTo(shard).leader,
     };
+    this.#order = new ReadOrder({
+      timers,
+      silent: new SilentShards(shards, timers),
+      // The callers of a node send single calls, which have no order.
+      holdWrites: form === 'node' ? null : (keys) => this.#writer.holdWrites(keys),
+    });
     this.#cuts = new RoutedCuts({
       ...shards,
+      order: this.#order,
       form,
       clock,
       moved: ({ slots }) => this.#followed.follow(slots),
@@ -166,6 +168,7 @@ export class RoutedStore implements Routed {
     this.watches = new Watches(this.#changes);
     this.#reads = new RoutedReads({
       ...shards,
+      order: this.#order,
       cuts: this.#cuts,
       followed: this.#followed,
       transactions: this.#runner,
@@ -326,8 +329,7 @@ export class RoutedStore implements Routed {
 
   /** Any node reads any value. */
   #readValue({ manifest }: BlobReference, range: ByteRange): AsyncGenerator<Buffer> {
-    const leader = must(this.leaders[0], 'a cluster has shards');
-    return this.#values.read(leader, manifest, range);
+    return this.#values.read(must(this.leaders[0], 'a cluster has shards'), manifest, range);
   }
 
   iterate(range: KeyRange, snapshot?: number): StoreCursor {

@@ -83,6 +83,11 @@ export class ShardLeader {
     return this.#load?.writes ?? null;
   }
 
+  /** The time of an answer when no other read waits, in milliseconds; 0 if it is not known. */
+  get usualMs(): number {
+    return this.#load?.reads.limit.usualMs ?? 0;
+  }
+
   get isClosed(): boolean {
     return this.#isClosed;
   }

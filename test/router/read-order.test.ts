@@ -14,6 +14,7 @@ function setUp() {
   const held = new Set<object>();
   const order = new ReadOrder({
     timers: memoryTimers(clock),
+    silent: { areElsewhere: async () => false },
     holdWrites: (keys) => {
       held.add(keys);
       return () => held.delete(keys);
