@@ -12,7 +12,7 @@ import {
   type CommittingShard,
   commandOperationBytes,
   commitProtocols,
-  isRefused,
+  isNeverLogged,
   type TransactionOperation,
   type WriteCheck,
   whileUnchanged,
@@ -113,8 +113,18 @@ function isShort(operations: NumberedPart['operations']): boolean {
 export function commitFromAfar(transaction: TransactionCommit, routeTo: RouteTo): Promise<void> {
   const [first, ...others] = transaction.parts.map((part) => partAt(part, routeTo));
   const home = must(first, 'a commit has a part');
-  const protocol = others.length === 0 ? 'two-phase' : transaction.protocol;
-  return commitProtocols[protocol].commit({ name: transaction.name, home, others });
+  const commit = { name: transaction.name, home, others };
+  if (others.length > 0) return commitProtocols[transaction.protocol].commit(commit);
+  return commitProtocols['two-phase'].commit(commit).catch(advise);
+}
+
+/** From afar, even the large values of a single shard go into its log. */
+function advise(error: unknown): never {
+  if (!isThemisError(error, 'THEMIS_BATCH_TOO_LARGE')) throw error;
+  const message =
+    `${error.message} Nothing was written. A node runs an earlier Themis, where a transaction or ` +
+    'conditional write must fit a log file: write large values with a plain put, or upgrade it.';
+  throw new ThemisError(error.code, message, error);
 }
 
 function partAt({ shard: number, ...part }: NumberedPart, routeTo: RouteTo): CommittingShard {
@@ -145,7 +155,7 @@ async function confirmed(call: Promise<void>, areDone: AreDone): Promise<void> {
   try {
     await call;
   } catch (error) {
-    if (isRefused(error)) throw error;
+    if (isNeverLogged(error)) throw error;
     await unlessDone(error, areDone);
   }
 }

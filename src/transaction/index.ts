@@ -39,7 +39,7 @@ export {
   writeCommandOperation,
 } from './common/command-operations.js';
 export type { ProtocolName } from './common/cross-shard-commit.js';
-export { type CommittingShard, isRefused } from './common/cross-shard-commit.js';
+export { type CommittingShard, isNeverLogged, isRefused } from './common/cross-shard-commit.js';
 export type { Claim } from './common/key-claims.js';
 export { KeyLocks } from './common/key-locks.js';
 export {

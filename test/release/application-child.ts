@@ -81,6 +81,25 @@ const steps = {
     await watch.close();
     await snapshot.close();
   },
+  /** Commits that exceed a log file of 1 MiB are refused for certain; plain puts work. */
+  async exceedSegment(): Promise<void> {
+    const large = Buffer.alloc(1_500_000);
+    const keys = Array.from({ length: 8 }, (_, at) => `exceeding-${at}`);
+    const refusal = { code: 'THEMIS_BATCH_TOO_LARGE' };
+    const claimed = db.put('exceeding-0', large, { ifAbsent: true });
+    await assert.rejects(claimed, { ...refusal, message: /earlier Themis/ });
+    for (const protocol of ['two-phase', 'percolator', 'three-phase'] as const) {
+      const committed = db.transaction(
+        async (tx) => {
+          for (const key of keys) await tx.put(key, key === keys[0] ? large : Buffer.from('v'));
+        },
+        { protocol },
+      );
+      await assert.rejects(committed, refusal);
+    }
+    assert.ok(!(await db.hasMany(keys)).includes(true));
+    for (const key of keys) await db.put(key, large);
+  },
   /** Waits until all replicas vote, large values have all fragments and no transaction is open. */
   async settle(shards: number | null): Promise<void> {
     while (!(await isSettled(shards))) await delay(50);

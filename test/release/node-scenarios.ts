@@ -31,10 +31,19 @@ export const nodeScenarios: Readonly<Record<string, Scenario>> = {
   'client: current, at nodes of the release, insecure': async ({ release, current }, root) => {
     await useCluster(await found(release, root, 'insecure'), current);
   },
+  'client: current, at nodes of the release with small segments': async (builds, root) => {
+    const cluster = await found(builds.release, root, 'insecure', ['--segment-bytes', '1048576']);
+    await (await cluster.connect(builds.current)).run('exceedSegment');
+  },
   'upgrade: node by node under load': upgradeNodeByNode,
 };
 
-async function found(build: Build, root: string, transport: Transport): Promise<Cluster> {
+async function found(
+  build: Build,
+  root: string,
+  transport: Transport,
+  flags: readonly string[] = [],
+): Promise<Cluster> {
   const certificates = join(root, 'certs');
   const isSecure = transport === 'tls';
   if (isSecure) await command(build, 'cert', 'init', '--certs', certificates);
@@ -43,7 +52,7 @@ async function found(build: Build, root: string, transport: Transport): Promise<
   const nodes = await NodeProcess.three(root);
   const endpoints = nodes.map(({ address }) => address);
   const founding = ['--peers', endpoints.join(','), '--shards', String(shards), ...security];
-  await Promise.all(nodes.map((node) => node.found(build, founding)));
+  await Promise.all(nodes.map((node) => node.found(build, [...founding, ...flags])));
   return {
     nodes,
     flags: ['--endpoints', endpoints.join(','), ...security],

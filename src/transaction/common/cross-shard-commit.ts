@@ -74,6 +74,11 @@ export function isRefused(error: unknown): error is ThemisError {
   );
 }
 
+/** The same, or a refusal that another attempt would meet again. */
+export function isNeverLogged(error: unknown): error is ThemisError {
+  return isRefused(error) || isThemisError(error, 'THEMIS_BATCH_TOO_LARGE');
+}
+
 /** Before the decision, an unknown outcome means that nothing was written. */
 export function nothingWritten(cause: unknown): unknown {
   if (!isThemisError(cause, 'THEMIS_OUTCOME_UNKNOWN')) return cause;

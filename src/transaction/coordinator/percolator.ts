@@ -14,7 +14,7 @@ import {
   type CrossShardCommit,
   finishAll,
   ignoreThemisError,
-  isRefused,
+  isNeverLogged,
   nothingWritten,
 } from '../common/cross-shard-commit.js';
 
@@ -38,7 +38,7 @@ export async function commitInOneRound(commit: CrossShardCommit): Promise<void> 
   const failures = staged.flatMap((result) =>
     result.status === 'rejected' ? [result.reason] : [],
   );
-  const refusal = failures.find(isRefused);
+  const refusal = failures.find(isNeverLogged);
   if (refusal !== undefined) {
     abortAll(commit);
     throw refusal;

@@ -16,7 +16,7 @@ import {
   type CrossShardCommit,
   finishAll,
   ignoreThemisError,
-  isRefused,
+  isNeverLogged,
   nothingWritten,
 } from '../common/cross-shard-commit.js';
 
@@ -39,7 +39,7 @@ export async function commitOverShards(commit: CrossShardCommit): Promise<void> 
     );
   } catch (error) {
     // Any error but a refusal leaves the outcome unknown; the shards then ask home.
-    if (isRefused(error)) abortAll(commit);
+    if (isNeverLogged(error)) abortAll(commit);
     throw error;
   }
   finishAll([home, ...others], name, () => home.forget(name).catch(ignoreThemisError));
