@@ -18,16 +18,14 @@ import {
   nodeTimers,
   socketFramePort,
   systemRandom,
-  wholePath,
 } from '../io/index.js';
 import { loadKernel } from '../kernel/index.js';
-import { Archiver, givingUp, workFolderOf } from '../recovery/index.js';
+import { Archiver, refuseUnfinishedCopy } from '../recovery/index.js';
 import { serveStore } from '../session/index.js';
 import type { ArchiveSlot, OpenStore, PublicStore, StoreUse } from '../shard/index.js';
 import {
   type ClusterBackends,
   createClusterBackends,
-  identityName,
   lockFileIn,
   nodeFileName,
   openStore,
@@ -65,7 +63,7 @@ type EmbeddedStore = PublicStore & { readonly archive?: ArchiveSlot };
 
 async function openEmbedded(options: ValidatedOptions, use: StoreUse): Promise<EmbeddedStore> {
   refuseNode(options.location);
-  refuseUnfinishedCopy(options.location);
+  if (!isCluster(options.location)) refuseUnfinishedCopy(options.location);
   if (options.replicas === undefined && !isCluster(options.location)) {
     refuseClusterOptions(options);
     const store = await openStore(options, use);
@@ -111,16 +109,6 @@ function refuseNode(location: string): void {
   throw new ThemisError('THEMIS_FOLDER_INVALID', `${location} is one node of a cluster. ${advice}`);
 }
 
-/** An empty store there would look like the finished copy, and keep that from its place. */
-function refuseUnfinishedCopy(location: string): void {
-  const isBegun = look(() => existsIn(workFolderOf(wholePath(location)), 'store'));
-  if (!isBegun || existsIn(location, identityName) || isCluster(location)) return;
-  const message =
-    `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
-    `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
-  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
-}
-
 function isCluster(location: string): boolean {
   return look(() => holdsCluster(nodeFileSystem(), location));
 }
@@ -130,7 +118,7 @@ export function existsIn(location: string, name: string): boolean {
 }
 
 /** A folder that cannot be read is told of by whoever opens it. */
-function look(at: () => boolean): boolean {
+export function look(at: () => boolean): boolean {
   try {
     return at();
   } catch (error) {

@@ -1,5 +1,6 @@
 /** Creates or fills a store from a backup, after verifying the whole backup. */
-import { ThemisError } from '../base/index.js';
+import { isThemisError, ThemisError } from '../base/index.js';
+import { holdsCluster } from '../cluster/index.js';
 import { archiveOptionNames, type ThemisOptions, validateOptions } from '../config/index.js';
 import { nodeClock, nodeFileSystem, nodeTimers, wholePath } from '../io/index.js';
 import { openedStore } from '../level/index.js';
@@ -18,8 +19,8 @@ import {
 } from '../recovery/index.js';
 import { refuseHalfRestored, unfinishedRestore } from '../shard/index.js';
 import type { KeyRange } from '../state/index.js';
-import { databaseOptions } from '../store/index.js';
-import { existsIn, openAnyStore } from './open-any-store.js';
+import { databaseOptions, isEmptyFolder, isNameOfData } from '../store/index.js';
+import { existsIn, look, openAnyStore } from './open-any-store.js';
 import { withOwnErrors } from './own-errors.js';
 import { Themis } from './themis.js';
 
@@ -55,7 +56,11 @@ export async function restore<K, V>(
   refuseArchive(backup);
   const location = wholePath(backup);
   const closed = validateOptions(location, { createIfMissing: false, readOnly: true });
-  const store = await openAnyStore(closed, { keepsExpired: true });
+  const store = await openAnyStore(closed, { keepsExpired: true }).catch((error: unknown) => {
+    if (!isThemisError(error, 'THEMIS_FOLDER_INVALID') || !holdsNoStore(location)) throw error;
+    const message = `There is no backup at ${location}. Check the path, and that its drive is mounted.`;
+    throw new ThemisError(error.code, message);
+  });
   try {
     refuseHalfRestored(await unfinishedRestore(store));
     const report = await withOwnErrors(options, (guarded) => {
@@ -72,6 +77,18 @@ function ownStoreOptions(folder: string, store: ThemisOptions): ThemisOptions {
   const { devices, spares } = databaseOptions(folder, store);
   const { redundancy, redundancyByPrefix, slo } = store;
   return { ...store, ...structuredClone({ devices, spares, redundancy, redundancyByPrefix, slo }) };
+}
+
+/** Also true for a folder of which only empty subfolders are left. */
+function holdsNoStore(location: string): boolean {
+  const fileSystem = nodeFileSystem();
+  const isData = (name: string): boolean => {
+    return isNameOfData(name) && !isEmptyFolder(fileSystem, `${location}/${name}`);
+  };
+  return look(() => {
+    if (fileSystem.stat(location)?.kind !== 'directory') return true;
+    return !holdsCluster(fileSystem, location) && !fileSystem.list(location).some(isData);
+  });
 }
 
 function refuseArchive(backup: string): void {

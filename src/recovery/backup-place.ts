@@ -7,7 +7,7 @@
  *   <folder>.themis-new/earlier     the previous copy, while the two are swapped
  */
 import { basename, dirname, relative, sep } from 'node:path';
-import { MiB, ThemisError } from '../base/index.js';
+import { codeOf, MiB, ThemisError } from '../base/index.js';
 import { isUrl, limits } from '../config/index.js';
 import {
   copyFolder,
@@ -16,8 +16,9 @@ import {
   makeFolder,
   nodeFileSystem,
   removeFolder,
+  wholePath,
 } from '../io/index.js';
-import { acquireFolderLock, type FolderLock } from '../store/index.js';
+import { acquireFolderLock, type FolderLock, identityName } from '../store/index.js';
 import { backupName } from './copied-values.js';
 
 export interface PlaceOptions {
@@ -117,6 +118,26 @@ export function givingUp(folder: string, purpose: string): string {
   const work = workFolderOf(folder);
   if (nodeFileSystem().stat(`${work}/earlier`) === null) return `${purpose}, remove ${work}`;
   return `keep ${work}, which may hold the only backup`;
+}
+
+/**
+ * Call it before a store or a node is made in `location`. An empty one there would look like the
+ * finished copy, and keep that from its place. Throws THEMIS_RESTORE_UNFINISHED.
+ */
+export function refuseUnfinishedCopy(location: string): void {
+  const has = (path: string): boolean => nodeFileSystem().stat(path) !== null;
+  try {
+    const isBegun = has(`${workFolderOf(wholePath(location))}/store`);
+    if (!isBegun || has(`${location}/${identityName}`)) return;
+  } catch (error) {
+    // Opening reports a folder that cannot be read.
+    if (codeOf(error) !== undefined) return;
+    throw error;
+  }
+  const message =
+    `A restore or backup into ${location} is running or was interrupted. Wait for its end, or ` +
+    `run it again; ${givingUp(wholePath(location), 'to give it up')}.`;
+  throw new ThemisError('THEMIS_RESTORE_UNFINISHED', message);
 }
 
 /** LevelDB writes its tables once, and removes them. */

@@ -5,7 +5,7 @@
  */
 
 export { type ArchiveObjects, descriptorName } from './archive/archive-objects.js';
-export { openArchive, restorePointAt } from './archive/archive-reader.js';
+export { openArchive, type RestorePoint, restorePointAt } from './archive/archive-reader.js';
 export { Archiver } from './archive/archiver.js';
 export { type TimeSpan, wholeTimes } from './archive/holes.js';
 export { keysText, lackingKeys } from './archive/lacking-values.js';
@@ -13,7 +13,7 @@ export { releaseArchive } from './archive/ownership.js';
 export { rehearse } from './archive/rehearsal.js';
 export { parseTime, readContents, restoredMsOf, timeText } from './archive/spans.js';
 export { type BackupReport, backUp, HeldSource, restoreToFolder } from './back-up.js';
-export { givingUp, refuseUrl, workFolderOf } from './backup-place.js';
+export { refuseUnfinishedCopy, refuseUrl } from './backup-place.js';
 export { EntryReader } from './entry-reader.js';
 export { fillStore } from './fill-store.js';
 export { isOutage, type OutageDeps, repeated } from './outages.js';

@@ -7,7 +7,8 @@ import { absolute, wholePaths } from '../store/index.js';
  * Starts a node in this process, and resolves when it listens; `whenReady` resolves when it serves.
  *
  * Errors: THEMIS_CONFIG_INVALID, THEMIS_CERTIFICATE_INVALID, THEMIS_FOLDER_INVALID,
- * THEMIS_FORMAT_NEWER, LEVEL_LOCKED when the folder is in use, THEMIS_PORT_UNAVAILABLE.
+ * THEMIS_FORMAT_NEWER, THEMIS_RESTORE_UNFINISHED, LEVEL_LOCKED when the folder is in use,
+ * THEMIS_PORT_UNAVAILABLE.
  */
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const own = withWholePaths(options);

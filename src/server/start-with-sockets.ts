@@ -23,7 +23,7 @@ import {
   systemRandom,
 } from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
-import { Archiver } from '../recovery/index.js';
+import { Archiver, refuseUnfinishedCopy } from '../recovery/index.js';
 import { auditFileName } from '../store/index.js';
 import { adminApis } from './admin-apis.js';
 import { AnnouncedNode } from './announce-node.js';
@@ -41,6 +41,7 @@ export async function startWithSockets(
   const clock = nodeClock();
   const timers = alignedTimers(nodeTimers(), clock);
   const { certificates, directory, engine } = validateNodeOptions(options);
+  refuseUnfinishedCopy(directory);
   const auditPath = join(resolve(directory), auditFileName);
   const { callFailed = () => undefined } = options;
   const machine = nodeMachine(engine?.kernel);

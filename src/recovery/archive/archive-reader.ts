@@ -29,6 +29,8 @@ export async function openArchive(
 export interface RestorePoint {
   readonly timeMs: number;
   readonly source: RestoreSource;
+  /** Ids of the store that owns the archive, and of the one that wrote this moment. */
+  readonly owners: readonly [string, string];
   /** Gives the archive to the restored store, if that was chosen. */
   readonly beforeFinish: BeforeFinish;
   close(): Promise<void>;
@@ -78,6 +80,7 @@ export async function restorePointAt(
   const { owner, floor } = must(head, 'a span has segments').header;
   return {
     timeMs: moment.timeMs,
+    owners: [owner, span.last.header.owner],
     // The newest floor is above the versions of all stores that have written the archive.
     source: moment.source(floor),
     beforeFinish: async (heir) => {
