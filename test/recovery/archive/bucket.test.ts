@@ -4,9 +4,10 @@ import { cpSync, writeFileSync } from 'node:fs';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { KiB, messageOf } from '../../../src/base/index.js';
+import { open, restoreFrom } from '../../../src/engine/index.js';
 import { openArchive, rehearse, restorePointAt } from '../../../src/recovery/index.js';
 import { runCli } from '../../admin/cli/spawn-cli.js';
-import { bytes, codeFrom, inFolder, Stepped, stateAt } from './archived.js';
+import { bytes, codeFrom, inFolder, Stepped, small, stateAt } from './archived.js';
 import { type Fault, impostors, isReal, keys, startBucket, type TestBucket } from './s3-servers.js';
 
 type At = (name: string) => string;
@@ -59,6 +60,24 @@ async function throughRelease(at: At): Promise<void> {
   await stale.close();
   assert.equal(await stateAt(archive, before), { n: 'first' });
   assert.equal(await stateAt(archive, null), { n: 'stale' });
+}
+
+/** An object that began with such a value would be taken for the page of a gateway. */
+async function withMarkup(at: At): Promise<void> {
+  const archive = 's3://backups/pages';
+  const starts = ['<!DOCTYPE html>', '<html>', '<?xml version="1.0"?><Error>'];
+  const pages = starts.map((start) => Buffer.alloc(99 * KiB, start));
+  const stepped = await Stepped.open(at('pages'), { archive });
+  for (const [n, page] of pages.entries()) await stepped.store.put(bytes(`${n}`), page);
+  await stepped.step();
+  await stepped.close();
+  const objects = await openArchive(archive);
+  assert.is((await objects.store.list('values')).length, pages.length);
+  const point = await restorePointAt(objects, { atMs: null, range: null, takesOver: false });
+  await restoreFrom(point.source, at('restored'), { store: small }).finally(() => point.close());
+  const db = await open<string, Buffer>(at('restored'), { ...small, valueEncoding: 'buffer' });
+  const values = await db.getMany(['0', '1', '2']).finally(() => db.close());
+  assert.ok(pages.every((page, n) => values[n]?.equals(page)));
 }
 
 async function throughImpostors(bucket: TestBucket): Promise<void> {
@@ -115,6 +134,7 @@ test('it ships, restores, expires, fences and releases through faults, and names
     try {
       await throughFaults(bucket, at);
       await throughRelease(at);
+      await withMarkup(at);
       await throughImpostors(bucket);
       await refusals(bucket, at);
     } finally {

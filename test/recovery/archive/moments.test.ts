@@ -212,4 +212,17 @@ test('a restore says how many of its entries have expired', () =>
     assert.match(String(again.out), '1 entry, 1 of them expired (0 written)');
   }));
 
+test('a range from the archive of another store comes with a warning', () =>
+  inFolder(async (at) => {
+    await (await Stepped.open(at('own'), { archive: at('archive') })).close();
+    await (await open(at('other'), small)).close();
+    const into = (dir: string) => {
+      const flags = ['--dir', dir, '--prefix', 'p', '--segment-bytes', '1MiB'];
+      return runCli(['restore', 'archive', ...flags], { cwd: at('') });
+    };
+    const [own, other] = await Promise.all([into('own'), into('other')]);
+    assert.equal([own.exit, own.err, other.exit], [0, '', 0]);
+    assert.match(other.err, /^warning: .*archive is the archive of the store \w+, and .*other is /);
+  }));
+
 test.run();

@@ -1,11 +1,12 @@
 /** themis restore <archive>: a moment into a new store, or a range of it into one that is in use. */
 import { ThemisError } from '../../../base/index.js';
 import { isUrl } from '../../../config/index.js';
-import { type RestoreOptions, restoreFrom, type Themis } from '../../../engine/index.js';
+import { type RestoreOptions, restoreFrom, storeOf, type Themis } from '../../../engine/index.js';
 import {
   type BackupReport,
   descriptorName,
   parseTime,
+  type RestorePoint,
   restorePointAt,
   timeText,
 } from '../../../recovery/index.js';
@@ -44,6 +45,9 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
     const { source, beforeFinish } = point;
     const own = range === null ? { beforeFinish } : { range };
     const answer = await run((target, options) => {
+      if (range !== null && typeof target !== 'string') {
+        warnIfForeign(context, point, target);
+      }
       return restoreFrom(source, target, { ...options, ...own });
     }, range !== null).finally(() => point.close());
     const moment = timeText(point.timeMs);
@@ -56,6 +60,17 @@ export function restoreArchive(context: CommandContext, run: RestoreRunner): Pro
       text: `${answer.text}, as of ${moment}${fenced}`,
     };
   });
+}
+
+/** No refusal: a restored copy has an id of its own, and keys may be taken over on purpose. */
+function warnIfForeign({ terminal }: CommandContext, point: RestorePoint, target: Themis): void {
+  const { source, owners } = point;
+  const { storeId } = storeOf(target).watches;
+  if (storeId === null || owners.includes(storeId)) return;
+  terminal.note(
+    `warning: ${source.location} is the archive of the store ${owners[0]}, and ${target.location} ` +
+      `is the store ${storeId}; its keys with the prefix are replaced by those of the other\n`,
+  );
 }
 
 function rangeOfPrefix(context: CommandContext): KeyRange | null {
