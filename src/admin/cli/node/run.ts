@@ -109,6 +109,8 @@ function remember(
     ...accessOf(options, address),
     ...(announce === undefined ? {} : { announce }),
     ...Object.fromEntries(archiveOptionNames.map((name) => [name, engine?.[name]])),
+    // The log knows it too, but a new incarnation begins without one.
+    segmentBytes: engine?.segmentBytes,
     ...(zone === undefined ? {} : { zone }),
     ...(http === null ? {} : { http }),
     ...failoverOptions(settings),

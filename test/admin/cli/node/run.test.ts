@@ -156,6 +156,15 @@ test('later starts need --dir alone, and may replace what was chosen', async () 
   assert.equal(settings.drainSeconds, { value: 20, from: null });
 });
 
+test('segmentBytes is remembered, because a new incarnation begins a new log', async () => {
+  const machine = machineWithFolder();
+  await runOnce(machine, [...first, '--segment-bytes', '2MiB']);
+  for (let start = 0; start < 2; start++) {
+    const { options } = await runOnce(machine, ['node', '--dir', 'd']);
+    assert.is(options?.engine?.segmentBytes, 2 * 2 ** 20);
+  }
+});
+
 test('--forget-settings leaves only what is given again', async () => {
   const machine = machineWithFolder();
   await runOnce(machine, [...first, '--zone', 'rack-1', '--archive', 'old']);
