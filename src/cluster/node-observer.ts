@@ -70,6 +70,7 @@ export class NodeObserver {
   #pausedRounds = 0;
   /** Consecutive rounds in which the node was not ready. */
   #unreadyRounds = 0;
+  #drainingSinceMs: number | undefined;
 
   constructor(deps: NodeObserverDeps) {
     const { environment, record } = deps;
@@ -208,10 +209,12 @@ export class NodeObserver {
     const repairs = engine?.node.redundancies ?? [];
     const parityMin = Math.min(...repairs.map((repair) => repair.parityMin));
     this.#noteLeaders(groups);
+    if (phase === 'draining') this.#drainingSinceMs ??= clock.wallMs();
     return {
       kernel: engine?.kernel.name ?? '',
       version: packageVersion(),
       phase,
+      drainingSinceMs: this.#drainingSinceMs,
       waitsFor: isStarting ? waitsFor : undefined,
       // Clients of version 0.1 read only the findings.
       findings: isStarting

@@ -23,6 +23,8 @@ export interface NodeReport {
   readonly hasVersionFloors?: boolean;
   readonly version?: string;
   readonly phase?: 'starting' | 'ready' | 'draining' | 'stopped';
+  /** Wall time of its first report in the phase `draining`. */
+  readonly drainingSinceMs?: number | undefined;
   /** Present while it starts. */
   readonly waitsFor?: string | undefined;
   /** Present while its log accepts no records: the reason, as a phrase. */

@@ -17,13 +17,11 @@ export function judgeNodes(
   values: readonly ShardHealthReport[],
 ): NodeHealth[] {
   const shards = groups.filter(({ group }) => group !== 0);
-  const draining = cluster.nodes.filter(({ report }) => report?.phase === 'draining');
+  const draining = drainingInOrder(cluster);
   return cluster.nodes.map((reported) => {
     const { report, why: _, ...record } = { why: '', ...reported };
     const { node } = record;
-    // Of several draining nodes the lowest goes first; otherwise each would wait for the others.
-    const isDraining = report?.phase === 'draining';
-    const going = draining.map((one) => one.node).filter((other) => !isDraining || other < node);
+    const going = draining.includes(node) ? draining.slice(0, draining.indexOf(node)) : draining;
     return {
       ...record,
       version: report?.version ?? null,
@@ -33,6 +31,18 @@ export function judgeNodes(
       whyNotStop: quorumAtRisk(node, going, groups) ?? valuesAtRisk(values, parityOf(cluster)),
     };
   });
+}
+
+/**
+ * The node that drained first may have been told to stop, so it goes first. Without an order each
+ * would wait for the others.
+ */
+function drainingInOrder({ nodes }: ClusterReport): number[] {
+  const sinceMs = ({ report }: ReportedNode): number => report?.drainingSinceMs ?? 0;
+  return nodes
+    .filter(({ report }) => report?.phase === 'draining')
+    .sort((a, b) => sinceMs(a) - sinceMs(b) || a.node - b.node)
+    .map(({ node }) => node);
 }
 
 function conditionOf(
