@@ -12,13 +12,11 @@ import {
 import { ClusterObserver, isSourceOfNodes, noAnswer } from '../../../client/index.js';
 import { limits } from '../../../config/index.js';
 import { addressesAt } from '../../../discovery/index.js';
-import { backgroundFilesOver, pause, runTimers, type Timers, within } from '../../../io/index.js';
+import { backgroundFilesOver, pause } from '../../../io/index.js';
 import type { ClusterChange } from '../../../metadata/index.js';
 import { Deadline } from '../../../resilience/index.js';
 import {
-  clusterAt,
   identityOf,
-  type KnownCluster,
   MetadataClient,
   type RpcChannel,
   RpcClient,
@@ -31,6 +29,7 @@ import type { CommandContext } from '../common/command.js';
 import { throwIfAborted } from '../common/with-store.js';
 import { ChangeRequests } from './change-requests.js';
 import { callNode, type GivenCluster, unlistedOf, withDirectChannels } from './direct-channels.js';
+import { findCluster } from './given-endpoints.js';
 
 interface ReachedCluster extends GivenCluster {
   readonly observer: ClusterObserver;
@@ -46,7 +45,7 @@ async function withCluster<T>(
   const certificates = await openCertificates(context);
   const client = new RpcClient({ certificates, timers });
   try {
-    const cluster = await firstCluster(client, endpoints, timers);
+    const cluster = await findCluster(context, client, endpoints);
     const observer = new ClusterObserver({
       ...{ clock, timers, cluster: () => cluster, given: () => endpoints },
       openSession: (address) => client.shared(address).openSession(),
@@ -215,28 +214,6 @@ const finalCodes: ReadonlySet<ErrorCode> = new Set([
   'THEMIS_OUTCOME_UNKNOWN',
   'THEMIS_PERMISSION_DENIED',
 ]);
-
-/** Asks the next address when the last has failed or is late; a late answer still counts. */
-async function firstCluster(
-  client: RpcClient,
-  endpoints: readonly string[],
-  timers: Timers,
-): Promise<KnownCluster> {
-  const asked: Promise<KnownCluster>[] = [];
-  for (const address of endpoints) {
-    const last = clusterAt(client, address, endpoints.length === 1);
-    asked.push(last);
-    const ended = Promise.race([last, Promise.any(asked)]).catch((error: unknown) => {
-      if (isThemisError(error) && finalCodes.has(error.code)) throw error;
-      return undefined;
-    });
-    const found = await within(runTimers(timers), limits.metadataCallMs, ended);
-    if (found !== undefined) return found;
-  }
-  return Promise.any(asked).catch(({ errors }: AggregateError) => {
-    throw noAnswer(new Map(endpoints.map((address, at) => [address, errors[at]])));
-  });
-}
 
 /** Without an answer, throws the first error that `explains` why, or else lists all. */
 async function firstAnswer<T>(

@@ -8,9 +8,12 @@ import type { FileSystem } from '../../../io/index.js';
 import { readSettingsFile, type Settings, type SettingsFile } from '../common/settings.js';
 import { writeText } from '../object/target-file.js';
 
-const fileName = 'settings.json';
 /** These are one choice: setting either one replaces both. */
 const encryption = ['certs', 'insecure'];
+
+export function settingsPath(directory: string): string {
+  return join(directory, 'settings.json');
+}
 
 /** Null when the folder has none. `given` has the settings of the other sources. */
 export function lastSettings(
@@ -18,7 +21,7 @@ export function lastSettings(
   directory: string,
   given: Settings,
 ): SettingsFile | null {
-  const path = join(directory, fileName);
+  const path = settingsPath(directory);
   if (given.value('forgetSettings') === true || fileSystem.stat(path)?.kind !== 'file') return null;
   const values = readKept(fileSystem, path);
   const replaced = encryption.some((key) => given.value(key) !== null) ? [...encryption] : [];
@@ -47,7 +50,7 @@ export function keepMove(
   directory: string,
   moved: Readonly<Record<string, unknown>>,
 ): void {
-  const path = join(directory, fileName);
+  const path = settingsPath(directory);
   if (fileSystem.stat(path)?.kind !== 'file') return;
   const { values } = readSettingsFile(fileSystem, path);
   if (['listen', 'advertise'].every((key) => values[key] === moved[key])) return;
@@ -60,5 +63,5 @@ export function keepSettings(
   values: Readonly<Record<string, unknown>>,
 ): void {
   const text = `${JSON.stringify(values, null, 2)}\n`;
-  writeText(fileSystem, join(directory, fileName), text);
+  writeText(fileSystem, settingsPath(directory), text);
 }

@@ -1,5 +1,6 @@
-/** Commands that reach a cluster through one forwarded address, and by none that it lists. */
+/** Commands and real nodes: forwarded addresses, those of another cluster, and drains. */
 // real-time: nodes elect leaders, and commands wait for reports, by the real clock
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
@@ -11,12 +12,15 @@ import { ClientNetwork } from '../../../client/client-network.js';
 import { temporaryFolder } from '../../../fixtures/temporary-folder.js';
 import { until } from '../../../promises/trial.js';
 import { freeAddresses } from '../../../server/free-ports.js';
+import { onSockets } from '../../../server/socket-nodes.js';
 import { Machine } from '../in-process.js';
+import { runCli } from '../spawn-cli.js';
 
+const root = temporaryFolder();
 let nodes: RunningNode[] = [];
 
 test.before(async () => {
-  const [root, peers] = [temporaryFolder(), await freeAddresses(3)];
+  const peers = await freeAddresses(3);
   const engine = { segmentBytes: 2 << 20, computeThreads: 1 };
   const started = peers.map((listen, at) => {
     const directory = join(root, `${at}`);
@@ -101,6 +105,36 @@ test('a forward to the node, or a load balancer, carries changes', async () => {
   await behind(nodes, async (address) => {
     const { node } = must(nodes.find(leads), 'one leads').status();
     assert.match(await outputOf(`node drain ${node}`, address), `Node ${node} leads nothing`);
+  });
+});
+
+test('of two drained nodes only the earlier may stop, also with the higher number', async () => {
+  await onSockets(3, async ([address = ''], own) => {
+    await until('all nodes may stop', async () => {
+      const health = await must(own[0], 'a node').health();
+      return health.nodes.filter(({ whyNotStop }) => whyNotStop === null).length === 3;
+    });
+    assert.match(await outputOf('node drain 3', address), 'It may be stopped.');
+    assert.match(await outputOf('node drain 2', address), /Do not stop it yet\..*node 3: draining/);
+    assert.match(await outputOf('node drain 3', address), 'It may be stopped.');
+  });
+});
+
+test('the node of another cluster does not answer for this one', async () => {
+  const [member, [silent]] = [must(nodes[0], 'a node'), await freeAddresses(1)];
+  await onSockets(1, async ([lone = '']) => {
+    for (const line of ['cluster status', 'node drain 1', 'shard split 1']) {
+      for (const endpoints of [`${lone},${member.address}`, `${member.address},${lone}`]) {
+        const refusal = /^themis: THEMIS_CLUSTER_FOREIGN: The endpoints belong to different clu/;
+        assert.match(await outputOf(line, endpoints), refusal, line);
+      }
+    }
+    const note = `note: ${silent} did not answer, and the cluster of ${lone} has no such node`;
+    assert.match(await outputOf('cluster status', `${silent},${lone}`), note);
+    const settings = JSON.stringify({ endpoints: lone, insecure: true });
+    writeFileSync(join(root, '0', 'settings.json'), settings);
+    const { err } = await runCli(['cluster', 'status', '--dir', '0'], { cwd: root });
+    assert.match(err, /THEMIS_CLUSTER_FOREIGN: .* and the node in .*0 to /);
   });
 });
 
