@@ -68,8 +68,9 @@ function warnIfForeign({ terminal }: CommandContext, point: RestorePoint, target
   const { storeId } = storeOf(target).watches;
   if (storeId === null || owners.includes(storeId)) return;
   terminal.note(
-    `warning: ${source.location} is the archive of the store ${owners[0]}, and ${target.location} ` +
-      `is the store ${storeId}; its keys with the prefix are replaced by those of the other\n`,
+    `warning: ${source.location} is the archive of the store ${owners[0]}, and ` +
+      `${target.location} is the store ${storeId}; its keys with the prefix are replaced by ` +
+      'those of the other\n',
   );
 }
 
