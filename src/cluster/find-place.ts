@@ -252,7 +252,7 @@ export class PlaceFinder {
     if (this.#damage !== null || isOwned) return this.#damage !== null;
     if (record.membership.nodes.length === 1) this.#damage = engine.whyHelpless(folder.directory);
     const isWaiting = engine.isEndLost && !this.#isAnyLeader;
-    this.#lostEnd = isWaiting ? whyEndLost(folder.directory) : null;
+    this.#lostEnd = isWaiting ? whyEndLost(folder.directory, engine) : null;
     return this.#damage !== null || isWaiting;
   }
 

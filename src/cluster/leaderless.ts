@@ -3,6 +3,7 @@ import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
 import type { NodeEngine } from '../node/index.js';
 import { damageText } from '../store/index.js';
+import { missingText } from '../wal/index.js';
 import type { Gossip } from './gossip.js';
 import { otherNodes } from './known-nodes.js';
 import type { MembershipRecord } from './membership-record.js';
@@ -10,9 +11,11 @@ import type { MembershipRecord } from './membership-record.js';
 export const recoveryAdvice =
   'if most nodes have lost data for good, stop all and run themis cluster recover';
 
-export function whyEndLost(directory: string): string {
+export function whyEndLost(directory: string, { node }: NodeEngine): string {
+  const { missing } = node.report;
+  const what = missing.length === 0 ? 'its end is missing' : missingText(missing);
   return (
-    `the end of its log in ${directory} is missing, and no other node leads. Put the missing ` +
+    `its log in ${directory} is incomplete (${what}), and no other node leads. Put the missing ` +
     `files back and start it again, or start the other nodes; ${recoveryAdvice}`
   );
 }
@@ -49,6 +52,7 @@ function causesOf({ engine, record, gossip }: LeaderlessDeps): string[] {
   });
   const { report, areEndsKnown } = engine.node;
   const damages = report.damages.slice(-1).map(damageText);
+  if (report.missing.length > 1) damages.push(missingText(report.missing));
   if (damages.length === 0 && !areEndsKnown) damages.push('earlier damage hides how its log ended');
   const findings = engine.findings().map((finding) => finding.replace(/\.$/, ''));
   const causes = [...damages, ...findings, ...unheard.flat()];

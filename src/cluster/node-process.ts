@@ -286,14 +286,11 @@ export class NodeProcess implements RunningNode {
     const network = this.#network;
     if (network === null) throw new ThemisError('THEMIS_CLOSED', 'The node does not listen.');
     this.#deps.environment.links.requireNumber(membership.self.node);
-    const { owner } = this.#deps.environment;
+    const { owner, machine, events } = this.#deps.environment;
     const deps: NodeEngineDeps = {
+      ...{ machine, membership, network, events },
       directory: this.#deps.folder.directory,
-      machine: this.#deps.environment.machine,
       options: engine,
-      membership,
-      network,
-      events: this.#deps.environment.events,
       others: () => this.#peers.all(),
       records: () => this.#record.membership.nodes,
       disks: this.#gossip,
@@ -436,6 +433,7 @@ export class NodeProcess implements RunningNode {
     const isWaiting = ({ group, leader }: Pick<ReplicaSummary, 'group' | 'leader'>): boolean =>
       leader === null && this.#groups(group).some(({ role }) => role !== 'none');
     if (revision === 0 || this.#engine.node.hosts.some(isWaiting)) return;
+    this.#engine.node.giveUpMissing();
     this.#setPhase('ready');
     this.#engine.keepFragments((values) => this.#routed().unnamed(values));
     this.observer.startArchive(() => this.#routed());

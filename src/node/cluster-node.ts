@@ -35,7 +35,7 @@ import {
 } from '../store/index.js';
 import type { MetricsArena } from '../telemetry/index.js';
 import type { TransactionPeer } from '../transaction/index.js';
-import type { Log } from '../wal/index.js';
+import { giveUpSegments, type Log } from '../wal/index.js';
 import { endsAfter, type LogEnd, unknownEnd, writeLogEnds } from './log-ends.js';
 import { blockBytesMaxOf, keptBytesMaxOf } from './log-limits.js';
 import { shardFolder } from './node-folder.js';
@@ -233,6 +233,19 @@ export class ClusterNode {
     return [...this.#recovered.values()].every(({ tailKnown }) => tailKnown);
   }
 
+  /** Makes the log's missing files superseded if they return. Returns a failure to store that. */
+  giveUpMissing(): ThemisError | null {
+    const { backend, directory } = this.#options;
+    try {
+      giveUpSegments(backend.fileSystem, directory, this.report.missing);
+      return null;
+    } catch (error) {
+      const failure = systemFailure(`Writing to the log of ${directory}`, error);
+      if (isThemisError(failure)) return failure;
+      throw error;
+    }
+  }
+
   /** Stores the log ends, for a later open that finds the logs damaged. */
   writeLogEnds(): void {
     const { backend, directory, clusterId } = this.#options;
@@ -287,6 +300,9 @@ export class ClusterNode {
   ): Promise<void> {
     const { backend, clusterId, network, options, timing } = this.#options;
     const { clock, timers, random } = backend;
+    // New records would contradict those in the missing files; others only continue them.
+    const failure = this.areEndsKnown && forced.size === 0 ? null : this.giveUpMissing();
+    if (failure !== null) throw failure;
     const transport = network.connect(this.self.node);
     this.#transport = transport;
     this.#replicaNode = new ReplicaNode({

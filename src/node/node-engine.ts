@@ -222,9 +222,10 @@ export class NodeEngine {
     return this.node.report.damages.length > 0;
   }
 
-  /** Its log is shorter than it was, and nothing has been written to it since. */
+  /** The end of a journal may lie in a part of the log that can still be put back. */
   get isEndLost(): boolean {
-    return this.node.report.tail.lostUpTo !== undefined;
+    const { report, areEndsKnown } = this.node;
+    return report.tail.lostUpTo !== undefined || (report.missing.length > 0 && !areEndsKnown);
   }
 
   /** Before `start`: why the node can never serve without other nodes, or null. */

@@ -4,9 +4,11 @@ import { limits } from '../config/index.js';
 import type { RecoveredGroup } from '../consensus/index.js';
 import { type FragmentNode, unpackPage } from '../shard/index.js';
 import {
+  type Backend,
   type ComputeTarget,
   damageText,
   defineMetrics,
+  isEmptyFolder,
   type LogReport,
   openFolder,
   prepareFolder,
@@ -16,6 +18,7 @@ import { MetricsArena } from '../telemetry/index.js';
 import {
   type Identity,
   type LogWriterStatus,
+  segmentName,
   spendReserve,
   withWholeReserve,
 } from '../wal/index.js';
@@ -110,26 +113,31 @@ async function openNode(options: ClusterNodeOptions, undo: Undo): Promise<Cluste
 function refuseMissingState({ directory }: ComputeTarget, journal?: RecoveredGroup): void {
   if (journal === undefined || journal.baseIndex === 0) return;
   const message =
-    `${directory} is missing, and the log begins after entry ${journal.baseIndex}. Put the ` +
-    'missing files back or mount their drive, and start again.';
+    `${directory} is missing or has no state and no sound snapshot, and the log begins after ` +
+    `entry ${journal.baseIndex}. Put the missing files back or mount their drive, and start again.`;
   throw new ThemisError('THEMIS_SNAPSHOT_CORRUPT', message);
 }
 
 /** Recovers the groups from their journals. Throws THEMIS_LOG_CORRUPT when one is lost. */
 function recoveredGroups(
   { directory, completeGroups }: ClusterNodeOptions,
-  { journals, damages }: LogReport,
+  { journals, damages, tail }: LogReport,
 ): Map<number, RecoveredGroup> {
+  const refusal = (why: string): ThemisError => {
+    const where = damages.map((damage) => `${damageText(damage)}.`);
+    const { sequence } = tail.sealed[0] ?? tail;
+    // An earlier release did not store where the log begins.
+    if (where.length === 0 && sequence > 1) {
+      where.push(`Files before ${segmentName(sequence)} may be missing.`);
+    }
+    return new ThemisError('THEMIS_LOG_CORRUPT', [why, ...where].join(' '));
+  };
   const found = new Map<number, RecoveredGroup>();
   for (const { group, recovered, lost } of journals) {
-    if (lost !== null) {
-      const where = damages.map((damage) => `${damageText(damage)}.`);
-      throw new ThemisError('THEMIS_LOG_CORRUPT', [lost, ...where].join(' '));
-    }
+    if (lost !== null) throw refusal(lost);
     if (recovered !== null) found.set(group, reviveGroup(recovered));
     else if (group < completeGroups) {
-      const message = `The log of ${directory} has lost the journal of group ${group}.`;
-      throw new ThemisError('THEMIS_LOG_CORRUPT', message);
+      throw refusal(`The log of ${directory} has lost the journal of group ${group}.`);
     }
   }
   return found;
@@ -155,7 +163,7 @@ async function openValues(
   return { fragments, values };
 }
 
-/** By group; null for one that has no folder here. */
+/** By group; null for one that has neither state nor snapshot here. */
 async function prepareShards(
   options: ClusterNodeOptions,
   identity: Identity,
@@ -165,10 +173,19 @@ async function prepareShards(
   makeFolder(backend, `${directory}/shards`);
   for (let group = 0; group < options.groups; group++) {
     const setting = settingOf(options, identity, group);
-    const hasFolder = backend.fileSystem.stat(setting.directory) !== null;
-    prepared.push(hasFolder ? await prepareReplicaState(backend, setting, 0) : null);
+    prepared.push(
+      (await hasData(backend, setting)) ? await prepareReplicaState(backend, setting, 0) : null,
+    );
   }
   return prepared;
+}
+
+async function hasData(backend: Backend, setting: ComputeTarget): Promise<boolean> {
+  const { fileSystem } = backend;
+  if (fileSystem.stat(setting.directory) === null) return false;
+  const isFilled = (name: string) => !isEmptyFolder(fileSystem, `${setting.directory}/${name}`);
+  if (fileSystem.list(setting.directory).some(isFilled)) return true;
+  return (await backend.compute('audit-state', setting)).kind !== 'absent';
 }
 
 function settingOf(

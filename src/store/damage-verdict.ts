@@ -9,7 +9,7 @@
  *   log ends before the applied index    more than the log    refused, or accepted with the option
  */
 import { ThemisError } from '../base/index.js';
-import type { Damage } from '../wal/index.js';
+import { type Damage, missingText } from '../wal/index.js';
 import { commandStream, type LogReport } from './backend/log-service.js';
 import { isNeeded } from './backend/needed-damage.js';
 
@@ -52,9 +52,10 @@ export function judgeLog(
     const what = restartLog
       ? `The log ends at record ${report.lastIndex}, but the state contains record ${appliedIndex}`
       : 'The first files of the log are missing, and no state or snapshot has their records';
+    const files = report.missing.length === 0 ? '' : ` (${missingText(report.missing)})`;
     if (recovery === 'refuse') {
       const advice = "Put the missing log files back, or open with recovery: 'accept-loss'.";
-      throw new ThemisError('THEMIS_LOG_CORRUPT', `${what}. ${advice} ${copyAdvice}`);
+      throw new ThemisError('THEMIS_LOG_CORRUPT', `${what}${files}. ${advice} ${copyAdvice}`);
     }
     notes.push(`${what}; continued after the state.`);
   }

@@ -20,6 +20,7 @@ export {
   type LogWriterDeps,
   type LogWriterStatus,
 } from './log-writer.js';
+export { giveUpSegments, missingText } from './missing-segments.js';
 export { createPreparationPool, makeBallast, type PreparationPool } from './preparation.js';
 export {
   type RecordHeader,
@@ -50,7 +51,7 @@ export {
   unitBytes,
   unitsBetween,
 } from './ring.js';
-export { type LogIdentity, segmentSequence } from './segment.js';
+export { type LogIdentity, segmentName, segmentSequence } from './segment.js';
 export { segmentBytesOf } from './segment-files.js';
 export { historySequence } from './segment-history.js';
 export { serveLogs } from './serve-logs.js';
@@ -75,6 +76,7 @@ export {
 export { type SnapshotOptions, SnapshotWriter } from './snapshot-writer.js';
 export { stateSpaceOf } from './state-space.js';
 export {
+  raiseFirstSequence,
   raiseLogPosition,
   readSuperblock,
   type Superblock,

@@ -28,13 +28,12 @@ import { openSynced, type SyncedFile, type SyncMode } from './sync-mode.js';
 export interface LogWriterDeps extends SegmentStoreDeps {
   readonly identity: LogIdentity;
   readonly syncMode: SyncMode;
-  /**
-   * Memory that batches are formed in: at least the longest record plus batchBytesMax, page
-   * aligned for `direct`. It belongs to the writer.
-   */
+  /** The writer's memory for batches: the longest record plus batchBytesMax, page aligned. */
   readonly staging: Uint8Array;
   /** Receives the log's position when a segment begins, before anything in it is durable. */
   readonly reached?: (position: number) => void;
+  /** Receives the newest of the segments that are about to be retired. */
+  readonly retires?: (sequence: number) => void;
   /** Receives the synced end of the last record at `close`, if any was written. */
   readonly ended?: (position: number) => void;
 }
@@ -224,7 +223,9 @@ export class LogWriter {
   truncate(stream: number, index: number): void {
     this.#attempt(() => {
       this.#sealed.truncate(stream, index);
-      for (let oldest = this.#sealed.unneeded; oldest !== null; oldest = this.#sealed.unneeded) {
+      const { unneeded } = this.#sealed;
+      if (unneeded.length > 0) this.#deps.retires?.(unneeded.at(-1) as number);
+      for (const oldest of unneeded) {
         this.#store.retire(oldest);
         this.#sealed.removeOldest();
       }

@@ -25,6 +25,7 @@ import { DamageLedger, type RecordName } from './damage.js';
 import { isDamagedMark, MarkMaker } from './idle-mark.js';
 import { fillRecord, LogRecord } from './log-record.js';
 import type { SegmentExtent } from './log-tail.js';
+import { missingText } from './missing-segments.js';
 import { readRecordHeader, recordKinds, recordOffsets } from './record.js';
 import { decideRecovery, type RecoveryInputs } from './recovery-table.js';
 import { segmentDataOffset } from './segment.js';
@@ -171,7 +172,7 @@ export class RecoveryScan {
     const isCutting = this.#isCutting;
     let dataEnd = offset;
     if (sequence !== segment.sequence + 1) {
-      const what = `segment ${segment.sequence + 1} is missing`;
+      const what = missingText([{ first: segment.sequence + 1, last: sequence - 1 }]);
       this.#addDamage('corrupt', parentOf(path), 0, this.#deps.segmentBytes, what);
       this.#linked = false;
     } else if (header === null) {

@@ -1,7 +1,7 @@
 /**
  * Recovery: reads the log, repairs it where possible, and returns where it continues.
  *
- * 1. Segment headers are read and checked (segment-files.ts).
+ * 1. Segment headers are read and checked (segment-files.ts); superseded files go aside.
  * 2. Everything is scanned without a change (recovery-scan.ts, recovery-table.ts).
  * 3. Known blocks are rewritten, a torn tail goes aside, the unproved tail is written again
  *    (recovery-repair.ts). Nothing else is ever changed: damage stays where it is, as evidence
@@ -15,6 +15,13 @@ import { type FileHandle, systemFailure } from '../io/index.js';
 import { type Damage, DamageLedger, type StreamRange } from './damage.js';
 import type { LogRecord } from './log-record.js';
 import type { LogTail } from './log-tail.js';
+import {
+  gapsOf,
+  givenUpSegments,
+  missingText,
+  type SegmentRange,
+  withoutRanges,
+} from './missing-segments.js';
 import {
   fullSize,
   moveAside,
@@ -32,11 +39,10 @@ import {
   segmentSequence,
   segmentTag,
 } from './segment.js';
-import { type FoundSegment, findSegments } from './segment-files.js';
+import { type FindSegmentsDeps, type FoundSegment, findSegments } from './segment-files.js';
 import { SegmentStore, type SegmentStoreDeps } from './segment-store.js';
 
-export interface RecoverLogDeps extends SegmentStoreDeps {
-  readonly identity: LogIdentity;
+export interface RecoverLogDeps extends SegmentStoreDeps, FindSegmentsDeps {
   /** Read buffer, at least as large as the writer's staging memory. */
   readonly staging: Uint8Array;
   /** Ends the log before its first damage and moves the rest aside. Default false. */
@@ -68,6 +74,8 @@ export interface RecoveredLog {
   readonly damages: readonly Damage[];
   /** The last damage is that the log ends before `reachedPosition`. */
   readonly isEndLost: boolean;
+  /** Segments that are missing and may still be put back. */
+  readonly missing: readonly SegmentRange[];
   readonly torn: RemovedTail | null;
   /** The part that acceptLoss dropped. */
   readonly cut: RemovedTail | null;
@@ -114,7 +122,8 @@ function requireSegments({ fileSystem, directory, adviceWithoutFiles = '' }: Rec
 function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   // A killed process may have left names unsynced, and later writes depend on them.
   deps.fileSystem.syncDirectory(logDirectory(deps.directory));
-  const segments = findSegments(store, deps);
+  const givenUp = givenUpSegments(deps.fileSystem, deps.directory);
+  const segments = findSegments(store, deps, givenUp);
   if (segments.length === 0) return newLog(store, deps);
   const scan = new RecoveryScan({
     kernel: deps.kernel,
@@ -124,8 +133,24 @@ function recoverFrom(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
     dropsAll: deps.dropsAll === true,
     onRecord: deps.onRecord,
   });
+  const gaps = gapsIn(segments, store, deps);
+  const [start] = gaps;
+  if (deps.isOfNode === true && start !== undefined && start.last < (segments[0]?.sequence ?? 0)) {
+    scan.ledger.add(lostPart(logDirectory(deps.directory), 0, missingText([start])));
+  }
   const stop = scanAll(scan, segments, deps);
-  return repairAll(scan, stop, segments, store, deps);
+  return { ...repairAll(scan, stop, segments, store, deps), missing: withoutRanges(gaps, givenUp) };
+}
+
+/** The segments that the superblock or their neighbours prove, and that are not there. */
+function gapsIn(
+  segments: readonly FoundSegment[],
+  { segmentBytes }: SegmentStore,
+  { firstSequence = 0, reachedPosition = 0 }: RecoverLogDeps,
+): SegmentRange[] {
+  const present = segments.map(({ sequence }) => sequence);
+  const last = Math.max(present.at(-1) ?? 0, Math.floor((reachedPosition - 1) / segmentBytes));
+  return gapsOf(present, { first: firstSequence || (present[0] ?? 1), last });
 }
 
 function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
@@ -137,9 +162,9 @@ function newLog(store: SegmentStore, deps: RecoverLogDeps): RecoveredLog {
   store.take({ identity, sequence, syncedPosition: 0, segmentBytes, ...place });
   const tail = { ...startOf(sequence, segmentBytes, identity), ...place, sealed: [] };
   const ledger = new DamageLedger();
-  if (isLost) ledger.add(lostEnd(logDirectory(deps.directory), 0));
+  if (isLost) ledger.add(lostPart(logDirectory(deps.directory), 0, endMissing));
   const damages = ledger.finish();
-  const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [] };
+  const nothing = { streams: new Map(), damages, torn: null, cut: null, repaired: [], missing: [] };
   return { tail, ...nothing, isEndLost: isLost, records: 0, bytes: 0 };
 }
 
@@ -159,8 +184,9 @@ function isShort(end: number, { reachedPosition = 0 }: RecoverLogDeps): boolean 
   return end < reachedPosition;
 }
 
-function lostEnd(file: string, offset: number): Omit<Damage, 'lost'> {
-  const what = 'the log continued after this point, and that part is missing';
+const endMissing = 'the log continued after this point, and that part is missing';
+
+function lostPart(file: string, offset: number, what: string): Omit<Damage, 'lost'> {
   return { kind: 'corrupt', file, offset, bytes: 0, what, known: [], blind: true };
 }
 
@@ -196,7 +222,7 @@ function repairAll(
   segments: readonly FoundSegment[],
   store: SegmentStore,
   deps: RecoverLogDeps,
-): RecoveredLog {
+): Omit<RecoveredLog, 'missing'> {
   const { fileSystem } = deps;
   const { segment } = stop;
   const repairs = [...scan.repairs];
@@ -214,7 +240,11 @@ function repairAll(
   const from = Math.max(segmentDataOffset, scan.syncedPosition - start);
   if (from < offset) rewriteRegion(fileSystem, segment.path, from, offset);
   const isLost = stop.end.kind !== 'cut' && isShort(start + offset, deps);
-  if (isLost) scan.ledger.add(lostEnd(segment.path, offset));
+  if (isLost) {
+    const files = gapsIn(segments, store, deps).filter(({ first }) => first > segment.sequence);
+    const what = files.length === 0 ? endMissing : `${endMissing} (${missingText(files)})`;
+    scan.ledger.add(lostPart(segment.path, offset, what));
+  }
   const damages = scan.ledger.finish();
   const streams = scan.ledger.streams();
   const lasts = [...streams].map(([stream, range]) => [stream, range.lastIndex] as const);

@@ -7,7 +7,6 @@ import { codeOf, isThemisError, KiB } from '../base/index.js';
 import { limits } from '../config/index.js';
 import { type FileSystem, systemFailure, writeWhole } from '../io/index.js';
 import { incompressible } from './preparation.js';
-import { segmentSequence } from './segment.js';
 import { spaceOf, stateSpaceOf } from './state-space.js';
 
 const reserveName = 'reserve';
@@ -50,7 +49,9 @@ export function withWholeReserve<T>(
 function release(fileSystem: FileSystem, directory: string, wantedBytes: number): boolean {
   const folder = logDirectory(directory);
   if (fileSystem.stat(folder) === null) return false;
-  const names = fileSystem.list(folder).filter((name) => segmentSequence(name) === null);
+  const names = fileSystem
+    .list(folder)
+    .filter((name) => !/\.(wal|lost|superseded(-\d+)?)$/.test(name));
   names.sort((a, b) => Number(a === reserveName) - Number(b === reserveName));
   let isReleased = false;
   for (const name of names) {

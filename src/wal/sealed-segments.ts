@@ -29,10 +29,10 @@ export class SealedSegments {
     this.#truncated.set(stream, Math.max(index, this.#truncated.get(stream) ?? 0));
   }
 
-  /** Sequence of the oldest segment when no stream needs it, else null. */
-  get unneeded(): number | null {
-    const oldest = this.#segments[0];
-    return oldest === undefined || this.#needing(oldest).length > 0 ? null : oldest.sequence;
+  /** Sequences of the oldest segments, up to the first that a stream needs. */
+  get unneeded(): number[] {
+    const needed = this.#segments.findIndex((segment) => this.#needing(segment).length > 0);
+    return this.#segments.slice(0, needed < 0 ? undefined : needed).map((one) => one.sequence);
   }
 
   removeOldest(): void {

@@ -7,6 +7,7 @@ import { limits } from '../config/index.js';
 import { type FileSystem, readDamaged } from '../io/index.js';
 import type { Kernel } from '../kernel/index.js';
 import { checkIdentity, isSame } from './identity.js';
+import { currentSequences, type SegmentRange, supersede } from './missing-segments.js';
 import { logDirectory } from './reserve.js';
 import {
   decodeSegmentHeader,
@@ -36,15 +37,31 @@ export interface FindSegmentsDeps {
   readonly fileSystem: FileSystem;
   readonly kernel: Kernel;
   readonly identity: LogIdentity;
+  /** From the superblock: segments before this one were retired. Default 0. */
+  readonly firstSequence?: number;
+  /**
+   * The log is a node's. Only its files tell where its journals begin, and it may have had another
+   * identity before it rejoined.
+   */
+  readonly isOfNode?: boolean;
 }
 
-/** The segments in `store`, oldest first; there may be holes. */
-export function findSegments(store: SegmentStore, options: FindSegmentsDeps): FoundSegment[] {
+/** The segments in `store`, oldest first; there may be holes. Sets superseded ones aside. */
+export function findSegments(
+  store: SegmentStore,
+  options: FindSegmentsDeps,
+  givenUp: readonly SegmentRange[] = [],
+): FoundSegment[] {
+  const all = store.sequences().map((sequence) => {
+    const path = store.path(sequence);
+    return { sequence, path, ...readHeader(path, sequence, options) };
+  });
+  const own = withoutFormer(all, options).map(({ sequence }) => sequence);
+  const current = new Set(currentSequences(own, givenUp, options.firstSequence ?? 0));
   const found: FoundSegment[] = [];
   let { incarnation } = options.identity;
-  for (const sequence of store.sequences()) {
-    const path = store.path(sequence);
-    const { header, repair, actualBytes } = readHeader(path, sequence, options);
+  for (const { sequence, path, header, repair, actualBytes } of all) {
+    if (!current.has(sequence)) continue;
     if (header !== null) {
       checkHeader(header, path, store.segmentBytes, options.identity);
       incarnation = header.identity.incarnation;
@@ -54,7 +71,23 @@ export function findSegments(store: SegmentStore, options: FindSegmentsDeps): Fo
     const fileBytes = header?.fileBytes ?? (isWhole ? actualBytes : store.segmentBytes);
     found.push({ sequence, path, header, fileBytes, tag, headerRepair: repair });
   }
+  for (const { sequence, path } of all) {
+    if (!current.has(sequence)) supersede(options.fileSystem, path);
+  }
   return found;
+}
+
+/** Files of a node's former identity may return among its own. A folder of others is refused. */
+function withoutFormer<T extends Pick<FoundSegment, 'header'>>(
+  all: readonly T[],
+  { identity, isOfNode }: FindSegmentsDeps,
+): readonly T[] {
+  const isOwn = ({ header }: T) => header !== null && isSame(header.identity, identity);
+  if (isOfNode !== true || !all.some(isOwn)) return all;
+  const isOfCluster = ({ header }: T) => {
+    return header !== null && bufferOf(header.identity.clusterId).equals(identity.clusterId);
+  };
+  return all.filter((one) => isOwn(one) || !isOfCluster(one));
 }
 
 /** Segment size of the log in this folder; limits.segmentBytes without a readable header. */

@@ -13,7 +13,8 @@
  *       72     8  membershipEpoch
  *       80     8  ballotCeiling    no replica of this node promised a ballot that is not lower
  *       88     8  logPosition      the log reached at least this position; 0: not known
- *       96   412  zero
+ *       96     8  firstSequence    the log needs its segments from this one on; 0: not known
+ *      104   404  zero
  *      508     4  CRC32C of bytes [0, 508)
  *      512  3584  zero
  *
@@ -58,6 +59,8 @@ export interface Superblock extends Identity {
   readonly ballotCeiling: number;
   /** Everything before this position of the log was durable: a log that ends earlier lost its end. */
   readonly logPosition: number;
+  /** Raised before segments are retired: a log that begins later lost its first files. */
+  readonly firstSequence: number;
 }
 
 export type SuperblockRead =
@@ -149,11 +152,22 @@ export function raiseLogPosition(
   return raise(fs, directory, kernel, 'logPosition', logPosition, owner);
 }
 
+/** The same for the first segment that the log needs. */
+export function raiseFirstSequence(
+  fs: FileSystem,
+  directory: string,
+  kernel: Kernel,
+  firstSequence: number,
+  owner: Identity,
+): number {
+  return raise(fs, directory, kernel, 'firstSequence', firstSequence, owner);
+}
+
 function raise(
   fs: FileSystem,
   directory: string,
   kernel: Kernel,
-  field: 'ballotCeiling' | 'logPosition',
+  field: 'ballotCeiling' | 'logPosition' | 'firstSequence',
   value: number,
   owner?: Identity,
 ): number {
@@ -179,6 +193,7 @@ export function encodeSuperblock(kernel: Kernel, superblock: Superblock): Uint8A
   writeU64(view, 72, superblock.membershipEpoch);
   writeU64(view, 80, superblock.ballotCeiling);
   writeU64(view, 88, superblock.logPosition);
+  writeU64(view, 96, superblock.firstSequence);
   const sector = block.subarray(0, limits.sectorBytes);
   sealBlock(kernel, sector, { magic, version: superblockVersion });
   return block;
@@ -202,6 +217,7 @@ function decodeCopy(kernel: Kernel, block: Uint8Array): SuperblockCopy {
     membershipEpoch: readU64(view, 72),
     ballotCeiling: version === 1 ? 0 : readU64(view, 80),
     logPosition: version === 1 ? 0 : readU64(view, 88),
+    firstSequence: readU64(view, 96),
   };
   return { kind: 'valid', superblock };
 }
@@ -272,7 +288,8 @@ function equal(a: Superblock, b: Superblock): boolean {
     a.ballot === b.ballot &&
     a.membershipEpoch === b.membershipEpoch &&
     a.ballotCeiling === b.ballotCeiling &&
-    a.logPosition === b.logPosition
+    a.logPosition === b.logPosition &&
+    a.firstSequence === b.firstSequence
   );
 }
 

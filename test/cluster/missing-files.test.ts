@@ -35,7 +35,10 @@ function takeAway(folder: string, pick: (names: string[]) => string[]): () => vo
 
 const all = (names: string[]) => names;
 const newest = (names: string[]) => names.filter((name) => name.endsWith('.wal')).slice(-1);
-const losses = [all, newest];
+const oldest = (names: string[]) => names.filter((name) => name.endsWith('.wal')).slice(0, 1);
+const middle = (names: string[]) => names.filter((name) => name.endsWith('.wal')).slice(1, -1);
+const second = (names: string[]) => middle(names).slice(0, 1);
+const losses = [all, newest, oldest, middle];
 
 function link(world: NodeWorld, path: string): string {
   const target = join(fs.mkdtempSync(join(world.root, 'drive-')), basename(path));
@@ -97,7 +100,7 @@ test(
     for (const pick of losses) {
       const putBack = takeAway(`${world.folder(1)}/log`, pick);
       const refusal = await refusalOfLone(world);
-      assert.match(refusal, /Put the missing files back.*\. This node has no peer/);
+      assert.match(refusal, /(no log files|\.wal (is|are) missing).*\. This node has no peer/);
       if (pick === all) assert.equal(fs.readdirSync(`${world.folder(1)}/log`), []);
       putBack();
       await expectWhole(world);
@@ -119,10 +122,10 @@ test(
   ),
 );
 
-test(
-  'a majority without files of its logs says why it waits, and serves when they are back',
-  withNodes(3, async (world) => {
-    for (const pick of losses) {
+for (const pick of losses) {
+  test(
+    `a majority without ${pick.name} files of its logs says why it waits, and serves when they are back`,
+    withNodes(3, async (world) => {
       const putBacks = [1, 2].map((node) => takeAway(`${world.folder(node)}/log`, pick));
       const real = nodeClock();
       let aheadMs = 0;
@@ -132,7 +135,7 @@ test(
       };
       const hurt = [await world.start(1, options), await world.start(2, options)];
       const intact = await world.start(3, options, clock);
-      const advice = /Put the missing files back.*themis cluster recover/;
+      const advice = /(no log files|\.wal (is|are) missing).*themis cluster recover/;
       await world.until(() => hurt.every((node) => advice.test(whyWaiting(node))));
       await world.until(() => whyWaiting(intact) === 'its shards have no leaders yet');
       aheadMs = limits.leaderWaitMs;
@@ -140,9 +143,33 @@ test(
       await stopAll(world);
       for (const putBack of putBacks) putBack();
       await expectWhole(world);
+    }),
+  );
+}
+
+test(
+  'one node learns from the others and keeps its name, also when its files return',
+  withNodes(3, async (world) => {
+    for (const pick of [middle, newest]) {
+      const putBack = takeAway(`${world.folder(1)}/log`, pick);
+      await expectWhole(world);
+      putBack();
+      await expectWhole(world);
     }
-    // One such node learns from the others, and keeps its name.
-    takeAway(`${world.folder(1)}/log`, newest);
+  }),
+);
+
+test(
+  'nodes that all lack the same entries take part, and serve when the files are back',
+  withNodes(3, async (world) => {
+    // Every journal then ends in the newest file.
+    await expectWhole(world);
+    const putBacks = [1, 2, 3].map((node) => takeAway(`${world.folder(node)}/log`, second));
+    const nodes = await Promise.all([1, 2, 3].map((node) => world.start(node, options)));
+    await world.until(() => nodes.every((node) => /no leaders/.test(whyWaiting(node))));
+    await world.until(() => nodes.some((node) => node.status().groups[0]?.role === 'leader'));
+    await stopAll(world);
+    for (const putBack of putBacks) putBack();
     await expectWhole(world);
   }),
 );
@@ -189,7 +216,7 @@ test('a store with replicas is as it was when the files of its logs are back', a
     const db = await opened();
     for (const key of keys) await db.put(key, value);
     await db.close();
-    for (const pick of losses) {
+    for (const pick of [all, newest]) {
       // As after a crash: nothing proves that the states have every entry.
       for (const node of [1, 2, 3]) fs.rmSync(`${location}/node-${node}/ends`);
       const putBacks = [1, 2, 3].map((node) => takeAway(`${location}/node-${node}/log`, pick));

@@ -18,6 +18,7 @@ function reportOf(overrides: Partial<LogReport> & { readonly batchNumber?: numbe
     ceilingBefore: 0,
     boot: 1,
     journals: [],
+    missing: [],
     ballotCeiling: 0,
     superblockRepaired: 0,
     firstIndex: 1,

@@ -27,6 +27,7 @@ test('a promise ceiling is durable before it is answered, and its failure ends t
     membershipEpoch: 1,
     ballotCeiling: 100,
     logPosition: 0,
+    firstSequence: 0,
   };
   writeSuperblock(fs, `${dir}/superblock`, kernel, before);
   const raise = (writer: LogWriter, ballotCeiling: number) =>

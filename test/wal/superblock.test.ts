@@ -44,6 +44,7 @@ function superblockOf(sequence: number, change: Partial<Superblock> = {}): Super
     membershipEpoch: 3,
     ballotCeiling: 2 ** 51 + sequence,
     logPosition: 2 ** 50 + sequence,
+    firstSequence: 2 ** 49 + sequence,
     ...change,
   };
 }

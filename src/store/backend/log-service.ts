@@ -18,6 +18,7 @@ import {
   type LogTail,
   LogWriter,
   type RecoveredLog,
+  raiseFirstSequence,
   raiseLogPosition,
   readSuperblock,
   recoverLog,
@@ -73,6 +74,7 @@ export interface LogReport {
   readonly segmentBytes: number;
   readonly tail: LogTail;
   readonly damages: readonly Damage[];
+  readonly missing: RecoveredLog['missing'];
   readonly torn: RecoveredLog['torn'];
   readonly cut: RecoveredLog['cut'];
   readonly repairedBlocks: number;
@@ -115,9 +117,9 @@ export const stagingBytes = limits.commandBytesMax + limits.batchBytesMax + 64 *
 
 /** Recovers the log and makes it ready to write. Errors are those of recoverLog and superblock. */
 export function startLog(start: LogStart, deps: LogDeps): StartedLog {
-  const { options, recovered, reportOf } = readUsable(start, deps);
+  const { options, recovered, reportOf, isWanting } = readUsable(start, deps);
   const writer = new LogWriter(options, recovered.tail);
-  const promised = beginRun(start, deps, writer, recovered);
+  const promised = beginRun(start, deps, writer, recovered, isWanting);
   const loop = new LogLoop({
     memory: deps.memory,
     control: deps.control,
@@ -194,6 +196,8 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
         ? ", or open with recovery: 'accept-loss'"
         : ' or mount their drive, and start again',
     reachedPosition: before.logPosition,
+    firstSequence: before.firstSequence,
+    isOfNode: start.journals !== undefined,
     onRecord: (record: LogRecord) => {
       if (reading.kind === 'commands') {
         requireOwnState(start, record);
@@ -205,6 +209,10 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
   };
   const recovered = recoverLog(options);
   const stream = recovered.streams.get(commandStream);
+  const journals =
+    reading.kind === 'journals'
+      ? reading.builder.finish(recovered.damages, before.ballotCeiling)
+      : [];
   const reportOf = (run: RunReport): LogReport => ({
     ...run,
     superblockRepaired: repaired,
@@ -213,6 +221,7 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     segmentBytes,
     tail: recovered.tail,
     damages: recovered.damages,
+    missing: recovered.missing,
     torn: recovered.torn,
     cut: recovered.cut,
     repairedBlocks: recovered.repaired.length,
@@ -220,12 +229,24 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     bytes: recovered.bytes,
     backlog: reading.kind === 'commands' ? reading.builder.finish() : null,
     replayFrom,
-    journals:
-      reading.kind === 'journals'
-        ? reading.builder.finish(recovered.damages, before.ballotCeiling)
-        : [],
+    journals,
   });
-  return { before, options, recovered, reportOf, replayFrom };
+  const isWanting = lacksStart(start, stream?.firstIndex ?? 0, journals);
+  return { before, options, recovered, reportOf, replayFrom, isWanting };
+}
+
+/** Whether the log begins later than its state or a journal needs. */
+function lacksStart(
+  start: LogStart,
+  firstIndex: number,
+  journals: readonly JournalFound[],
+): boolean {
+  const known = start.journals?.groups;
+  if (known === undefined) return firstIndex > start.appliedIndex + 1;
+  return journals.some(({ group, lost, recovered }) => {
+    const appliedIndex = known.find((one) => one.group === group)?.appliedIndex ?? 0;
+    return lost !== null || (appliedIndex === 0 && (recovered?.baseIndex ?? 0) > 0);
+  });
 }
 
 /** Before the run begins, which would note the end of the wrong log in the superblock. */
@@ -247,25 +268,33 @@ function refusesLoss({ acceptLoss, journals }: LogStart): boolean {
   return !acceptLoss && journals === undefined;
 }
 
-/** The superblock keeps how far the log has come, so that the loss of its end is detected. */
+/** The superblock keeps where the log begins and how far it has come, so that a loss is detected. */
 function positionKeeping(start: LogStart, { fileSystem, kernel }: LogFiles) {
   const reached = (position: number) => {
     raiseLogPosition(fileSystem, start.directory, kernel, position, start.identity);
   };
   // The records are durable: a close that cannot note their end leaves the folder as a crash does.
   const ended = (position: number) => void outcomeOf(() => reached(position));
-  return { reached, ended };
+  const retires = (sequence: number) => {
+    raiseFirstSequence(fileSystem, start.directory, kernel, sequence + 1, start.identity);
+  };
+  return { reached, ended, retires };
 }
 
 /** Makes the ballot of this run durable. The writer is closed when that fails. */
-function beginRun(start: LogStart, deps: LogDeps, writer: LogWriter, log: RecoveredLog): Promises {
+function beginRun(
+  start: LogStart,
+  deps: LogDeps,
+  writer: LogWriter,
+  log: RecoveredLog,
+  isWanting: boolean,
+): Promises {
   const isDamaged = log.damages.length > 0;
   try {
     // Writing to a damaged log before the verdict would hide how much was lost.
-    if (!isDamaged) writer.forceMark();
+    if (!isDamaged && !isWanting) writer.forceMark();
     const isKept = log.tail.lostUpTo !== undefined || (isDamaged && refusesLoss(start));
-    const position = isKept ? null : writer.position;
-    return typed(start, () => raiseBallot(start, deps, position));
+    return typed(start, () => raiseBallot(start, deps, isKept ? null : writer));
   } catch (error) {
     // The first failure is reported; a failing close frees the descriptors as well.
     void outcomeOf(() => writer.close());
@@ -323,7 +352,7 @@ function superblockOf(start: LogStart, deps: LogFiles) {
  * Every run writes under a new ballot, which is durable before its first record. The superblock
  * also stores the log's position; null keeps the stored one, for a log that may be refused.
  */
-function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number | null) {
+function raiseBallot(start: LogStart, deps: LogDeps, log: LogWriter | null) {
   const { fileSystem, kernel } = deps;
   const { superblock: before } = superblockOf(start, deps);
   const next = {
@@ -331,7 +360,9 @@ function raiseBallot(start: LogStart, deps: LogDeps, logPosition: number | null)
     sequence: before.sequence + 1,
     ballot: before.ballot + (start.ballotStep ?? 1),
     ballotCeiling: ceilingFor(before.ballotCeiling),
-    logPosition: logPosition ?? before.logPosition,
+    logPosition: log?.position ?? before.logPosition,
+    // A log whose loss was accepted may begin anew.
+    firstSequence: log !== null && log.sequence < before.firstSequence ? 0 : before.firstSequence,
   };
   writeSuperblock(fileSystem, superblockPath(start.directory), kernel, next);
   return promisesOf(before, next);
@@ -361,5 +392,6 @@ function firstSuperblock(identity: Identity): Superblock {
     membershipEpoch: 1,
     ballotCeiling: 0,
     logPosition: 0,
+    firstSequence: 1,
   };
 }

@@ -7,6 +7,7 @@
  */
 import { isThemisError, ThemisError } from '../../base/index.js';
 import type { KeyValueStore } from '../../state/index.js';
+import { missingText } from '../../wal/index.js';
 import type { Backend } from './backend.js';
 import type { ComputeTarget, SnapshotSurvey } from './compute-tasks.js';
 import type { LogReport } from './log-service.js';
@@ -60,13 +61,18 @@ export class StateOpener {
   async closeGap(report: LogReport, prepared: PreparedState): Promise<PreparedState> {
     const logStart = report.firstIndex === 0 ? 0 : report.firstIndex - 1;
     if (prepared.meta.appliedIndex >= logStart) return prepared;
-    const again = await this.prepare(logStart);
+    const missing =
+      report.missing.length === 0 ? '' : ` In the log, ${missingText(report.missing)}.`;
+    const again = await this.prepare(logStart).catch((error: unknown) => {
+      if (missing === '' || !isThemisError(error, 'THEMIS_SNAPSHOT_CORRUPT')) throw error;
+      throw new ThemisError(error.code, error.message + missing, error);
+    });
     const { appliedIndex } = again.meta;
     if (appliedIndex >= logStart) return again;
     throw new ThemisError(
       'THEMIS_LOG_CORRUPT',
       `The log begins after record ${logStart}, but what is left of state and snapshots ends at ` +
-        `${appliedIndex}. Restore the folder from a backup.`,
+        `${appliedIndex}. Restore the folder from a backup.${missing}`,
     );
   }
 
