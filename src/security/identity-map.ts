@@ -58,7 +58,7 @@ export class IdentityMap {
 
 function problemOf(name: string, uris: readonly string[]): string | null {
   if (!dnsName.test(name) && !uriName.test(name)) {
-    return 'must begin with a DNS name or a URI, such as spiffe://corp/web';
+    return 'must begin with a DNS name or a URI without commas or quotes, such as spiffe://corp/web';
   }
   const identity = identityIn(uris);
   if (identity === null) {

@@ -17,6 +17,9 @@ export function certificatesIn(file: TextFile): [X509Certificate, ...X509Certifi
   if (blocks.length > limits.certificatesInFileMax) {
     throw invalidFile(file, `holds more than ${limits.certificatesInFileMax} certificates`);
   }
+  if (file.text.includes('-----BEGIN TRUSTED CERTIFICATE-----') && blocks.length === 0) {
+    throw invalidFile(file, 'holds a TRUSTED CERTIFICATE; convert it with "openssl x509 -in"');
+  }
   if (file.text.split('-----BEGIN CERTIFICATE-----').length - 1 > blocks.length) {
     throw invalidFile(file, 'holds a certificate that is cut off; copy the file again');
   }

@@ -38,6 +38,11 @@ const refused: readonly [why: string, files: Record<string, string>, message: Re
     { 'ca.crt': authority.certificate + old.certificate.slice(0, 99) },
     /ca\.crt .* cut off/,
   ],
+  [
+    'a CA with the trust settings of OpenSSL',
+    { 'ca.crt': authority.certificate.replaceAll(' CERTIFICATE', ' TRUSTED CERTIFICATE') },
+    /ca\.crt holds a TRUSTED CERTIFICATE; convert it/,
+  ],
   ['a CA that is none', { 'ca.crt': other.certificate }, /ca\.crt holds "CN=test", which is no CA/],
   ['another CA', both(stranger), /node\.crt was not issued by a CA in \/certs\/ca\.crt/],
   ['a damaged certificate', { 'node.crt': other.certificate.replace('MII', 'AAA') }, /node\.crt/],

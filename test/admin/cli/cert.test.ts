@@ -101,6 +101,16 @@ test('a revoked certificate cannot be used, whichever way it was named', async (
   }
 });
 
+(hasOpenssl ? test : test.skip)('a negative serial number is revoked by fingerprint', async () => {
+  const machine = await machineWithCerts();
+  const flags = ['-set_serial', '-5'];
+  const { certificate } = byOpenssl({ name: 'odd', extensions: caExtensions, flags });
+  machine.write('/work/odd', certificate);
+  const { out } = await machine.run(['cert', 'revoke', 'odd']);
+  assert.match(out, /its fingerprint, since the file takes no negative .* -05,/);
+  assert.match(read(machine, 'certs/revoked'), new X509Certificate(certificate).fingerprint256);
+});
+
 test('issuing into a folder adds to its CAs and revocations, and drops none', async () => {
   const machine = await machineWithCerts('--cluster', 'shop');
   const steps = [

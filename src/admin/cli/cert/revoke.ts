@@ -36,15 +36,18 @@ export async function run(context: CommandContext): Promise<Answer> {
     throw new ThemisError('THEMIS_CERTIFICATE_INVALID', message);
   }
   writeText(fileSystem, path, after);
-  const why = `its fingerprint, since another certificate of the folder has the serial number`;
-  const what = entry === serial ? serial : `${why} ${serial},`;
+  const why =
+    revocationIn(serial) === null
+      ? 'the file takes no negative or overlong serial number such as'
+      : 'another certificate of the folder has the serial number';
+  const what = entry === serial ? serial : `its fingerprint, since ${why} ${serial},`;
   const also = keys.length === 0 ? '' : ' and the key of that CA';
   return { value: { path, serial }, text: `Added ${what}${also} to ${path}.` };
 }
 
 interface Revoked {
   readonly serial: string;
-  /** The serial number, or the fingerprint if that number would revoke another certificate. */
+  /** The serial number, or the fingerprint if that number is no entry or not its own alone. */
   readonly entry: string;
   /** A comment that names the certificate's holder. */
   readonly holder: string;
