@@ -10,7 +10,9 @@ import { createHash } from 'node:crypto';
 import { bufferOf, isThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { Clock } from '../io/index.js';
+import { portableKernel } from '../kernel/index.js';
 import { type Fencing, writeUnder } from '../level/index.js';
+import { slotOf } from '../metadata/index.js';
 import type { RoutedStore } from '../router/index.js';
 import { requestKeysStart } from '../state/index.js';
 import type { VersionRead } from '../transaction/index.js';
@@ -22,7 +24,7 @@ export interface IdempotentRequest {
   readonly conditions: readonly VersionRead[];
 }
 
-/** A longer tag is cut: the record may then be in another shard, which only costs time. */
+/** Keeps the key of a record well below the limit of keys. */
 const tagBytesMax = 1024;
 
 /** Throws THEMIS_MESSAGE_INVALID for a key that another request has used, and as `writeUnder`. */
@@ -62,11 +64,22 @@ export async function writeOnce(
 }
 
 /** In the slot of the first key, so that a write within one shard stays within it. */
-function recordKeyOf(first: Buffer, idempotencyKey: string): Buffer {
-  const name = first.toString('latin1');
-  const tag = (/^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name).slice(0, tagBytesMax);
+export function recordKeyOf(first: Buffer, idempotencyKey: string): Buffer {
+  const tag = tagOf(first);
   const hash = createHash('sha256').update(`${first.length}:`).update(first).update(idempotencyKey);
   return Buffer.concat([requestKeysStart, Buffer.from(`{${tag}}`, 'latin1'), hash.digest()]);
+}
+
+/** A text that leads to the slot of `key` when it stands in braces. */
+function tagOf(key: Buffer): string {
+  const name = key.toString('latin1');
+  const own = /^[^{]*\{([^}]+)\}/.exec(name)?.[1] ?? name;
+  if (own.length <= tagBytesMax && !own.includes('}')) return own;
+  // Numbers hash evenly, so this takes as many tries as there are slots, on average.
+  const slot = slotOf(key, portableKernel);
+  let number = 0;
+  while (slotOf(Buffer.from(String(number)), portableKernel) !== slot) number++;
+  return String(number);
 }
 
 function digestOf({ operations, conditions }: IdempotentRequest): Buffer {

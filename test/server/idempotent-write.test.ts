@@ -3,7 +3,9 @@ import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits, validateOptions } from '../../src/config/index.js';
 import { nodeClock } from '../../src/io/index.js';
-import { writeOnce } from '../../src/server/idempotent-write.js';
+import { portableKernel } from '../../src/kernel/index.js';
+import { slotOf } from '../../src/metadata/index.js';
+import { recordKeyOf, writeOnce } from '../../src/server/idempotent-write.js';
 import { openStore } from '../../src/store/index.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
@@ -33,6 +35,16 @@ test('a repeated write is recognized after a restart, until its key has expired'
     assert.is(String(await store.get(Buffer.from(name))), expected, name);
   }
   await store.close();
+});
+
+test('the record of a write lies in the slot of its key, so one put needs one shard', () => {
+  const long = 'k'.repeat(limits.keyBytesMax - 2);
+  for (const name of ['plain', 'a{tag}b', 'a}b', 'a{}b', '{', '}{', long, `{${long}}`]) {
+    const key = Buffer.from(name);
+    const record = recordKeyOf(key, 'same');
+    assert.is(slotOf(record, portableKernel), slotOf(key, portableKernel), name.slice(0, 9));
+    assert.ok(record.length <= limits.keyBytesMax);
+  }
 });
 
 test.run();
