@@ -21,6 +21,7 @@ const built = fromBinary(FileDescriptorSetSchema, set).file;
 const reflection = built.find((file) => file.package === 'grpc.reflection.v1');
 const files = [...built, asV1alpha(reflection)].map((file) => ({
   name: file.name,
+  imports: file.dependency,
   symbols: [
     ...file.service.flatMap(namesOfService),
     ...file.enumType.flatMap(namesOfEnum),
@@ -30,7 +31,7 @@ const files = [...built, asV1alpha(reflection)].map((file) => ({
 }));
 writeFileSync(
   'src/rpc/generated/descriptors.ts',
-  `/** Each proto: its name, what it defines, and its FileDescriptorProto in base64. */
+  `/** Each proto: its name, imports and symbols, and its FileDescriptorProto in base64. */
 export const descriptors = ${JSON.stringify(files, null, 2)} as const;
 `,
 );

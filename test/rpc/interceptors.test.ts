@@ -133,6 +133,13 @@ test('reflection lists the services, and has the definition of each', async () =
     const file = await ask({ $case: 'fileContainingSymbol', value: symbol });
     assert.is(file?.$case, 'fileDescriptorResponse', symbol);
   }
+  const file = await ask({ $case: 'fileByFilename', value: 'themis/v1/sharding.proto' });
+  const protos = file?.$case === 'fileDescriptorResponse' ? file.value.fileDescriptorProto : [];
+  // A descriptor begins with the tag, the length and the text of its name.
+  assert.equal(
+    protos.map((bytes) => bytes.toString('utf8', 2, 2 + bytes.readUInt8(1))),
+    ['themis/v1/sharding.proto', 'themis/v1/common.proto'],
+  );
   const numbers = await ask({ $case: 'allExtensionNumbersOfType', value: 'themis.v1.PutRequest' });
   assert.equal(numbers?.value, { baseTypeName: 'themis.v1.PutRequest', extensionNumber: [] });
   const none = await ask({ $case: 'fileContainingSymbol', value: 'themis.v1.Nothing' });

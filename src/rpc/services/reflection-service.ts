@@ -60,9 +60,14 @@ function defines(symbol: string): FileTest {
   return ({ symbols }) => symbols.some((one) => one === symbol);
 }
 
+/** The file, followed by all that it imports. */
 function fileWith(isWanted: FileTest): ReflectionAnswer {
   const file = descriptors.find(isWanted);
   if (file === undefined) return notFound;
-  const bytes = Buffer.from(file.bytes, 'base64');
-  return { $case: 'fileDescriptorResponse', value: { fileDescriptorProto: [bytes] } };
+  const files = new Set([file]);
+  for (const { imports } of files) {
+    for (const one of descriptors) if (imports.some((name) => name === one.name)) files.add(one);
+  }
+  const fileDescriptorProto = [...files].map(({ bytes }) => Buffer.from(bytes, 'base64'));
+  return { $case: 'fileDescriptorResponse', value: { fileDescriptorProto } };
 }
