@@ -122,7 +122,9 @@ async function openRetrying(
 
 function unanswered(places: readonly string[], cause: unknown): ThemisError {
   const message = `No node of ${places.join(', ')} described its cluster in time`;
-  const advice = 'they are too busy, or have none yet: founding one takes all nodes of --peers';
+  const advice =
+    'the addresses lead to no running node, or the nodes are too busy or have no cluster yet: ' +
+    'founding one takes all nodes of --peers';
   return new ThemisError('THEMIS_UNAVAILABLE', `${message}; ${advice}.`, cause);
 }
 
