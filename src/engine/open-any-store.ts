@@ -29,12 +29,14 @@ import {
   lockFileIn,
   nodeFileName,
   openStore,
+  pinnedOptions,
   requireWritable,
   unchangingStore,
   useWhileLocked,
 } from '../store/index.js';
 
-export const openAnyStore: OpenStore = async (options, use = {}) => {
+export const openAnyStore: OpenStore = async (given, use = {}) => {
+  const options = pinnedOptions(given);
   const { location, readOnly, archive } = options;
   if (readOnly && archive !== undefined) {
     const message = 'archive is given with readOnly; only a store that is written has an archive.';

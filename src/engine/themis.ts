@@ -59,7 +59,7 @@ import {
   type ValueStat,
 } from '../shard/index.js';
 import { ownKey } from '../state/index.js';
-import { absolute, databaseOptions } from '../store/index.js';
+import { absolute, databaseOptions, pinnedIn } from '../store/index.js';
 import { streamedRead, streamedWrite, timedRead } from './counted-calls.js';
 import type { Decoded } from './encodings.js';
 import type {
@@ -345,12 +345,14 @@ export class Themis<K = string, V = string> extends ReportingLevel<K, V> {
   /** Makes an empty folder a device, or a spare for the next one that fails. */
   addDevice(path: string, options?: SignalOptions & { spare?: boolean }): Promise<DeviceStatus> {
     const isSpare = options?.spare === true;
-    return this[callStore](options, ({ blobs }) => blobs.addDevice(absolute(path), isSpare));
+    const whole = pinnedIn(this.#location, absolute(path));
+    return this[callStore](options, ({ blobs }) => blobs.addDevice(whole, isSpare));
   }
 
   /** Replaces a device by an empty folder, and rebuilds its fragments there. */
   replaceDevice(device: number, path: string, options?: SignalOptions): Promise<DeviceStatus> {
-    return this[callStore](options, ({ blobs }) => blobs.replaceDevice(device, absolute(path)));
+    const whole = pinnedIn(this.#location, absolute(path));
+    return this[callStore](options, ({ blobs }) => blobs.replaceDevice(device, whole));
   }
 
   /** Removes a device, and rebuilds its fragments on the others. Its folder is left untouched. */

@@ -7,7 +7,7 @@ import type { BackgroundFiles } from './background-files.js';
 /** The path of a folder that may not exist yet, without links. */
 export function wholePath(folder: string): string {
   const path = resolve(folder);
-  return real(path) ?? join(real(dirname(path)) ?? dirname(path), basename(path));
+  return real(path) ?? join(wholePath(dirname(path)), basename(path));
 }
 
 /** Null if it was removed; absolute paths need none. */

@@ -1,6 +1,6 @@
 /** Starts a node on real files, sockets and clocks. */
 
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { hostPortOf } from '../base/index.js';
 import {
   type NodeOptions,
@@ -24,7 +24,7 @@ import {
 } from '../io/index.js';
 import { nodeMachine } from '../node/index.js';
 import { Archiver, refuseUnfinishedCopy } from '../recovery/index.js';
-import { auditFileName } from '../store/index.js';
+import { auditFileName, pinnedIn } from '../store/index.js';
 import { adminApis } from './admin-apis.js';
 import { AnnouncedNode } from './announce-node.js';
 import { GrpcLinks } from './grpc-links.js';
@@ -40,9 +40,10 @@ export async function startWithSockets(
   await import('prom-client');
   const clock = nodeClock();
   const timers = alignedTimers(nodeTimers(), clock);
-  const { certificates, directory, engine } = validateNodeOptions(options);
+  const { certificates, directory: given, engine } = validateNodeOptions(options);
+  const directory = pinnedIn(given);
   refuseUnfinishedCopy(directory);
-  const auditPath = join(resolve(directory), auditFileName);
+  const auditPath = join(directory, auditFileName);
   const { callFailed = () => undefined } = options;
   const machine = nodeMachine(engine?.kernel);
   const files = readingFrom(folder, machine.files);
@@ -74,13 +75,8 @@ export async function startWithSockets(
   const nodeLostMs = (options.lostAfterSeconds ?? limits.nodeLostMs / 1000) * 1000;
   try {
     const environment = { links, machine, clock, timers, random: systemRandom(), nodeLostMs };
-    const node = await startNodeOn(options, {
-      ...environment,
-      archiver,
-      events,
-      power,
-      isObserved: true,
-    });
+    const own = { archiver, events, power, isObserved: true };
+    const node = await startNodeOn({ ...options, directory }, { ...environment, ...own });
     const deps = { calls: nodeJsonCalls(), files, timers, hold: holdProcess };
     const running = etcd === null ? node : new AnnouncedNode(node, options.zone, etcd, deps);
     const admin = { ...links.forAdmin, node, events, clock, timers };

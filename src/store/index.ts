@@ -48,7 +48,13 @@ export { Checkpoint, type CheckpointResult } from './checkpoint.js';
 export { recordedClear } from './clear-event.js';
 export { Committer } from './committer.js';
 export { damageText } from './damage-verdict.js';
-export { absolute, databaseOptions, wholePaths } from './database-options.js';
+export {
+  absolute,
+  databaseOptions,
+  pinnedIn,
+  pinnedOptions,
+  wholePaths,
+} from './database-options.js';
 export { createExpiringCommitter } from './expiring-committer.js';
 export { ExpirySweeper } from './expiry-sweeper.js';
 export { Observation } from './observation.js';
