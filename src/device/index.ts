@@ -22,7 +22,7 @@ export {
   type FragmentPlace,
 } from './device-set.js';
 export type { DeviceSetDeps } from './device-set-deps.js';
-export { type DeviceRole, readTable } from './device-table.js';
+export { type DeviceRole, readTable, tableName } from './device-table.js';
 export {
   type DeviceMessage,
   type DeviceTasks,

@@ -6,6 +6,7 @@
  * first, so that a crash never restores a name without its data. Blobs that could not be deleted
  * take space until the next open; `health` reports them, and no call fails.
  */
+
 import { ThemisError } from '../base/index.js';
 import {
   asThemisError,
@@ -22,7 +23,7 @@ import {
   stripeCount,
 } from '../blob/index.js';
 import { limits, type ValidatedOptions } from '../config/index.js';
-import { DeviceSet, type DeviceView } from '../device/index.js';
+import { DeviceSet, type DeviceView, tableName } from '../device/index.js';
 import type {
   BlobSink,
   BlobSource,
@@ -141,7 +142,7 @@ export class BlobLayer implements BlobSource, BlobSink {
    */
   async openIfUsed(): Promise<void> {
     const { backend, options, catalog } = this.#deps;
-    const hasTable = backend.fileSystem.stat(`${options.location}/devices`) !== null;
+    const hasTable = backend.fileSystem.stat(`${options.location}/${tableName}`) !== null;
     const isNamed = options.devices !== undefined || options.spares !== undefined;
     if (hasTable || isNamed || (await catalog.list(0, 1)).length > 0) await this.#open();
   }

@@ -12,6 +12,7 @@
 import { bufferOf, Undo } from '../base/index.js';
 import { checkReplicasObjective, limits, type ValidatedOptions } from '../config/index.js';
 import { SingleVoter } from '../consensus/index.js';
+import { tableName } from '../device/index.js';
 import { systemFailure } from '../io/index.js';
 import {
   createLeases,
@@ -20,7 +21,7 @@ import {
   skipLostVersions,
   ValueWriter,
 } from '../shard/index.js';
-import { CallMeter } from '../slo/index.js';
+import { CallMeter, historyName } from '../slo/index.js';
 import {
   BlobReference,
   LiveSnapshots,
@@ -237,8 +238,10 @@ async function startLog(
   indexes: Pick<LogStart, 'appliedIndex' | 'appliedBallot' | 'snapshotIndex'>,
 ): Promise<StartedLogClient> {
   const { backend, options, shared, undo } = opening;
+  const has = (name: string) => backend.fileSystem.stat(`${setting.directory}/${name}`) !== null;
   const started = await backend.startLog(
     {
+      hasRun: indexes.appliedIndex > 0 || [historyName, tableName].some(has),
       directory: setting.directory,
       identity: setting.identity,
       syncMode: syncModeOf(options),

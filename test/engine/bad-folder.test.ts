@@ -385,4 +385,27 @@ for (const [what, damage] of [
   });
 }
 
+for (const away of [
+  ['log', 'superblock'],
+  ['log', 'superblock', 'state', 'snapshots'],
+  ['log', 'superblock', 'objectives'],
+]) {
+  test(`without ${away.join(', ')} it is refused each time, until they are back`, async () => {
+    const [folder, aside] = [temporaryFolder(), temporaryFolder()];
+    await makeFolder(folder);
+    for (const name of away) fs.renameSync(join(folder, name), join(aside, name));
+    for (const _ of ['first', 'second']) {
+      assert.is(await codeOfFailure(() => open(folder, options)), 'THEMIS_LOG_CORRUPT');
+    }
+    assert.not.ok(fs.existsSync(join(folder, 'superblock')));
+    for (const name of away) {
+      fs.rmSync(join(folder, name), { recursive: true, force: true });
+      fs.renameSync(join(aside, name), join(folder, name));
+    }
+    const db = await open(folder, options);
+    assert.is((await db.keys().all()).length, records);
+    await db.close();
+  });
+}
+
 test.run();

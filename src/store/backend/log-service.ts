@@ -35,6 +35,8 @@ export { commandStream };
 
 /** Plain data, sent to the log thread. */
 export interface LogStart {
+  /** The folder shows that it had a log; without that, its creation may have been interrupted. */
+  readonly hasRun?: boolean;
   readonly directory: string;
   readonly identity: Identity;
   readonly syncMode: SyncMode;
@@ -231,7 +233,9 @@ function readLog(start: LogStart, deps: LogFiles, cut: LogCut) {
     replayFrom,
     journals,
   });
-  const isWanting = lacksStart(start, stream?.firstIndex ?? 0, journals);
+  // With a mark, a new log beside a state would pass for one that a snapshot has emptied.
+  const isNewBesideState = recovered.tail.batchNumber === 1 && start.appliedIndex > 0;
+  const isWanting = isNewBesideState || lacksStart(start, stream?.firstIndex ?? 0, journals);
   return { before, options, recovered, reportOf, replayFrom, isWanting };
 }
 
@@ -342,6 +346,12 @@ function superblockOf(start: LogStart, deps: LogFiles) {
       const message = `${path} is missing although the log has segments; restore it from a backup, or open with recovery: 'accept-loss'.`;
       if (!start.acceptLoss) throw new ThemisError('THEMIS_INCARNATION_STALE', message);
     }
+  }
+  if (start.hasRun === true && !start.acceptLoss) {
+    const message =
+      `${start.directory} was in use, but has neither superblock nor log files. Put the missing ` +
+      "files back, or open with recovery: 'accept-loss'.";
+    throw new ThemisError('THEMIS_LOG_CORRUPT', message);
   }
   const superblock = firstSuperblock(start.identity);
   writeSuperblock(fileSystem, path, kernel, superblock);
