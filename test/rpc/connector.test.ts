@@ -1,9 +1,12 @@
-/** A connection that cannot even be dialled. */
+/** Connections that never come about. */
+import { Socket } from 'node:net';
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
 import { limits } from '../../src/config/index.js';
 import { Connector } from '../../src/rpc/client/connector.js';
 import { dial } from '../../src/rpc/client/dial.js';
+import { RpcClient } from '../../src/rpc/client/rpc-client.js';
+import { codeOfFailure } from '../fixtures/failures.js';
 import { VirtualTime } from '../resilience/virtual-time.js';
 
 test('a dial that throws leaves no timer behind', () => {
@@ -11,6 +14,18 @@ test('a dial that throws leaves no timer behind', () => {
   const listener = { free: () => undefined, closed: () => undefined, failed: () => undefined };
   assert.throws(() => new Connector({ address: ':0', timers, dial }, null, listener));
   assert.not.throws(() => clock.advance(limits.rpcConnectMs));
+});
+
+test('a client that closes gives up a silent address, and its call fails', async () => {
+  const silent = new Socket();
+  silent.cork();
+  const { timers } = new VirtualTime();
+  const client = new RpcClient({ certificates: null, timers, dial: () => silent });
+  const call = client.shared('127.0.0.1:1').check(limits.rpcConnectMs);
+  assert.not.ok(silent.destroyed);
+  client.close();
+  assert.ok(silent.destroyed);
+  assert.is(await codeOfFailure(() => call), 'THEMIS_UNAVAILABLE');
 });
 
 test.run();

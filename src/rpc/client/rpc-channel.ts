@@ -48,6 +48,7 @@ interface ConnectionSet {
 export class RpcChannel {
   readonly #options: RpcChannelOptions;
   #current: ConnectionSet | null = null;
+  readonly #connecting = new Set<Connector>();
   #roundTripMs = 0;
 
   constructor(options: RpcChannelOptions) {
@@ -138,6 +139,12 @@ export class RpcChannel {
     for (const connection of idle) connection.close();
   }
 
+  /** The same, and calls that have no connection yet fail: a silent peer would delay the exit. */
+  end(): void {
+    this.close();
+    for (const connector of [...this.#connecting]) connector.giveUp('the client was closed');
+  }
+
   #ask<Request>(
     service: ServiceDefinition,
     { name, requestType }: Pick<MethodDefinition<Request, unknown>, 'name' | 'requestType'>,
@@ -182,6 +189,7 @@ export class RpcChannel {
       free: (connection, isRefused) => {
         this.#roundTripMs = measuredMs ?? this.#roundTripMs;
         measuredMs = null;
+        this.#connecting.delete(connector);
         if (isRefused && !this.#options.keepsRefused) return connection.close();
         if (call.beginOn(connection)) return;
         if (this.#current === current && idle.size < limits.rpcIdleMax) idle.add(connection);
@@ -192,8 +200,12 @@ export class RpcChannel {
         // Idle connections seldom ask for a sign of life, and share the fate of one that fails.
         if (cause !== null) for (const other of [...idle]) other.close();
       },
-      failed: (error) => call.finish(error),
+      failed: (error) => {
+        this.#connecting.delete(connector);
+        call.finish(error);
+      },
     });
+    this.#connecting.add(connector);
     call.abandoned = () => connector.giveUp(null);
   }
 }

@@ -49,9 +49,9 @@ export class RpcClient {
     return limits.sessionRoundTrips * Math.max(0, ...times);
   }
 
-  /** Closes the shared channels. */
+  /** Ends the shared channels. */
   close(): void {
-    for (const channel of this.#shared.values()) channel.close();
+    for (const channel of this.#shared.values()) channel.end();
   }
 
   /** A channel to the node at `host:port`; nothing is sent before the first call. */
