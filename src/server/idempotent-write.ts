@@ -41,7 +41,7 @@ export async function writeOnce(
     throw invalid(`The idempotency key has ${bytes} bytes; give ${allowed}, or leave it unset.`);
   }
   const writes = writesOf(request.operations, clock);
-  const [first] = writes;
+  const first = writes[0] ?? conditions[0];
   const write = (under: readonly VersionRead[], all: typeof writes) =>
     writeUnder(store.transactions, under, all, undefined, fencing);
   if (first === undefined) return write(conditions, writes);

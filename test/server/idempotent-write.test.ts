@@ -7,6 +7,7 @@ import { portableKernel } from '../../src/kernel/index.js';
 import { slotOf } from '../../src/metadata/index.js';
 import { recordKeyOf, writeOnce } from '../../src/server/idempotent-write.js';
 import { openStore } from '../../src/store/index.js';
+import { codeOfFailure } from '../fixtures/failures.js';
 import { temporaryFolder } from '../fixtures/temporary-folder.js';
 
 const ages = [
@@ -34,6 +35,18 @@ test('a repeated write is recognized after a restart, until its key has expired'
     await write(name, 0);
     assert.is(String(await store.get(Buffer.from(name))), expected, name);
   }
+  await store.close();
+});
+
+test('a repeated check of conditions succeeds, although they no longer hold', async () => {
+  const store = await openStore(validateOptions(temporaryFolder(), {}));
+  const key = Buffer.from('key');
+  const request = { idempotencyKey: 'same', operations: [], conditions: [{ key, version: 0 }] };
+  await writeOnce(store, request, nodeClock());
+  await store.put(key, key);
+  await writeOnce(store, request, nodeClock());
+  const other = () => writeOnce(store, { ...request, idempotencyKey: 'other' }, nodeClock());
+  assert.is(await codeOfFailure(other), 'THEMIS_VERSION_CONFLICT');
   await store.close();
 });
 
