@@ -22,6 +22,7 @@ import {
   commitProtocols,
   defaultProtocol,
   type ProtocolName,
+  readingWork,
   type TransactionBudget,
   type TransactionOperation,
 } from '../transaction/index.js';
@@ -137,8 +138,7 @@ export function readEntry<K, V>(
     const writes = new CallbackWrites(attempt, clock, arbitration);
     return new Transaction(db, { scope, writes }).getEntry(kept(), options);
   };
-  const commit = (attempt: Attempt): Promise<void> => attempt.commit([]);
-  return runOwnTransaction(transactions, { run, commit });
+  return runOwnTransaction(transactions, readingWork(run));
 }
 
 const ofItsCalls = [

@@ -18,6 +18,7 @@ import { floorOf } from '../state/index.js';
 import {
   type Attempt,
   defaultBudget,
+  readingWork,
   type TransactionOperation,
   type Transactions,
 } from '../transaction/index.js';
@@ -102,9 +103,8 @@ export class LeaseArbiter implements LeaseArbitration {
 
   async statusOf(name: string): Promise<LeaseStatus | null> {
     checkName(name);
-    const run = (attempt: Attempt) => this.#read(attempt, name);
-    const commit = (attempt: Attempt) => attempt.commit([]);
-    const { queue, record } = await this.#deps.transactions.run({ run, commit }, defaultBudget);
+    const work = readingWork((attempt) => this.#read(attempt, name));
+    const { queue, record } = await this.#deps.transactions.run(work, defaultBudget);
     // A record of an earlier leader whose holder is gone would stay otherwise.
     if (record !== null && !this.#watched.has(name)) this.#wake(name, this.#watch(name, false));
     return queue.status(name);

@@ -22,7 +22,7 @@ export async function runOwnTransaction<T>(
     return work.commit(attempt);
   };
   try {
-    return await transactions.run({ run, commit }, defaultBudget);
+    return await transactions.run({ ...work, run, commit }, defaultBudget);
   } catch (error) {
     if (!isReading || !isThemisError(error, 'THEMIS_DEADLINE_EXCEEDED')) throw error;
     const message =

@@ -7,6 +7,7 @@ import {
   type Attempt,
   defaultBudget,
   localAttempts,
+  readingWork,
   type TransactionOperation,
   TransactionRunner,
   type TransactionShards,
@@ -81,9 +82,8 @@ export function readTogether(
   transactions: Transactions,
   keys: readonly Uint8Array[],
 ): Promise<(Buffer | undefined)[]> {
-  const run = (attempt: Attempt) => attempt.getMany(keys);
-  const commit = (attempt: Attempt) => attempt.commit([]);
+  const work = readingWork((attempt) => attempt.getMany(keys));
   // Long enough that a missing leader is reported as that.
   const timeoutMs = 2 * limits.leaderWaitMs;
-  return transactions.run({ run, commit }, { timeoutMs, attemptsMax: readAttemptsMax });
+  return transactions.run(work, { timeoutMs, attemptsMax: readAttemptsMax });
 }

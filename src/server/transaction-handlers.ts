@@ -6,7 +6,7 @@ import type { Clock } from '../io/index.js';
 import { writeUnder } from '../level/index.js';
 import type { RoutedStore } from '../router/index.js';
 import type { TransactionHandlers } from '../rpc/index.js';
-import { type Attempt, defaultBudget } from '../transaction/index.js';
+import { type Attempt, defaultBudget, readingWork } from '../transaction/index.js';
 import { writeOnce } from './idempotent-write.js';
 import { checkedKey, invalid, writesOf } from './requested-writes.js';
 
@@ -24,8 +24,7 @@ export function transactionHandlers(store: () => RoutedStore, clock: Clock): Tra
         const versions = await Promise.all(keys.map((key) => attempt.versionOf(key)));
         return versions.map((version, at) => ({ value: values[at], version }));
       };
-      const commit = (attempt: Attempt) => attempt.commit([]);
-      const values = await store().transactions.run({ run, commit }, defaultBudget);
+      const values = await store().transactions.run(readingWork(run), defaultBudget);
       const bytes = values.reduce((sum, { value }) => sum + (value?.length ?? 0), 0);
       if (bytes <= limits.valueBytesMax) return { values };
       const message = `The values have ${bytes} bytes; one answer takes ${limits.valueBytesMax}.`;

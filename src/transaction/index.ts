@@ -102,6 +102,7 @@ export type { TransactionShard, TransactionShards } from './transaction-shard.js
 export {
   type Attempt,
   defaultBudget,
+  readingWork,
   type TransactionBudget,
   type Transactions,
   type TransactionWork,

@@ -77,7 +77,8 @@ export class TransactionRunner<A extends RunningAttempt = RunningAttempt> implem
         try {
           if (this.#closed !== null) throw this.#closed;
           const result = await this.#callbacks.run(attempt, work.run, timeoutMs);
-          if (!hasTurn && !this.#turns.isEmpty) await this.#turns.before(keysOf(attempt.touched()));
+          const mayWait = !hasTurn && work.isReadOnly !== true && !this.#turns.isEmpty;
+          if (mayWait) await this.#turns.before(keysOf(attempt.touched()));
           await work.commit(attempt);
           return result;
         } catch (error) {

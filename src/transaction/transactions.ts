@@ -43,6 +43,13 @@ export interface TransactionWork<T, A = Attempt> {
   readonly commit: (attempt: A) => Promise<void>;
   /** Default: `defaultProtocol`. */
   readonly protocol?: ProtocolName;
+  /** It can spoil no other transaction's turn, so its first attempt waits for none. */
+  readonly isReadOnly?: boolean;
+}
+
+/** A transaction that only reads. */
+export function readingWork<T>(run: (attempt: Attempt) => Promise<T>): TransactionWork<T> {
+  return { run, commit: (attempt) => attempt.commit([]), isReadOnly: true };
 }
 
 export interface Transactions {

@@ -1,6 +1,7 @@
 /** The guarantees of docs/TRANSACTIONS.md, and "One moment" of docs/CLIENT.md. */
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction, TransactionOptions } from '../../src/index.js';
+import { steady } from './forms.js';
 import { type Keys, keyIn, shardOf } from './keys.js';
 import {
   all,
@@ -407,6 +408,28 @@ export const isolation: Topic = {
     await trial.db.transaction(work, { attemptsMax: 15 }).finally(() => all(writes));
     assert.ok(hadTurn);
   },
+
+  'the turn of a transaction holds up no read': marked({ forms: steady }, async ({ db, keys }) => {
+    const [key] = keys;
+    /** Whether the reads ended while the turn still held a writer. A busy machine may outlast it. */
+    const areReadsEarlier = async (): Promise<boolean> => {
+      const conflict = once(() => db.put(key, 'between'));
+      let runs = 0;
+      let waiting: Promise<unknown> | undefined;
+      let isEarlier = false;
+      await db.transaction(async (tx) => {
+        await tx.put(key, `${await tx.get(key)}!`);
+        if (++runs !== 2) return conflict();
+        waiting = db.put(key, 'later', { ifVersion: (await db.getEntry(key))?.version ?? 0 });
+        waiting.catch(() => undefined);
+        for (const _ of keys) await db.getMany([...keys]);
+        isEarlier = (await db.get(key)) === 'between';
+      });
+      await Promise.allSettled([waiting]);
+      return isEarlier;
+    };
+    assert.ok((await areReadsEarlier()) || (await areReadsEarlier()) || (await areReadsEarlier()));
+  }),
 
   'transactions on the same keys take turns': async ({ db, keys }) => {
     await fill(db, keys, '100');
