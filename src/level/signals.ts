@@ -1,6 +1,7 @@
 /** The option `signal`: it ends the wait for any call, and stops a write that was not sent yet. */
 import { Readable } from 'node:stream';
-import { isThemisError, ThemisError } from '../base/index.js';
+import { ThemisError } from '../base/index.js';
+import { isRefused } from '../transaction/index.js';
 
 export interface SignalOptions {
   /**
@@ -31,13 +32,13 @@ export interface BeforeSend {
 
 export const noSignal: BeforeSend = () => undefined;
 
-/** Sends a commit. After a conflict nothing is written, so the signal aborts the next attempt. */
+/** Sends a commit. After a refusal nothing is written, so the signal aborts the next attempt. */
 export function sendCommit(sending: BeforeSend, commit: () => Promise<void>): Promise<void> {
   sending();
   const { refused } = sending;
   if (refused === undefined) return commit();
   return commit().catch((error: unknown) => {
-    if (isThemisError(error, 'THEMIS_TRANSACTION_CONFLICT')) refused();
+    if (isRefused(error)) refused();
     throw error;
   });
 }

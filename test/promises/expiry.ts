@@ -3,12 +3,14 @@ import { text } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import * as assert from 'uvu/assert';
 import type { Themis, Transaction } from '../../src/index.js';
+import { steady } from './forms.js';
 import {
   all,
   chunks,
   del,
   hourMs,
   large,
+  marked,
   once,
   outcome,
   protocols,
@@ -192,22 +194,25 @@ export const expiry: Topic = {
     }
   },
 
-  'an expiry is no conflict where a write would be none': async ({ db, keys: [a, b], range }) => {
-    const works = {
-      'two-phase': (tx: Transaction) => tx.keys({ ...range, limit: 1 }).all(),
-      percolator: (tx: Transaction) => tx.get(b),
-    };
-    for (const protocol of ['two-phase', 'percolator'] as const) {
-      await db.batch([put(a), { ...put(b), expiresMs: Date.now() + hourMs }]);
-      const clock = { offsetMs: 0 };
-      const work = async (tx: Transaction) => {
-        await works[protocol](tx);
-        await tx.put(a, 'w');
-        clock.offsetMs = 2 * hourMs;
+  'an expiry is no conflict where a write would be none': marked(
+    { forms: steady },
+    async ({ db, keys: [a, b], range }) => {
+      const works = {
+        'two-phase': (tx: Transaction) => tx.keys({ ...range, limit: 1 }).all(),
+        percolator: (tx: Transaction) => tx.get(b),
       };
-      await withClock(clock, () => db.transaction(work, { protocol, attemptsMax: 1 }));
-    }
-  },
+      for (const protocol of ['two-phase', 'percolator'] as const) {
+        await db.batch([put(a), { ...put(b), expiresMs: Date.now() + hourMs }]);
+        const clock = { offsetMs: 0 };
+        const work = async (tx: Transaction) => {
+          await works[protocol](tx);
+          await tx.put(a, 'w');
+          clock.offsetMs = 2 * hourMs;
+        };
+        await withClock(clock, () => db.transaction(work, { protocol, attemptsMax: 1 }));
+      }
+    },
+  ),
 
   'a value that was read as expired is not renewed by its version': async ({
     db,
