@@ -40,18 +40,13 @@ export class NearReads {
   }
 
   /** The answer includes every write that was acknowledged `maxStalenessMs` before the call. */
-  async getMany(leader: ShardLeader, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
+  getMany(leader: ShardLeader, keys: readonly Uint8Array[]): Promise<(Buffer | undefined)[]> {
     let shard = this.#shards.get(leader.group);
     if (shard === undefined) {
       shard = new NearShard(this.#deps, this.#replicas, leader);
       this.#shards.set(leader.group, shard);
     }
-    try {
-      return await shard.getMany(keys);
-    } catch (error) {
-      if (!isThemisError(error) || !error.retryable) throw error;
-      return leader.read((service) => service.getMany(keys, { kind: 'newest' }));
-    }
+    return shard.getMany(keys);
   }
 }
 
@@ -78,13 +73,18 @@ class NearShard {
     const at = await this.#proofs.within(this.#deps.maxStalenessMs);
     this.#look();
     const { calls, clock } = this.#deps;
-    return calls.run({
-      deadline: Deadline.after(clock, limits.nearReadMs),
-      peers: this.#balancer,
-      send: async ({ peer }) => {
-        return must(this.#services.get(peer), 'it was chosen among them').getMany(keys, at);
-      },
-    });
+    try {
+      return await calls.run({
+        deadline: Deadline.after(clock, limits.nearReadMs),
+        peers: this.#balancer,
+        send: async ({ peer }) => {
+          return must(this.#services.get(peer), 'it was chosen among them').getMany(keys, at);
+        },
+      });
+    } catch (error) {
+      if (!isThemisError(error) || !error.retryable) throw error;
+      return this.#leader.read((service) => service.getMany(keys, { kind: 'newest' }));
+    }
   }
 
   #look(): void {

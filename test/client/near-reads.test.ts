@@ -2,8 +2,9 @@
 // real-time: it measures the staleness of reads by the real clock
 import { test } from 'uvu';
 import * as assert from 'uvu/assert';
-import { must } from '../../src/base/index.js';
+import { codeOf, must } from '../../src/base/index.js';
 import type { ClientStore } from '../../src/client/client-store.js';
+import { NearReads } from '../../src/client/near-reads.js';
 import type { RunningNode } from '../../src/cluster/index.js';
 import {
   type Clock,
@@ -13,6 +14,7 @@ import {
   systemRandom,
 } from '../../src/io/index.js';
 import { CallPolicy, PeerCalls } from '../../src/resilience/index.js';
+import { ShardLeader } from '../../src/router/index.js';
 import { MetricsArena } from '../../src/telemetry/index.js';
 import { NodeWorld } from '../cluster/node-world.js';
 import { ManualClock, memoryTimers } from '../doubles/index.js';
@@ -103,6 +105,32 @@ test('a replica that is cut off answers until its data may be too old', async ()
     world.land.away.delete(near);
     assert.is(await numberAt(client), 2);
   });
+});
+
+test('without a leader, a read waits for one once', async () => {
+  const [clock, random] = [nodeClock(), systemRandom()];
+  const policy = new CallPolicy({ clock, timers, random, arena: new MetricsArena() });
+  const calls = new PeerCalls(policy, holdProcess);
+  const reads = new NearReads(
+    { maxStalenessMs: 1_000, balancer: 'power-of-two', zone: null, clock, random, calls },
+    { newest: () => assert.unreachable('no replica is asked') as never, replicasOf: () => [] },
+  );
+  let waits = 0;
+  const services = () => [];
+  const leader = new ShardLeader({
+    group: 1,
+    services,
+    timers,
+    hold: holdProcess,
+    leaderWaitMs: 1,
+  });
+  const read = leader.read.bind(leader);
+  leader.read = (work) => read(work).finally(() => waits++);
+  assert.equal(
+    [await reads.getMany(leader, [key]).catch(codeOf), waits],
+    ['THEMIS_UNAVAILABLE', 1],
+  );
+  leader.close();
 });
 
 for (const role of ['follower', 'leader'] as const) {
