@@ -282,7 +282,12 @@ export class ClientStore extends RoutedStore {
   /** Asks the known nodes while the list of nodes is renewed, and then the new ones. */
   async #firstReports(): Promise<NodeAnswer[]> {
     const asked = new Map(this.#nodes.all().map((node) => [node, askReport(node)]));
-    await this.#deps.view.update();
-    return Promise.all(this.#nodes.all().map((node) => asked.get(node) ?? askReport(node)));
+    const failure = await this.#deps.view.update();
+    const all = this.#nodes.all().map((node) => asked.get(node) ?? askReport(node));
+    const answers = await Promise.all(all);
+    // A client that is refused cannot tell how the cluster is.
+    const isRefused = failure?.code === 'THEMIS_UNAUTHENTICATED';
+    if (isRefused && answers.every(({ report }) => report === null)) throw failure;
+    return answers;
   }
 }

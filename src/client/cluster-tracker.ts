@@ -1,6 +1,6 @@
 /** The nodes of a cluster, from the newest description that a node has sent. */
 
-import { isThemisError } from '../base/index.js';
+import { isThemisError, type ThemisError } from '../base/index.js';
 import { limits } from '../config/index.js';
 import type { TimerHandle, Timers } from '../io/index.js';
 import type { NodeState } from '../metadata/index.js';
@@ -34,7 +34,7 @@ export interface ClusterTrackerDeps {
 export class ClusterTracker {
   readonly #deps: ClusterTrackerDeps;
   readonly #regular: TimerHandle;
-  #asking: Promise<void> | null = null;
+  #asking: Promise<ThemisError | null> | null = null;
   #newest: ClusterDescription;
   #isRefreshing = false;
   #isClosed = false;
@@ -67,8 +67,8 @@ export class ClusterTracker {
     });
   }
 
-  /** Resolves when a node has described the cluster, or none answers. */
-  update(): Promise<void> {
+  /** Resolves when a node has described the cluster, or with the reason why none does. */
+  update(): Promise<ThemisError | null> {
     this.#asking ??= this.#ask().finally(() => {
       this.#asking = null;
     });
@@ -80,16 +80,18 @@ export class ClusterTracker {
     this.#regular.cancel();
   }
 
-  async #ask(): Promise<void> {
-    if (this.#isClosed) return;
+  async #ask(): Promise<ThemisError | null> {
+    if (this.#isClosed) return null;
     try {
       const found = await this.#deps.describe();
-      if (found.revision <= this.#newest.revision) return;
+      if (found.revision <= this.#newest.revision) return null;
       this.#newest = found;
       this.#deps.changed(found);
+      return null;
     } catch (error) {
       // The next call that fails asks again.
       if (!isThemisError(error)) throw error;
+      return error;
     }
   }
 }

@@ -61,6 +61,7 @@ test('a renewed client loses no call and no change; another gets the reason', as
     }
     assert.is(codeOf(refusal), 'THEMIS_UNAUTHENTICATED');
     assert.match(messageOf(refusal), /is revoked/);
+    assert.is(await stale.health().catch(codeOf), 'THEMIS_UNAUTHENTICATED');
     await write();
     while (seen.length < written.length) await Promise.race([watching, pause(nodeTimers(), 10)]);
     assert.equal(seen, written);
